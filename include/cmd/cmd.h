@@ -86,7 +86,8 @@ struct command {
 	const char *summary;  /* A one-line description without a final period. */
 	const char *also;     /* Space-separated synonyms, or NULL. A user who types one gets this command as a suggestion. */
 	const char *operands; /* The operands in the usage line, such as "CODE...", or NULL if there are none. */
-	size_t operands_min;  /* An operand count outside this range is a usage error, and `run` is not called. */
+	/* With too few or too many operands, a usage error is reported instead of calling `run`. */
+	size_t operands_min;
 	size_t operands_max;
 	bool passes_operands;                 /* If true, all words after the first operand are passed to another program. */
 	enum complete operand;                /* How the shell completes the operands. */

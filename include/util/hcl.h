@@ -21,8 +21,8 @@
 #include "util/err.h"
 
 /*
- * These constants limit the size of the text to the size of a ConfigMap, and limit the nesting depth of blocks, objects
- * and lists. Text in JSON syntax has a higher depth limit.
+ * HCL_TEXT_MAX is the maximum size of the text, which equals the maximum size of a ConfigMap. HCL_DEPTH_MAX is the
+ * maximum nesting depth of blocks, objects and lists. Text in JSON syntax has a higher depth limit.
  */
 #define HCL_TEXT_MAX  ((size_t)1024 * 1024)
 #define HCL_DEPTH_MAX 50

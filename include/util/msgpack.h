@@ -51,7 +51,7 @@ bool msgpack_is_text(struct msgpack value, const char *text);
 /* Returns the content of a string or binary value as a new string, up to the first NUL. Returns "" for other values. */
 char *msgpack_text(struct msgpack value) __attribute__((warn_unused_result));
 
-/* Returns the number that `value` holds, which must be a non-negative integer. Returns 0 if it is not an integer. */
+/* Returns the integer in `value`, or 0 if `value` is not an integer. The result is wrong for a negative integer. */
 uint64_t msgpack_unsigned(struct msgpack value);
 
 #endif

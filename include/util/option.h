@@ -49,11 +49,12 @@ struct option {
 	char letter;      /* The short option, or 0. */
 	enum option_kind kind;
 	size_t offset;             /* The member's offset. OPTION_AT sets offset and size. */
-	size_t size;               /* The member's size, which is checked against the kind. */
+	size_t size;               /* The struct member's size, which must match the type that `kind` requires. */
 	const char *value_name;    /* A name such as "FILE" for the man page and the help. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
-	const char *shown_default; /* A default that is only shown in the help, or OPTION_VARIES. */
-	const char *bare_text;     /* The value for --name on its own. If NULL, only a flag may omit the value. */
+	const char *shown_default; /* A default that the help shows but that is not stored, or OPTION_VARIES. */
+	/* The value used if --name has no "=VALUE". If NULL, non-flag options need a value. */
+	const char *bare_text;
 	/*
 	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
 	 * OPTION_STRING.
@@ -122,7 +123,7 @@ int option_first_operand(const struct option_set *sets, size_t set_count, char *
  */
 const struct option *option_wants_next(const struct option_set *sets, size_t set_count, const char *word);
 
-/* Returns true if --name was specified on the command line. */
+/* Returns true if the option called `name` (without dashes) was specified on the command line. */
 bool option_was_given(const struct option_words *words, const char *name);
 
 void option_words_release(struct option_words *words);

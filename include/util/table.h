@@ -16,7 +16,11 @@
 
 struct table_column {
 	const char *title;   /* "NAME" */
-	int priority;        /* 0 is always shown. Higher numbers are omitted first; on a tie, the rightmost. */
+	/*
+	 * If the table is too wide, the column with the highest priority number is omitted first (the rightmost one on
+	 * a tie). A column with priority 0 is never omitted.
+	 */
+	int priority;
 	size_t shortest;     /* The minimum width after truncation. 0 disables truncation. */
 	bool wide_only;      /* Show the column only with -o wide (table_set_wide). */
 };

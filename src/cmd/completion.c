@@ -177,8 +177,8 @@ static int install(const struct cmd_context *context, const struct paths *paths,
 	if (found == FOUND_OLD && unlink(paths->link) < 0)
 		return cannot(paths, "replace", err);
 	/*
-	 * The link is relative, so that both files can be moved together, and so that it follows krew's link to
-	 * whichever version is installed.
+	 * The link is relative, so it still works if it is moved together with the plugin. With krew, it points to
+	 * krew's own link in the same directory, and therefore always leads to the installed version.
 	 */
 	if (symlink(paths->program, paths->link) < 0)
 		return cannot(paths, "create", err);

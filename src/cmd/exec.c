@@ -225,9 +225,9 @@ static void add_variables(const struct forward *forward, const char *token, stru
 }
 
 /*
- * Serves the tunnel until the local program exits. The loop is needed because forward_serve returns early if the user
- * presses Ctrl-C during a login to Kubernetes. The local program may still need the tunnel after that, to save its
- * work.
+ * Serves the tunnel until the local program exits. If the user presses Ctrl-C during a login to Kubernetes,
+ * forward_serve returns early. The loop then calls it again, because the local program may still need the tunnel to
+ * save its work.
  */
 static void serve_until_end(struct forward *forward, const struct local *local)
 {

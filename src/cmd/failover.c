@@ -275,8 +275,9 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 }
 
 /*
- * Reports, after a failure, which rounds were completed and what the cluster continues to do on its own. Always returns
- * -1.
+ * After a failure, reports the rounds so far and the recovery events of the last round that have not been seen yet.
+ * Adds a hint to err that Kubernetes and Consul continue the recovery without the plugin. If no round has started,
+ * there is no report and no hint. Always returns -1.
  */
 static int notify_left(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
@@ -289,7 +290,7 @@ static int notify_left(struct failover *failover, const struct cluster_state *fi
 	cmd_end_line(context, err);
 	if (failover->count == 0)
 		return -1;
-	if (err->kind != ERR_TIMEOUT) /* A timeout's message already lists the missing events. */
+	if (err->kind != ERR_TIMEOUT) /* A timeout's message already lists the recovery events not yet seen. */
 		failover_screen_left(&last->drill, &context->messages_term, &out);
 	fputs(buf_text(&out), context->messages);
 	if (err->kind != ERR_INTERRUPTED)

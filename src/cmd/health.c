@@ -27,9 +27,12 @@
  * the time for the other checks. An explicit --timeout is not extended.
  */
 #define DIAGNOSTICS_MS ((int64_t)15 * 1000)
-/* This is the default of --timeout for --wait. */
+/* This is the default value of --timeout when --wait is used. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
-/* These are the intervals between checks with --watch and --wait, for one cluster and for --all-namespaces. */
+/*
+ * These are the intervals between checks with --watch or --wait. INTERVAL_MS applies to a single cluster, and
+ * ALL_INTERVAL_MS applies with --all-namespaces.
+ */
 #define INTERVAL_MS     1000
 #define ALL_INTERVAL_MS 5000
 /* This is the default timeout for one check with --all-namespaces. */
@@ -106,7 +109,7 @@ struct health {
 struct check {
 	struct cluster_state state;
 	struct assessment assessment;
-	struct health_all all; /* Replaces `state` and `assessment` with --all-namespaces. */
+	struct health_all all; /* With --all-namespaces, used instead of `state` and `assessment`. */
 	enum verdict verdict;
 	bool has_client_fault;
 };

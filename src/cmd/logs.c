@@ -15,7 +15,7 @@
 
 #define TIMEOUT_MS  ((int64_t)30 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
-/* With --follow, the command looks for new servers once in this many polls. */
+/* With --follow, the command checks for new servers every ROUNDS_PER_OBSERVATION polls. */
 #define ROUNDS_PER_OBSERVATION 10
 #define TAIL                   20
 

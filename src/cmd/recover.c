@@ -19,8 +19,8 @@
 #include "util/str.h"
 
 /*
- * Limits the wait for the verdict HEALTHY after all servers have become voters. Also limits the wait for a server's
- * state in check_log.
+ * This timeout applies to two waits. After all servers have become voters, the command waits for the verdict HEALTHY.
+ * In check_log, it waits for a server to report its last Raft log index.
  */
 #define SETTLES_MS          ((int64_t)30 * 1000)
 #define OBSERVE_INTERVAL_MS ((int64_t)1000)
@@ -216,8 +216,8 @@ static struct goal all_vote(const struct recover_run *run)
 }
 
 /*
- * Makes the other servers join, after the cluster has elected a leader. The steps are not shown in advance, because
- * they depend on those servers, which may still be restarting.
+ * Makes the remaining servers join the cluster after it has elected a leader. The plan does not show these steps in
+ * advance, because they depend on the state of servers that may still be restarting.
  */
 static int complete(struct recover_run *run, struct err *err)
 {

@@ -12,7 +12,7 @@
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
-/* A server whose PVC is newer than this may still be copying the data. */
+/* If a server's PVC is younger than this, the server may still be receiving the data from the leader. */
 #define JOINING_S ((int64_t)60 * 60)
 
 struct replace_options {

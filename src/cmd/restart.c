@@ -72,7 +72,8 @@ static bool runs_other_image(const struct cluster_state *state, const char *imag
 }
 
 /*
- * Applies the version check of `upgrade` to a pending update that the StatefulSet's rollingUpdate.partition holds back.
+ * Checks the Consul version of a pending update with the same rules as the `upgrade` command. The update is pending
+ * because the StatefulSet's rollingUpdate.partition holds it back.
  */
 static int check_version(const struct cmd_context *context, struct consul_cluster *cluster, struct cluster_state *state,
                          struct err *err)

@@ -31,7 +31,7 @@ enum how {
 	BY_LABEL,    /* Found by the plugin's managed-by label. */
 	OF_SERVERS,  /* Created by the StatefulSet without that label. Found by the servers' labels and by name. */
 	IF_SERVED,   /* Like BY_LABEL, but some Kubernetes versions do not serve this API version. */
-	IF_POSSIBLE, /* Like IF_SERVED, but an outdated RBAC role may also forbid listing the kind. */
+	IF_POSSIBLE, /* Like IF_SERVED, but also skipped if RBAC forbids listing the kind, as an old role may. */
 };
 
 /*

@@ -128,7 +128,7 @@ static bool advance(struct diff *diff, const struct box *box, bool backward, ptr
 			x++;
 		reached[k] = x;
 		diff->effort -= diff->effort > (size_t)(x - began) ? (size_t)(x - began) + 1 : diff->effort;
-		/* After n edits, the opposite search has values only for the diagonals -n, -n + 2, … n. */
+		/* After n edits, the search from the other end has values only for the diagonals -n, -n + 2, ..., n. */
 		if (x == NOWHERE || other < -others_edits || other > others_edits || (other - others_edits) % 2 != 0 ||
 		    others[other] == NOWHERE || x + others[other] < a_count)
 			continue;
@@ -155,8 +155,9 @@ static void mark(struct lines *lines, size_t from, size_t to)
 }
 
 /*
- * Marks the changed lines in the box. The box is split recursively until its line range in either text is empty, or the
- * effort limit is reached. Each split halves the number of edits, so the recursion is shallow.
+ * Marks the changed lines within the two line ranges of `box`. The function splits the ranges recursively. If one range
+ * is empty, or find_middle reaches its effort limit, all remaining lines are marked as changed. Each split halves the
+ * number of edits, so the recursion is shallow.
  */
 static void compare(struct diff *diff, struct box box)
 {
@@ -273,9 +274,9 @@ bool diff_add(const char *a, const char *b, struct buf *out)
 	lines_split(&diff.a, a);
 	lines_split(&diff.b, b);
 	/*
-	 * `reached` holds one entry per diagonal for the forward search, and one for the backward search. The searches
-	 * meet after at most half of all edits, and each edit widens a search by one diagonal in both directions, so
-	 * about one diagonal per line is enough.
+	 * `reached` holds two arrays, one for the forward search and one for the backward search. Each array has one
+	 * entry per diagonal. With each edit, a search covers two more diagonals, and the two searches meet after at
+	 * most half of all edits. There is at most one edit per line, so each array needs about one entry per line.
 	 */
 	diagonals = diff.a.count + diff.b.count + 8;
 	reached = xcalloc(2 * diagonals, sizeof(*reached));

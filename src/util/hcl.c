@@ -1,4 +1,4 @@
-/* Source: HCL 1's README and scanner (hashicorp/hcl, branch hcl1). */
+/* This parser follows the README and the scanner of HCL version 1 (hashicorp/hcl, branch hcl1). */
 #include "util/hcl.h"
 
 #include <ctype.h>

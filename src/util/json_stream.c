@@ -3,9 +3,9 @@
 #include <string.h>
 
 /*
- * These constants give the number of brackets that are open where each kind of value begins. For example, take the text
- * [{"a":[{…}]}]. The outer object is an item, "a" is a member of that item, and the inner object is a part.
- * util/json_stream.h explains items and parts.
+ * These constants give the number of brackets that are already open when an item, a member or a part begins. An item is
+ * an object in the top-level array, and a member is one of its fields. A part is an object in a member's array (see
+ * util/json_stream.h). In [{"a":[{"b":1}]}], the outer object is an item, "a" is a member, and {"b":1} is a part.
  */
 enum { DEPTH_OF_ITEM = 1, DEPTH_OF_MEMBER = 2, DEPTH_OF_PART = 3 };
 

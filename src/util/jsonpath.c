@@ -37,7 +37,7 @@ struct jsonpath_node {
 
 struct jsonpath {
 	char *template;
-	struct jsonpath_node root; /* Its children are literals for plain text, and lists for "{…}". */
+	struct jsonpath_node root; /* Has a literal node for each plain text, and a list node for each "{...}". */
 };
 
 /* ------------------------------------------------------------------------------ parsing a template */
@@ -48,7 +48,7 @@ struct jsonpath {
 struct parser {
 	const char *at;
 	int depth;
-	bool nested;                /* True for a subexpression, which ends with the text instead of "}". */
+	bool nested;                /* True for a subexpression, which has no closing "}". */
 	struct jsonpath_node *list; /* Receives the parsed nodes. */
 };
 

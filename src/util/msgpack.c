@@ -6,8 +6,8 @@
 
 /*
  * Each row describes the formats whose first byte is in the range from `first` to `last`. `length_bytes` and `fixed`
- * apply to the byte `first`, and double with each following byte. For example, 0xcc to 0xcf are integers of 1, 2, 4 and
- * 8 bytes.
+ * are the sizes for the format `first`. The sizes double for each subsequent format in the range. For example, the
+ * formats 0xcc, 0xcd, 0xce and 0xcf are integers of 1, 2, 4 and 8 bytes.
  */
 static const struct format {
 	enum msgpack_kind kind;

@@ -180,8 +180,9 @@ static void finish(struct process *process, int status)
 }
 
 /*
- * Polls for the child's exit after the pipe for its standard output is closed. The child usually exits soon afterwards.
- * With shares_output, the child does not hold the pipe open, so polling starts at once and lasts until the child exits.
+ * Polls until the child exits. Polling starts when the pipe for the child's standard output is closed, and the child
+ * usually exits soon afterward. With shares_output, the child does not use that pipe, so the pipe closes immediately
+ * and polling continues for as long as the child runs.
  */
 static void reap(void *context)
 {

@@ -265,8 +265,8 @@ static const char *command_end(const char *text)
 }
 
 /*
- * Finds the quote that closes the one at `open`, and returns the end of the word that contains it, including any
- * punctuation after the quote. Returns NULL if there is no closing quote.
+ * `open` points to an opening quote. Returns the end of the word that contains the closing quote, including any
+ * punctuation after that quote. Returns NULL if there is no closing quote.
  */
 static const char *quotation_end(const char *open)
 {

@@ -620,8 +620,8 @@ int yaml_check_keys(const char *text, size_t length, struct err *err)
 }
 
 /*
- * Returns the line number of `path` relative to `node`, or 0. Each recursive call consumes part of the path, so aliases
- * cannot cause an endless recursion.
+ * Looks up `path`, starting at `node`, and returns the number of its line in the document. Returns 0 if the path does
+ * not exist. Each recursive call consumes part of the path, so YAML aliases cannot cause an endless recursion.
  */
 static size_t line_below(yaml_document_t *document, const yaml_node_t *node, const char *path)
 {

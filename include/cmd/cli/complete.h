@@ -67,9 +67,11 @@ void completion_release(struct completion *completion);
 #define COMPLETE_LOOKUP_MS 800
 
 /*
- * Runs the plugin when it is invoked under the name COMPLETE_FILE_NAME. `context` is set up as for cmd_dispatch. Always
- * returns 0, because kubectl discards the output after any other exit code. The process detaches from its terminal,
- * exits if it runs longer than COMPLETE_GIVE_UP_MS, and terminates any processes that credential plugins left running.
+ * complete_main is the entry point when the plugin is invoked under the name COMPLETE_FILE_NAME. `context` is set up as
+ * for cmd_dispatch. The function always returns 0, because kubectl discards the output after any other exit code.
+ *
+ * The process detaches from its terminal, and exits if it runs longer than COMPLETE_GIVE_UP_MS. It also terminates any
+ * processes that credential plugins left running.
  */
 #define COMPLETE_FILE_NAME  "kubectl_complete-consul"
 #define COMPLETE_GIVE_UP_MS 950

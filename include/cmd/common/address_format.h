@@ -5,9 +5,9 @@
 #include "util/option.h"
 
 /*
- * This enum lists the address formats. Scripts that pass the variable to an HTTP client need a URL, so that format is
- * the default. python-consul accepts only HOST:PORT, and takes the scheme from CONSUL_HTTP_SSL. Consul's Go library
- * accepts both formats.
+ * This enum lists the formats of CONSUL_HTTP_ADDR. The default is a URL, because scripts that pass the variable to an
+ * HTTP client need one. python-consul accepts only HOST:PORT, and takes the scheme from CONSUL_HTTP_SSL. Consul's Go
+ * library accepts both formats.
  */
 enum address_format { ADDRESS_FORMAT_UNSET, ADDRESS_FORMAT_URL, ADDRESS_FORMAT_HOST_PORT };
 

@@ -8,9 +8,11 @@
 #include "cmd/common/connect.h"
 
 /*
- * Reads the token of `application`, which is "NAME" or "NAMESPACE/NAME". The caller frees *ret_token with free_secret.
- * A Secret without a token is an error if `server` reports that ACLs are enabled, and yields an empty token otherwise.
- * Fails with ERR_USAGE for an invalid name, with ERR_NOT_FOUND if the Secret or its token is missing, and with
+ * Reads the token of `application`, which is "NAME" or "NAMESPACE/NAME", from its Secret. The caller frees *ret_token
+ * with free_secret. If the Secret has no token, the function fails if `server` reports that ACLs are enabled.
+ * Otherwise, it returns an empty token.
+ *
+ * Fails with ERR_USAGE for an invalid name, with ERR_NOT_FOUND if the Secret or a required token is missing, and with
  * ERR_REFUSED if the Secret belongs to another application or cluster. This function blocks.
  */
 int app_token_read(struct consul_cluster *cluster, const struct server *server, const char *application, char **ret_token,

@@ -40,14 +40,20 @@ struct change {
 	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
 	bool yes;                  /* Do not ask for confirmation. */
 	bool dry_run;
-	/* How long the change may take. The timer restarts after the prompt. Without --timeout, progress extends it. */
+	/*
+	 * The timeout of the change. The timer restarts after the confirmation prompt. Unless the user specified
+	 * --timeout, the deadline is extended whenever the change makes progress.
+	 */
 	int64_t timeout_ms;
 
 	/* This callback repeats the command's own checks after the Lease has been acquired. It may be NULL. */
 	int (*check)(void *context, struct err *err);
 	void *check_context;
 
-	/* Earlier work may have changed the cluster, so a failure says "nothing more was changed". */
+	/*
+	 * Set this if the command might already have changed the cluster. An error message then says "nothing more was
+	 * changed" instead of "nothing was changed".
+	 */
 	bool continues;
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
 	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
@@ -64,8 +70,8 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 /* ---------------------------------------------------------------------------------------------- parts, for `recover` */
 
 /*
- * This struct holds the state of one run of change_run, or of a command that uses only the parts below, such as
- * `recover`, `failover` or `uninstall`.
+ * This struct holds the state of one call of the function change_run. Commands such as `recover`, `failover` and
+ * `uninstall` also use the struct. They call the individual functions below instead of change_run.
  */
 struct change_run {
 	const struct cmd_context *context;
@@ -107,8 +113,8 @@ bool change_has_timeout(const struct change_run *run);
 void change_renew_clock(struct change_run *run, int64_t more_ms);
 
 /*
- * These functions acquire and release the Lease. If the caller of the run already holds the Lease, change_take_lease
- * only verifies that it is still held, and change_give_lease_back does nothing.
+ * These functions acquire and release the Lease. If the Lease was already held before change_take_lease was called,
+ * change_take_lease only verifies that it is still held, and change_give_lease_back does not release it.
  */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);

@@ -7,12 +7,13 @@
 #include "util/err.h"
 
 /*
- * Observes the cluster of connect_open, and selects the server named `pod`. If `pod` is NULL, selects the leader, or
- * otherwise the first server that responds. A server whose pod is terminating is the last choice.
+ * Observes the cluster that -n and --name select (see connect_open), and chooses the server named `pod`. If `pod` is
+ * NULL, chooses the leader, or otherwise the first server that responds. A server whose pod is terminating is the last
+ * choice.
  *
  * *ret_server is borrowed from *ret_state. The caller initializes the state with CLUSTER_STATE_INIT, and releases it
  * even after a failure. Fails with ERR_NOT_FOUND if there is no such pod, and with ERR_UNAVAILABLE if no server
- * responds. A server selected with `pod` does not have to respond, but the function fails with ERR_UNAVAILABLE if its
+ * responds. A server chosen with `pod` does not have to respond, but the function fails with ERR_UNAVAILABLE if its
  * container is not running. Blocks for at most --timeout, or 15 seconds by default.
  */
 int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,

@@ -15,8 +15,9 @@
 #include "util/str.h"
 
 /*
- * Adds the notes about the owner that the user should read before confirming a change with this goal. May read the Helm
- * release. Fails if it is interrupted, or if the cluster cannot be observed.
+ * Adds to `lines` the notes that the user should read before confirming a change with this goal. The notes concern the
+ * owner, which is the tool that manages the servers, such as Helm. The function might read the Helm release. Fails if
+ * it is interrupted, or if the cluster cannot be observed.
  */
 int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
 		struct strv *lines, struct err *err) __attribute__((warn_unused_result));
@@ -41,8 +42,9 @@ void owner_print(const struct strv *lines, FILE *file, const struct term *term);
 bool owner_is_other(const struct cluster_state *state);
 
 /*
- * Warns that the owner, such as Argo CD or Flux, will revert this change. The warning is for clusters whose objects
- * `deploy` generated and the owner applies. Prints nothing if there is no owner.
+ * Warns that the tool that manages the cluster (the owner), such as Argo CD or Flux, will revert this change. Use this
+ * function if `deploy` generated the cluster's manifests and that tool applies them. Prints nothing if there is no
+ * owner.
  */
 void owner_warn(const struct cmd_context *context, const struct owner *owner);
 

@@ -14,11 +14,15 @@
 #include "util/err.h"
 
 struct deploy_wait_options {
-	int64_t deadline_ms; /* Whenever the servers make progress, it is extended to now + cluster->idle_ms. */
+	int64_t deadline_ms; /* Extended to now + cluster->idle_ms whenever the servers make progress. */
 	bool acls;           /* Set up ACLs once there is a leader (consul/security/acl.h). */
 	bool reset_acls;     /* Reset the ACL bootstrap if the bootstrap token was lost. */
-	bool exists;         /* The cluster existed before this run, so a failed ACL setup may be only a warning. */
-	enum finding_id omitted; /* The finding to omit, as in struct health_screen_options. */
+	/*
+	 * The StatefulSet already existed. If the servers are ready and reset_acls is false, a failed ACL setup then
+	 * only causes a warning.
+	 */
+	bool exists;
+	enum finding_id omitted; /* A finding to omit from the health report, because deploy reports it separately. */
 };
 
 /*

@@ -65,7 +65,10 @@ char *change_screen_event(const struct reconcile_event *event);
  */
 char *change_screen_done(const struct reconcile_event *event);
 
-/* This struct holds the current step and wait, which change_screen_now formats as the progress block. */
+/*
+ * This struct holds the current step and what the run is waiting for. change_screen_now formats it as the progress
+ * block.
+ */
 struct change_now {
 	const char *title;   /* For example "scale 5 in namespace consul". */
 	const char *step;    /* The step's line from change_screen_event, or NULL if no step is running. */

@@ -45,8 +45,8 @@ void failover_screen_times(const struct drill_round *rounds, size_t count, bool 
 char *failover_screen_probe(const struct kv_probe_result *probe);
 
 /*
- * Appends a summary after a failure: which server crashed, when it crashed, and which events have not happened yet.
- * Appends nothing if no server was crashed, or if the round has already finished.
+ * Appends a summary of a drill that ended with an error: which server crashed, when it crashed, and which recovery
+ * events have not been observed yet. Appends nothing if no server was crashed, or if the round has already finished.
  */
 void failover_screen_left(const struct drill *drill, const struct term *term, struct buf *out);
 

@@ -13,8 +13,8 @@
 #include "util/term.h"
 
 /*
- * Appends the cluster's state, and each server's Raft state, its role in the recovery, and the reason for that role.
- * Appends nothing if the recovery lists no servers.
+ * Appends the cluster's state. For each server, also appends its Raft state, its role in the recovery, and the reason
+ * for that role. Appends nothing if the recovery lists no servers.
  */
 void recover_screen_servers(const struct recovery_observation *observation, const struct term *term, struct buf *out);
 

@@ -14,7 +14,7 @@ enum { ACL_RIGHTS_MAX = 64 };
 
 struct acl_right {
 	const char *resource; /* "service", "node", "key", "session" */
-	const char *name;     /* The resource's name. The empty name is matched only by an ACL rule for the empty prefix. */
+	const char *name;     /* The resource's name. Use "" to test for an ACL rule with the empty prefix. */
 	const char *access;   /* "read", "write" */
 	bool is_granted;      /* Output: whether the token has the permission. */
 };

@@ -29,7 +29,10 @@ struct pod_command cli_command(const struct server *server, const char *token, c
 int cli_write_environment(struct kube_client *client, const struct server *server, const struct access *access,
                           int64_t deadline_ms, char **ret_path, struct err *err) __attribute__((warn_unused_result));
 
-/* Removes the file that cli_write_environment wrote, in case the shell did not start. Errors are ignored. */
+/*
+ * Removes the file that cli_write_environment wrote. The shell normally removes the file itself, so this is needed only
+ * if the shell did not start. Errors are ignored.
+ */
 void cli_remove_environment(struct kube_client *client, const struct server *server, const char *path,
                             int64_t deadline_ms);
 

@@ -2,15 +2,18 @@
  * consul/agent/crash.h - kills a server's process to simulate a crash, so the server does not leave the cluster. This
  * uses exec and requires a shell in the image.
  *
- * If the `consul agent` process in the container is PID 1, it receives SIGQUIT. The kernel ignores a SIGKILL sent to
- * PID 1 from inside the container, and Go exits with status 2 on SIGQUIT. Otherwise the process receives SIGKILL. This
- * is the case under dumb-init or tini, and with a shared process namespace, where the cgroup identifies the container.
- * The kubelet restarts the container with the same address. The exec session may be cut off when the container stops.
+ * If the `consul agent` process is PID 1 in the container, it receives SIGQUIT, on which Go exits with status 2.
+ * SIGKILL cannot be used, because the kernel ignores a SIGKILL sent to PID 1 from inside the container. If the process
+ * is not PID 1, it receives SIGKILL. This is the case under dumb-init or tini, and with a shared process namespace. In
+ * a shared namespace, the script finds the container's own process by its cgroup.
+ *
+ * The kubelet restarts the container with the same address. The exec session might be cut off when the container stops.
  * This is not a failure if the script has already reported that it is sending the signal.
  *
- * The same exec session can first write a raft/peers.json, so that no file is left behind if the plugin is killed. The
- * file is removed again if the process is still running after 5 s. The file is readable by all users, because exec may
- * run as a different user than Consul. Consul can delete the file because it has write permission on the directory.
+ * The script can write a raft/peers.json before it sends the signal. Both happen in one exec session, so that an
+ * interruption of the plugin cannot leave the file behind on a running server. The file is removed again if the process
+ * is still running after 5 s. The file is readable by all users, because exec might run as a different user than
+ * Consul. Consul can delete the file because it has write permission on the directory.
  *
  * The container's termination message states that the container was stopped on purpose, so `health` does not look for a
  * cause.
@@ -18,7 +21,7 @@
  * If there is no peers.json to write, a server that already has such a file is not killed, because the server would
  * read the file when it restarts.
  *
- * This was tested in Kubernetes with Consul 1.8.7: as PID 1, under `sh -c 'consul agent … & wait'`, and with
+ * This was tested in Kubernetes with Consul 1.8.7: as PID 1, under `sh -c 'consul agent ... & wait'`, and with
  * shareProcessNamespace next to another agent. The process exited after 40 to 170 ms.
  *
  * RBAC: get (and create) on pods/exec.

@@ -29,7 +29,7 @@ struct agent_call {
 	const struct server *server; /* The target server, for agent_call_all. */
 	enum kube_method method;
 	const char *path;               /* For example "/v1/acl/bootstrap". If NULL, agent_call_all skips the call. */
-	const char *body;               /* The body (secret), or NULL. */
+	const char *body;               /* The request body, or NULL. It can contain secrets. */
 	const char *token;              /* The token (secret). "" sends no token, and NULL uses the token in access. */
 	struct agent_endpoint endpoint; /* If the port is 0, the server's configured endpoint is used. */
 

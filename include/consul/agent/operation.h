@@ -36,8 +36,8 @@ struct operation {
 };
 
 /*
- * The minimum time that must remain before the deadline to send an operation through the tunnel, or to try the other
- * transport after a failure. A first attempt through exec has no such minimum.
+ * An operation is sent through the tunnel only if at least this much time remains before the deadline. The same minimum
+ * applies to trying the other transport after a failure. It does not apply to a first attempt through exec.
  */
 #define OPERATION_SEND_MS 200
 

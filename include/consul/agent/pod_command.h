@@ -69,9 +69,10 @@ int pod_run_all(struct kube_client *client, struct pod_command *commands, size_t
 		struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Wraps a script in a subshell so that it runs to completion. Use this for a script that would leave a file behind if
- * it were interrupted. When the connection closes, containerd 2.1 kills the command (SIGKILL), but not its child
- * processes. The trailing `exit` is needed because some shells run a final subshell without starting a child process.
+ * Wraps a script in a subshell, so that the script runs to completion even if the connection closes. Use this for a
+ * script that would leave a file behind if it were interrupted. When the connection closes, containerd 2.1 kills the
+ * command (SIGKILL), but not its child processes, such as the subshell. The trailing `exit` forces the shell to start a
+ * child process. Without it, some shells would run the subshell in their own process.
  */
 #define POD_SCRIPT_TO_ITS_END(script) "(" script "); exit"
 

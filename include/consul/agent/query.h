@@ -28,13 +28,19 @@ struct query_target {
 	const struct kube_container *container;
 	const struct agent_settings *agent;
 	/*
-	 * The plain HTTP port that an HTTPS agent also has on its loopback address, or 0. `agent` does not list this
-	 * port.
+	 * The plain HTTP port on the agent's loopback address, or 0 if it is unknown. Servers that deploy created
+	 * listen on this port even with TLS, although their settings in `agent` do not show it.
 	 */
 	uint16_t plain_port;
-	/* Whether to read view.mesh. It is needed only if the server is the leader and the service mesh is enabled. */
+	/*
+	 * Whether to read the service mesh's root CAs into view.mesh. They are needed only if the server is the leader
+	 * and the service mesh is enabled.
+	 */
 	bool wants_mesh;
-	/* Whether the mesh is probably enabled, so that query_mesh may be sent before the server confirms it. */
+	/*
+	 * Whether the service mesh is probably enabled. If so, query_mesh can be sent before the server has reported
+	 * that the mesh is enabled.
+	 */
 	bool expects_mesh;
 	/* The view is the output. Each of its parts (members, peers, self) is either known or has an err. */
 	struct agent_view *view;
@@ -67,10 +73,10 @@ struct query_group {
 	size_t count;
 	const struct access *access;
 	int64_t deadline_ms;
-	int64_t again_ms; /* The deadline for retrying servers that do not know the token. */
+	int64_t again_ms; /* The deadline for querying servers again after they did not recognize the ACL token. */
 	/*
-	 * Stores the token in access, and is called while the tunnels are opening. It may block, and must fail only
-	 * when interrupted. NULL if access already has the token.
+	 * This callback finds the ACL token and stores it in `access`. It is called while the tunnels are opening. It
+	 * can block, and must fail only when interrupted. Set it to NULL if `access` already has the token.
 	 */
 	int (*find_token)(void *context, struct err *err);
 	void *context;

@@ -26,8 +26,9 @@ struct query_question {
 	query_decode_fn *decode_json;
 	query_decode_fn *decode_text;
 	/*
-	 * Whether the query needs a leader. Such a query blocks for seconds without one, so it is abandoned if the
-	 * `self` query reports no leader.
+	 * Whether the query needs a leader. Without a leader, such a query blocks for several seconds. The plugin
+	 * therefore stops waiting for it as soon as the server's response to /v1/agent/self shows that there is no
+	 * leader.
 	 */
 	bool needs_leader;
 	size_t err_offset;         /* The offset of the query's err in struct agent_view. */
@@ -40,7 +41,7 @@ extern const struct query_question query_questions[QUERY_QUESTIONS];
 /*
  * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
  * and its version supports the query (query_has_autopilot). If the target has `in_one_trip` set, the query is sent to
- * every server, before the leader is known.
+ * every server without waiting to learn which one is the leader. This saves a round trip.
  */
 extern const struct query_question query_autopilot;
 bool query_has_autopilot(const struct agent_view *view);

@@ -1,9 +1,10 @@
 /*
  * consul/backup/hand_edits.h - preserves the user's manual edits to the snapshot CronJob. This code sends no requests.
  *
- * Server-side apply normally preserves fields that users add. It does not if the plugin sets the same field, or if a
- * container moves to another list. The container that saves the snapshot moves, because it is an init container only
- * while the schedule has a remote.
+ * Server-side apply normally preserves fields that users add. However, an edit is lost if the plugin sets the same
+ * field, or if the edited container moves between initContainers and containers. The container that saves the snapshot
+ * makes such a move when remote storage is added or removed, because it is an init container only in a schedule with
+ * remote storage.
  */
 #ifndef CONSUL_BACKUP_HAND_EDITS_H
 #define CONSUL_BACKUP_HAND_EDITS_H
@@ -13,8 +14,9 @@
 #include <cjson/cJSON.h>
 
 /*
- * This field manager owns the user's edits to a container after the container has moved between initContainers and
- * containers. If the plugin's usual field manager owned them, its next apply would remove them.
+ * A schedule change can move the container that saves the snapshot between initContainers and containers. The plugin
+ * then reapplies the user's edits to that container under this field manager. If the plugin used its usual field
+ * manager, its next apply would remove the edits.
  */
 #define HAND_EDITS_MANAGER "kubectl-consul-hand-edits"
 

@@ -14,7 +14,7 @@
 struct job_access {
 	cJSON *environment;
 	cJSON *files;         /* The files to mount, or NULL. */
-	/* Whether the CA is in no Secret or ConfigMap. If so, the caller must call job_access_add_authority. */
+	/* True if no Secret or ConfigMap contains the CA. The caller must then call job_access_add_authority. */
 	bool lacks_authority;
 };
 

@@ -18,8 +18,9 @@ struct rehearsal {
 	uint64_t peak_bytes; /* The server's peak resident memory, or 0 if it is unknown. */
 	struct snapshot_info restored;
 	/*
-	 * Whether the server removed nodes before the restored data was counted. A leader removes the nodes that are
-	 * missing from gossip.
+	 * Whether the test server removed nodes from the catalog before the restored data was counted. This can make
+	 * the counts lower than in the snapshot, and happens because a leader removes the nodes that are not gossip
+	 * members.
 	 */
 	bool has_removed_nodes;
 };

@@ -5,9 +5,9 @@
 #include "util/err.h"
 
 /*
- * Validates a remote, which is "NAME:PATH" or a connection string such as ":s3,env_auth:PATH". Every user who can list
- * pods can read the remote, so it may contain only settings that are known not to be secret. Fails with ERR_USAGE and a
- * message that mentions `option`. NULL and "" are accepted.
+ * Validates an rclone remote, which is "NAME:PATH" or a connection string such as ":s3,env_auth:PATH". The string is
+ * visible to every user who can list pods, so it must contain only settings that are known not to be secret. Fails with
+ * ERR_USAGE and a message that mentions `option`. NULL and "" are accepted.
  */
 int remote_name_check(const char *remote, const char *option, struct err *err) __attribute__((warn_unused_result));
 

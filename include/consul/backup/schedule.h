@@ -29,7 +29,7 @@ struct schedule_request {
 	bool says_period[KEEP_PERIODS];
 	int64_t max_holds;
 	bool says_max_holds;
-	bool is_of_file; /* Whether the request comes from a values file, which every deploy applies again. */
+	bool is_of_file; /* The request comes from a values file, so it is repeated on every deploy. */
 };
 
 /* Returns the API path of the object whose name is the cluster's name plus `suffix`. The caller frees the result. */
@@ -47,7 +47,10 @@ int schedule_read_object(const struct consul_cluster *cluster, const char *path,
 int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns true if `last` is the copy that `uninstall` kept, and false for a CronJob or NULL. */
+/*
+ * Returns true if `last`, a result of schedule_read_last, is the copy of the CronJob that `uninstall` saved. Returns
+ * false for an existing CronJob or NULL.
+ */
 bool schedule_is_removed(const cJSON *last);
 
 /*
@@ -64,9 +67,10 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Releases the held snapshots whose file names have a time up to time_s. `present` describes the cluster's current
- * data, and is NULL if that is unknown. If the next snapshot shows a data loss compared with `present`, the jobs hold
- * the released snapshots again.
+ * Allows the snapshot jobs to delete held snapshots again. A held snapshot is an older snapshot that the jobs keep
+ * because they detected a data loss. The release covers the snapshots whose file names have a time up to time_s.
+ * `present` describes the cluster's current data, and is NULL if that is unknown. If the next snapshot shows a data
+ * loss compared with `present`, the jobs hold the released snapshots again.
  *
  * The release is stored in an annotation, as "TIME" or "TIME MEASURED_AT KEYS SERVICES TOKENS INDEX BYTES". The scripts
  * of earlier plugin versions compare the annotation with times as text, so they ignore the additional fields.
@@ -74,12 +78,15 @@ int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, stru
 int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
 			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Returns the time up to which held snapshots are released according to a job's pod template, or 0 if none are. */
+/*
+ * Reads the annotation that schedule_release_until sets in a job's pod template, and returns its time. Held snapshots
+ * up to that time are no longer protected from automatic deletion. Returns 0 if no snapshots were released.
+ */
 int64_t schedule_released_until(const cJSON *template);
 
 /*
- * Computes the CPU and memory resources for snapshot pods, using snapshot_resources with the namespace's ResourceQuotas
- * and LimitRanges. Fails only when interrupted.
+ * Reads the namespace's ResourceQuotas and LimitRanges, and passes them to snapshot_resources to compute the CPU and
+ * memory requests and limits for snapshot pods. Fails only when interrupted.
  */
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
@@ -102,8 +109,8 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 
 /*
  * Builds the schedule's objects, with their API paths and live state filled in. Settings that the request does not
- * specify keep their current values. `servers` must contain `set`, `image`, `acls` and the connection settings, and may
- * contain the series for a new schedule.
+ * specify keep their current values. `servers` must contain `set`, `image`, `acls` and the connection settings.
+ * `servers.series` is optional: it is the ID that a new schedule uses in its file names, instead of a random ID.
  */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
 		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)

@@ -33,15 +33,15 @@ struct stored_snapshot {
 	char *name;
 	char *cluster;
 	char series[STORED_SERIES_LENGTH + 1]; /* Empty if the name has no series. */
-	int64_t saved_at; /* The time inside the file if it was read, and otherwise named_at. */
+	int64_t saved_at; /* The time recorded in the snapshot, or named_at if the file was not read. */
 	int64_t named_at; /* The time in the file name. */
 	uint64_t bytes;
 	int64_t numbers[STORED_NUMBERS]; /* Each is -1 if it is unknown. */
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *held_because;              /* The reason for the hold, such as "keys went from 100 to 0", or NULL. */
 	/*
-	 * The data loss for which this snapshot would be held if --max-holds had not been reached, or NULL if there is
-	 * no such loss.
+	 * A suspected data loss that would normally protect ("hold") this snapshot from automatic deletion. The
+	 * snapshot is not held, because the limit --max-holds was reached. NULL if there is no such loss.
 	 */
 	char *unheld_loss;
 	bool is_verified;
@@ -55,17 +55,17 @@ struct stored_list {
 };
 
 /*
- * Adds the snapshots in `listing`, which is the output of the shell function `judge`
- * (src/consul/manifest/scripts/retention.sh). Other files are ignored. A line "saved NAME SECONDS" sets saved_at for
- * each copy of that snapshot that is already in the list.
+ * Parses `listing`, and adds its snapshots to the list. `listing` is the output of the shell function `judge`
+ * (src/consul/manifest/scripts/retention.sh). Lines about files other than snapshots are ignored. A line "saved NAME
+ * SECONDS" sets saved_at in each existing list entry for the snapshot NAME.
  */
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote);
 void stored_list_release(struct stored_list *list);
 
 /*
- * Returns true if `later` was saved after the data loss for which `earlier` is held had begun. That is assumed if both
- * snapshots are held for the same reason, and `later` has over 10% fewer keys, service instances or tokens than
- * `earlier`.
+ * Returns true if `later` appears to have been saved during or after the data loss that caused `earlier` to be held
+ * (kept from deletion). This is assumed if both snapshots are held for the same reason, and the number of keys, service
+ * instances or tokens has dropped by more than 10% from `earlier` to `later`.
  */
 bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later);
 

@@ -1,13 +1,14 @@
 /*
- * consul/backup/temporary_pod.h - manages a pod that exists only while one command runs, and calls the snapshot scripts
- * in it.
+ * consul/backup/temporary_pod.h - manages a pod that exists only while one plugin command runs, and calls the snapshot
+ * scripts in that pod.
  *
- * An exec connection stays open while the pod is needed. If the plugin is killed, that connection closes, so the pod
- * exits, and Kubernetes deletes the pod together with its Job. If the user is not allowed to create Jobs, a plain pod
- * is created. That pod exits in the same way, but remains listed, without any data.
+ * The plugin keeps an exec connection open for as long as it needs the pod. If the plugin is killed, the connection
+ * closes and the pod exits. The pod normally belongs to a Job, and Kubernetes then deletes both. If the user is not
+ * allowed to create Jobs, the plugin creates a plain pod instead. That pod exits in the same way. Kubernetes does not
+ * delete it, but it holds no data.
  *
- * The required RBAC permissions are pods/exec, and either create and delete on jobs (batch) with list on pods, or
- * create, get and delete on pods.
+ * The user needs RBAC permission for pods/exec. To use a Job, the user also needs create and delete on jobs (batch),
+ * and list on pods. To use a plain pod, the user needs create, get and delete on pods.
  */
 #ifndef CONSUL_BACKUP_TEMPORARY_POD_H
 #define CONSUL_BACKUP_TEMPORARY_POD_H
@@ -24,7 +25,7 @@
 struct temporary_pod {
 	struct consul_cluster *cluster;
 	int64_t deadline_ms;  /* The deadline for all operations on the pod. */
-	struct server server; /* The pod and its container. The agent is the temporary Consul server. */
+	struct server server; /* The pod and its container. `agent` refers to the server of a test restore. */
 	char *path;           /* The API path of the Job or the pod, or NULL if there is none. */
 	bool is_job;
 	struct kube_exec hold;
@@ -44,15 +45,17 @@ int temporary_pod_open(struct temporary_pod *pod, const cJSON *template, enum sn
 struct pod_command temporary_pod_command(const struct temporary_pod *pod, const char *function, const char *argument);
 
 /*
- * Runs a line of shell code, which may call those shell functions and must not contain untrusted input. On success,
- * *ret_output is a new string with the standard output. On failure, err contains the script's error message.
+ * Runs a line of shell code in the pod. The line can call the pod's shell functions (see temporary_pod_command), and
+ * must not contain untrusted input. On success, *ret_output is a new string with the standard output. On failure, err
+ * contains the script's error message.
  */
 int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Returns the reason why the pod's container terminated, such as "OOMKilled", or NULL if it is still running or the
- * reason is unknown. The caller frees the result. The function also closes the connection that keeps the pod running.
+ * Closes the exec connection that keeps the pod running, and reads the pod's status. Returns the reason why the
+ * container terminated, such as "OOMKilled". Returns NULL if the container is still running or the reason is unknown.
+ * The caller frees the result.
  */
 char *temporary_pod_end(struct temporary_pod *pod) __attribute__((warn_unused_result));
 

@@ -16,14 +16,18 @@
 enum agent_choice { AGENT_CHOICE_AUTO, AGENT_CHOICE_YES, AGENT_CHOICE_NO };
 
 struct agent_choices {
-	enum agent_choice keep_registrations; /* By default, new agents get the hostPath volume if the namespace admits it. */
+	/*
+	 * Whether to keep registrations on a hostPath volume. By default, new agents do so if the namespace admits such
+	 * a volume.
+	 */
+	enum agent_choice keep_registrations;
 	enum agent_choice host_port;          /* New agents have no host port by default. */
 };
 
 /*
- * Returns the YAML manifest of the client agents for the servers in set, and reports through progress how applying it
- * affects applications. Fails with ERR_REFUSED if the namespace does not admit a feature that the user has requested.
- * The function blocks, and changes nothing.
+ * Returns the YAML manifest of the client agents for the servers in the StatefulSet `set`. Notes about the manifest's
+ * effects on applications are sent to `progress`. Fails with ERR_REFUSED if the namespace does not admit a feature that
+ * the user has requested. The function blocks, and changes nothing.
  */
 int agents_manifest_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
 			 struct agent_choices choices, const struct progress *progress, char **ret_text, struct err *err)

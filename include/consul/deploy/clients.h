@@ -18,14 +18,15 @@
 enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
 
 /*
- * Returns the YAML for this kind of client (consul/manifest/clients.h). The text contains no secrets. The function
- * creates the Secret that the text refers to (consul/security/client_credentials.h), and makes running client agents
- * load a renewed certificate (consul/security/client_agents.h). It blocks, and changes no server. In a dry run, it only
- * sets *progress->would_write to indicate whether a Secret is needed.
+ * Produces the YAML for this kind of client (consul/manifest/clients.h) in *ret_text. The YAML contains no secrets. The
+ * function creates the Secret that the YAML refers to (consul/security/client_credentials.h), and makes running client
+ * agents load a renewed certificate (consul/security/client_agents.h). It blocks, and changes no server. A dry run
+ * writes nothing, and sets *progress->would_write if a Secret is needed.
  *
- * From request, the function uses connection, namespace_name, name, now_s, and authority if the user holds the CA's
- * key. Fails with ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy did not create the
- * cluster, or if the client needs the service mesh or the CA's key and the cluster does not have it.
+ * The function uses these fields of `request`: connection, namespace_name, name and now_s. It also uses `authority` if
+ * the user holds the CA's key. Fails with ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy
+ * did not create the cluster, or if the cluster lacks something that the client needs: the service mesh or the CA's
+ * key.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
 		 struct agent_choices choices, const struct cluster_state *state, struct access *access,

@@ -32,8 +32,8 @@ struct deploy_ops {
 	/* The operations in this group do not change the cluster's objects. */
 	int (*read)(void *context, const struct deploy_request *request, struct deploy_existing *ret, struct err *err);
 	/*
-	 * Sends the changes to a live cluster's existing objects as a server-side dry run. Also plans the objects of
-	 * the snapshot schedule.
+	 * If the cluster is live, tests the changes to its existing objects with a server-side dry run. Also plans the
+	 * objects of the snapshot schedule.
 	 */
 	int (*test)(void *context, struct deploy_round *round, struct err *err);
 	/*
@@ -43,8 +43,9 @@ struct deploy_ops {
 	int (*observe)(void *context, unsigned wants, struct cluster_state *ret, struct err *err);
 	int (*can_expand)(void *context, const char *claim, const char *size, bool *ret_can, struct err *err);
 	/*
-	 * Adds two things to the observed servers: their registered services, and the problems that would keep a new
-	 * pod from starting. Also checks whether new volumes can be provisioned.
+	 * Completes the observation in `round`. Reads the services that are registered on the servers, and looks for
+	 * problems that would keep a new pod from starting. If volumes will be replaced, also checks whether new
+	 * volumes can be provisioned.
 	 */
 	int (*inspect)(void *context, struct deploy_round *round, struct err *err);
 	/* Prints the warnings, and runs the preflight checks for all stages. */
@@ -63,24 +64,27 @@ struct deploy_ops {
 	 */
 	int (*apply)(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err);
 	int (*apply_set)(void *context, struct deploy_objects *objects, struct err *err);
-	/* Writes the record ConfigMap. A failure only causes a warning, unless is_required is true. */
+	/*
+	 * Writes the ConfigMap NAME-record, which keeps a copy of the cluster's settings
+	 * (consul/deploy/record_configmap.h). A failure only causes a warning, unless is_required is true.
+	 */
 	int (*record)(void *context, bool is_required, struct err *err);
 	/* Replaces the outdated pods (GOAL_ROLLOUT) of the StatefulSet that the stage has applied. */
 	int (*replace_pods)(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err);
 	int (*pursue)(void *context, const struct goal *goal, struct err *err);
 	/*
-	 * Waits until all servers are voters, and sets up ACLs. For a stage without is_final, a missing quorum after
-	 * the wait is an error, so that the next stage does not start.
+	 * Waits until all servers are voters, and sets up ACLs. If stage->is_final is false, also fails if the
+	 * cluster's health is CRITICAL or UNKNOWN after the wait, so that the next stage does not start.
 	 */
 	int (*wait)(void *context, const struct deploy_round *round, const struct deploy_stage *stage, struct err *err);
-	/* Performs a stage that is a single operation. */
+	/* Performs each stage that has no dedicated callback, such as STAGE_CERTIFICATE and STAGE_SCHEDULE. */
 	int (*perform)(void *context, struct deploy_round *round, const struct deploy_stage *stage, struct err *err);
 };
 
 /*
- * Observes the cluster and computes a plan. With is_patient, repeats this for a limited time while the plan is refused
- * for a reason that may be transient. The contents of round are replaced, and the caller releases round even after a
- * failure.
+ * Observes the cluster and computes a plan. If is_patient is true and the plan is refused for a reason that may be
+ * temporary, tries again for up to RECONCILE_GRACE_MS. The result replaces the contents of round. The caller releases
+ * round even after a failure.
  */
 int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *request, const struct deploy_history *history,
 		   bool is_patient, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));

@@ -5,11 +5,14 @@
 #include "consul/deploy/request.h"
 #include "kube/apply/apply.h"
 
-/* A source provides the objects. It is either the API server or the simulated cluster of the tests. */
+/*
+ * This struct is the interface through which a deploy reads the existing Kubernetes objects. It is backed by the API
+ * server or, in tests, by a simulated cluster.
+ */
 struct deploy_source {
 	/* Sends the GET requests at the same time. Each call gets its own result. Fails only when interrupted. */
 	int (*get)(const struct deploy_source *source, struct kube_call *calls, size_t count, struct err *err);
-	struct kube_client *client; /* Also used to look up API versions; may be NULL. */
+	struct kube_client *client; /* The client for `get`, and for looking up API versions. May be NULL. */
 	int64_t deadline_ms;
 	void *context;
 };
@@ -17,14 +20,14 @@ struct deploy_source {
 struct deploy_source deploy_source_kube(struct kube_client *client, int64_t deadline_ms);
 
 struct deploy_secret {
-	bool known; /* The user has permission to read the Secret. */
+	bool known; /* True if the user was allowed to check whether the Secret exists. */
 	bool there;
 };
 
 enum deploy_state {
-	DEPLOY_NEW,      /* No earlier cluster is described, or its pods and data were deleted. */
+	DEPLOY_NEW,      /* An earlier cluster left no record, revision or pod, or its pods and data were deleted. */
 	DEPLOY_LIVE,     /* The StatefulSet exists. */
-	DEPLOY_STOPPED,  /* The StatefulSet was deleted, and its data exists or cannot be checked. */
+	DEPLOY_STOPPED,  /* The StatefulSet and its pods were deleted. Its PVCs remain, or cannot be listed. */
 	DEPLOY_ORPHANED, /* The StatefulSet was deleted, and its pods still exist. */
 };
 
@@ -64,13 +67,14 @@ struct deploy_existing {
 	 * later.
 	 */
 	bool has_token_file;
-	bool gets_token_file;     /* Whether STAGE_TOKEN_FILE can add that key, if it is missing, before any server restarts. */
+	bool gets_token_file;     /* STAGE_TOKEN_FILE can still add that key before any server restarts. */
 	bool serves_recovery;     /* NAME-acl contains a recovery token */
 	bool stores_recovery;     /* NAME-acl-bootstrap contains a recovery token */
 	struct key_pair authority_pair;   /* From NAME-ca. */
 	char *bundle, *certificate, *key; /* From the TLS Secret that the servers will use. */
 	cJSON *tls_object;                /* The metadata of that Secret. */
-	const char *renewer;              /* The tool that renews that Secret (static), or NULL if the plugin does. */
+	/* The tool that renews the TLS Secret (a static string), or NULL if the plugin does. */
+	const char *renewer;
 	struct {
 		char *name, *bundle, *certificate;
 	} mounted;                /* The TLS Secret that the servers use now, if they are about to switch to another one. */
@@ -84,7 +88,7 @@ struct deploy_existing {
 	struct deploy_data data;
 	cJSON *former_claim; /* The deleted StatefulSet's PVC template, without the changes in the request. */
 	int64_t stopped_s;   /* For DEPLOY_STOPPED, when the servers stopped, in seconds since 1970, or 0 if that is unknown. */
-	bool has_old_pods;   /* The remaining pods may have a different template than set. */
+	bool has_old_pods;   /* The remaining pods may have a different pod template than `set`. */
 	bool known_by_pod;   /* `set` was rebuilt from a remaining pod, so only its image and configuration are known. */
 
 	/* For a rollback, this is the ControllerRevision to restore. */
@@ -118,7 +122,10 @@ int deploy_assume_new(struct kube_client *client, const struct deploy_request *r
 
 void deploy_existing_release(struct deploy_existing *existing);
 
-/* Returns whether servers may be running. Servers with new settings must be able to work with them. */
+/*
+ * Returns whether servers of this cluster might still be running. If so, any new settings must be compatible with those
+ * servers.
+ */
 static inline bool deploy_has_servers(const struct deploy_existing *existing)
 {
 	return existing->state == DEPLOY_LIVE || existing->state == DEPLOY_ORPHANED;

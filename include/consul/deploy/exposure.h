@@ -8,7 +8,11 @@
 #include "consul/deploy/wanted.h"
 #include "consul/model/cluster_state.h"
 
-/* Adds a warning if the settings expose servers that accept requests without a token, or if NetworkPolicies block the access. */
+/*
+ * Adds a warning if the settings expose the servers through a node port, an Ingress or service.type, and the servers
+ * accept requests without a token. Also adds a warning if the cluster's own NetworkPolicy would block the connections
+ * through the node port or the Ingress.
+ */
 void exposure_warn(const struct manifest_settings *settings, const struct deploy_existing *existing, struct strv *warnings);
 
 /*
@@ -21,7 +25,7 @@ bool exposure_opens_access(const struct manifest_settings *settings, const struc
 struct exposure_observed {
 	const cJSON *client_service, *ui_service, *ingress;
 	bool lacks_ingress_secret;   /* The Secret with the certificate for the Ingress does not exist. */
-	const struct server *server; /* A ready server, whose node address is used as the example for all nodes. */
+	const struct server *server; /* A ready server. Its node's address is shown as an example. */
 };
 
 /*

@@ -15,8 +15,8 @@
 #include "kube/rest/client.h"
 
 /*
- * The files are listed in the order in which they are replaced, so that the directory is usable after each step. For
- * the same reason, the certificate and its private key share a file.
+ * The files are replaced one at a time, in the order of this enum. This order keeps the directory usable after each
+ * replacement. The certificate and its private key are in one file, so that they are always replaced together.
  */
 enum machine_file { MACHINE_FILE_CA, MACHINE_FILE_CERTIFICATE, MACHINE_FILE_SECRETS, MACHINE_FILE_CONFIG, MACHINE_FILES };
 

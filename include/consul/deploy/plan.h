@@ -15,8 +15,8 @@
 /* The stages run in this order. Each comment gives the reason for the position of its stage. */
 enum deploy_stage_kind {
 	/*
-	 * The certificate is requested first, because no pod starts without it, and it can be checked only after it has
-	 * been issued.
+	 * The certificate is requested from the issuer first, because no pod starts without the certificate. Also, the
+	 * certificate cannot be checked until it has been issued.
 	 */
 	STAGE_ISSUER,
 	/*
@@ -31,7 +31,10 @@ enum deploy_stage_kind {
 	 * expansion does not stop any server.
 	 */
 	STAGE_EXPAND,
-	/* Kubernetes cannot change a PVC template. The StatefulSet is deleted without its pods, and STAGE_RECREATE follows. */
+	/*
+	 * Kubernetes does not allow changes to a StatefulSet's PVC template. This stage therefore deletes the
+	 * StatefulSet but keeps its pods. STAGE_RECREATE then creates the StatefulSet with the new PVC template.
+	 */
 	STAGE_DELETE_SET,
 	/*
 	 * Volumes are replaced before the rollouts, while all servers still have the same settings. Earlier stages have
@@ -39,9 +42,10 @@ enum deploy_stage_kind {
 	 */
 	STAGE_VOLUMES,
 	/*
-	 * This stage changes the DNS names and addresses in the server certificate. It precedes STAGE_OBJECTS, which
-	 * overwrites the values stored on the StatefulSet: only those old values show which names to remove. If the
-	 * StatefulSet exists, this stage also renews a server certificate that expires soon.
+	 * This stage changes the DNS names and addresses in the server certificate. It must precede STAGE_OBJECTS,
+	 * because that stage overwrites the values stored on the StatefulSet. The old values are needed to determine
+	 * which names to remove. If the StatefulSet exists, this stage also renews a server certificate that expires
+	 * soon.
 	 */
 	STAGE_CERTIFICATE,
 	/*
@@ -49,25 +53,36 @@ enum deploy_stage_kind {
 	 * precedes the rollouts, because a new pod template may mount that key.
 	 */
 	STAGE_TOKEN_FILE,
-	/* The servers need their tokens before the rollout that sets the default ACL policy to deny. */
+	/*
+	 * This stage creates the servers' ACL tokens. They must exist before a rollout sets the default ACL policy to
+	 * deny.
+	 */
 	STAGE_TOKENS,
 	/*
-	 * This stage applies the objects, and replaces the servers one at a time if their template changes. Servers can
-	 * work together only if their TLS modes, ACL modes and versions are at most one step apart, so this stage
-	 * repeats. Each repetition advances all three by one step, which needs fewer restarts than a separate rollout
-	 * for each. The first repetition also applies all other settings. If it changes the servers' ports, a later
-	 * repetition removes the former ports from the objects, if necessary without a restart.
+	 * This stage applies the objects. If the pod template changes, the stage also replaces the servers one at a
+	 * time.
+	 *
+	 * Servers can work together only if their TLS modes, ACL modes and versions are at most one step apart. A
+	 * larger change therefore repeats this stage. Each repetition advances the TLS mode, the ACL mode and the
+	 * version together, which needs fewer restarts than changing them separately.
+	 *
+	 * The first repetition also applies all other settings. If those settings change the servers' ports, a later
+	 * repetition removes the old ports from the objects. If no later repetition is planned, one is added that
+	 * restarts no server.
 	 */
 	STAGE_OBJECTS,
 	/* Scaling follows the rollouts, so that new servers start with the final settings and do not need a restart. */
 	STAGE_SCALE,
 	/* This stage waits until all servers are voters. It also sets up ACLs, which requires a leader. */
 	STAGE_WAIT,
-	/* The schedule follows the changes to the servers, because its jobs use their final image, address and ACLs. */
+	/*
+	 * The snapshot schedule is applied after the changes to the servers, because its jobs use the servers' final
+	 * image, address and ACLs.
+	 */
 	STAGE_SCHEDULE,
 	/*
-	 * The remaining certificates are renewed last, because a renewal needs all servers, and an earlier stage may
-	 * have repaired a broken server.
+	 * This stage renews the certificates that are due and that STAGE_CERTIFICATE does not renew. It runs last
+	 * because a renewal needs all servers to work, and an earlier stage might repair a broken server.
 	 */
 	STAGE_RENEWAL,
 };
@@ -77,8 +92,8 @@ struct deploy_stage {
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
 	bool is_routine;        /* Whether the stage is hidden from the user, because it is not expected to change anything. */
 	/*
-	 * Whether this stage is the last STAGE_OBJECTS or comes after it. From such a stage on, the plan runs without
-	 * replanning.
+	 * True for the last STAGE_OBJECTS and for all stages after it. These stages run in sequence, and no new plan is
+	 * computed between them.
 	 */
 	bool is_final;
 	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
@@ -92,7 +107,9 @@ struct deploy_stage {
 	unsigned needs;         /* Additional permissions, as a bit mask of enum preflight_need. */
 	const char *needs_wait; /* Why the stage cannot run with --wait=false (static), or NULL if it can. */
 
-	/* The following members are set for STAGE_RECREATE and STAGE_OBJECTS. STAGE_WAIT uses only step. */
+	/*
+	 * The following members are set for STAGE_RECREATE and STAGE_OBJECTS. STAGE_WAIT uses only the member `step`.
+	 */
 	struct deploy_step step;
 	struct deploy_objects objects;
 	bool replaces_pods;
@@ -112,7 +129,7 @@ enum deploy_obstacle {
 struct deploy_plan {
 	struct deploy_stage *stages;
 	size_t count;
-	bool differs;           /* Some stage changes more than the record ConfigMap. */
+	bool differs;           /* True if a stage changes anything other than the record ConfigMap. */
 	/* An identifier for each change that needs confirmation. A change keeps its identifier in later plans. */
 	struct strv questions;
 	struct strv warnings;
@@ -120,7 +137,7 @@ struct deploy_plan {
 	struct strv doubts;
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
 	struct upgrade upgrade; /* The version change, or empty if the image is unchanged. If it is refused, so is the plan. */
-	struct err refusal;     /* Why a stage cannot run. Of several reasons, the one least likely to go away is kept. */
+	struct err refusal;     /* Why a stage cannot run. If there are several reasons, the most permanent one. */
 	enum deploy_obstacle obstacle;
 	enum deploy_stage_kind refused;
 };
@@ -129,14 +146,17 @@ struct deploy_plan {
 struct deploy_observed {
 	struct deploy_existing existing;
 	bool has_servers;             /* Whether the servers were observed. They are observed only if a stage may need them. */
-	/* Whether `servers` also contains the results of the operation `inspect` (consul/deploy/execute.h). */
+	/* Whether `servers` also contains the results of the `inspect` callback (consul/deploy/execute.h). */
 	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
 	struct volume_spec volume;    /* The wanted size and class (borrowed), if the request specifies either. */
 	struct volumes_plan volumes;
-	/* The result of checking whether the replaced PVCs can get new volumes, including skipped checks. */
+	/*
+	 * The result of checking whether new volumes can be created for the PVCs that will be replaced. It also lists
+	 * the checks that could not be run.
+	 */
 	struct start_blockers new_volumes;
-	struct err new_volumes_err;        /* Why the replaced PVCs would get no new volume. */
+	struct err new_volumes_err;        /* Why deleted PVCs could not be recreated with new volumes. */
 };
 
 /*
@@ -173,7 +193,10 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 		struct deploy_plan *ret, struct err *err) __attribute__((warn_unused_result));
 void deploy_plan_release(struct deploy_plan *plan);
 
-/* Fails with the refusal of the plan or of its upgrade, if there is one. */
+/*
+ * Fails if the plan contains a refusal, either of the Consul upgrade (plan->upgrade.refusal) or of another change
+ * (plan->refusal). The error describes that refusal.
+ */
 int deploy_refuse(const struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 
 /* Returns the first stage of this kind, or NULL. */
@@ -183,18 +206,20 @@ struct deploy_stage *deploy_find_stage(const struct deploy_plan *plan, enum depl
 int64_t deploy_new_size(const struct deploy_wanted *wanted, const struct deploy_existing *existing);
 
 /*
- * Checks whether the servers in state can change to image, taking --force and --via-versions into account. If state is
- * NULL, checks instead whether image can use the data left by servers that ran former_image. Afterwards, ret->images
- * lists the images to deploy, unless ret has a refusal.
+ * Checks whether the servers in `state` can switch to `image`, taking --force and --via-versions into account. If
+ * `state` is NULL, checks instead whether `image` can use the data left by servers that ran `former_image`. If the
+ * change is refused, ret->refusal holds the reason. Otherwise, ret->images lists the images to deploy, as described in
+ * struct upgrade.
  */
 int deploy_judge_image(const struct deploy_request *request, const struct cluster_state *state, const char *former_image,
 		       const char *image, const struct deploy_history *history, struct upgrade *ret, struct strv *warnings,
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Decides who replaces the servers. If they have or have had a leader, sets *ret_can to true, and the plugin replaces
- * them one at a time. Otherwise, there is no quorum to protect, so Kubernetes may replace them. Fails with ERR_REFUSED
- * if that would be unsafe: a running server does not respond, or replacing a pod would erase its data.
+ * Decides whether the plugin or Kubernetes replaces the server pods. If the cluster has a leader or had one earlier,
+ * sets *ret_can to true, and the plugin replaces the pods one at a time. Otherwise, sets *ret_can to false: there is no
+ * quorum to protect, so Kubernetes can replace the pods. In that second case, fails with ERR_REFUSED if a running
+ * server does not respond, or if replacing a pod would erase its data.
  */
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err) __attribute__((warn_unused_result));
 

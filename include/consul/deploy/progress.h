@@ -17,8 +17,8 @@ struct deploy_waiting {
 
 struct deploy_progress {
 	/*
-	 * The rollout is complete, all servers are ready voters, and there is a leader. If the quorum is unknown, the
-	 * readiness of the pods that deploy created is sufficient.
+	 * The rollout is complete, all servers are ready voters, and there is a leader. If the Raft state cannot be
+	 * read, a ready pod that deploy created counts as a voter, and the leader is not checked.
 	 */
 	bool done;
 	bool stuck; /* At least one server is stuck. */
@@ -35,8 +35,9 @@ struct deploy_progress {
 #define DEPLOY_PROGRESS_INIT { 0 }
 
 /*
- * Computes the progress from one observation, without sending requests. While outdated pods are being replaced (moving
- * is true), only pods with the newest revision can be considered stuck.
+ * Computes the progress from one observation, without sending requests. While pods are being replaced
+ * (ret_progress->moving), a broken pod with an older revision does not count as stuck, because it is about to be
+ * replaced.
  */
 void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
 		     struct deploy_progress *ret_progress);

@@ -25,9 +25,11 @@
 #define RECORD_STOPPED "stopped"
 
 /*
- * Returns the StatefulSet stored in a record, or NULL if config_map is NULL, is not a record, or is damaged. The caller
- * owns the result. The StatefulSet has no status and no update strategy, and lists kubectl-consul as the manager of all
- * fields that any manager had set.
+ * Returns the StatefulSet stored in the record ConfigMap. Returns NULL if config_map is NULL, is not a record, or is
+ * damaged. The caller owns the result.
+ *
+ * The returned StatefulSet has no status and no update strategy. Its managedFields attribute all fields to
+ * kubectl-consul, even those that another field manager had set.
  */
 cJSON *record_read(const cJSON *config_map) __attribute__((warn_unused_result));
 

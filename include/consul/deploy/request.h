@@ -16,13 +16,13 @@ struct deploy_request {
 	const struct connection_flags *connection; /* For the commands in hints. */
 	const char *namespace_name;
 	const char *name;
-	int64_t now_s; /* The wall clock, for new certificates. */
+	int64_t now_s; /* The current Unix time, used for example to issue and check certificates. */
 
 	/* The following members describe the wanted cluster. */
 	struct cluster_settings given;
 	const cJSON *extra;               /* Consul settings from --set-config */
 	const cJSON *values;              /* The new values (consul/manifest/values.h), which replace the stored values. */
-	/* The keys of the values file that correspond to options (`keys` in struct values_file). */
+	/* The entries of the values file that correspond to command-line options (`keys` in struct values_file). */
 	const cJSON *keys;
 	const char *license;              /* The license text, which is secret. */
 	const struct key_pair *authority; /* The user's own CA, with its key. */
@@ -32,10 +32,11 @@ struct deploy_request {
 	bool reset_acls;                  /* The management token was lost, and is replaced. */
 
 	/* The following members control how the change is made. */
-	bool must_exist;     /* The request does not create a cluster. */
+	bool must_exist;     /* Fail if the cluster does not exist, instead of creating it. */
 	/*
-	 * True if nothing shows that the keys were ever created: no server has started, and there is no record
-	 * ConfigMap. A missing Secret is then not considered lost.
+	 * True if the servers' keys appear to have never been created, as after the first sync of a GitOps tool. This
+	 * is assumed if no server has started and the record ConfigMap (consul/deploy/record_configmap.h) does not
+	 * exist. A missing Secret is then expected, and is not treated as lost.
 	 */
 	bool awaits_keys;
 	bool overwrites;     /* --force-conflicts */

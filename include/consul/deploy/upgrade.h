@@ -24,8 +24,8 @@ struct upgrade {
 	char *refusal;        /* Why a direct upgrade to the image is not supported, or NULL if it is. */
 	const char *advice;   /* What to do instead, for a refusal without an upgrade path (static). */
 	const char *risk;     /* What may happen if --force overrides the refusal (static), or NULL. */
-	char *warning;        /* A sentence about another risk, or NULL. */
-	struct strv before;   /* Sentences about prerequisites of the next step that cannot be checked. */
+	char *warning;        /* A warning about the upgrade that does not cause a refusal, or NULL. */
+	struct strv before;   /* Sentences about what the user must verify before the next step. */
 	struct strv notes;    /* Sentences about the effects of the whole upgrade on applications. */
 	/*
 	 * The image of each step, ending with the target. Empty if no path is known, or if --force overrides a refusal.
@@ -33,14 +33,14 @@ struct upgrade {
 	struct strv images;
 	struct strv versions; /* The Consul version of each step. */
 	/*
-	 * The oldest version that the servers run, or NULL. If of_data is true, it comes from the tag of their former
-	 * image.
+	 * The oldest Consul version that the servers run, or NULL. If of_data is true, this is the version in the image
+	 * tag of the deleted StatefulSet.
 	 */
 	char *from;
 	bool mixed;           /* The servers run several minor versions, after an interrupted upgrade. */
 	/*
-	 * True if the StatefulSet was deleted, so the image was checked against the version that wrote the remaining
-	 * data.
+	 * True if the StatefulSet was deleted. The new image was then checked against the version of the former image,
+	 * which wrote the remaining data.
 	 */
 	bool of_data;
 };

@@ -59,16 +59,16 @@ struct upgrade_path {
 };
 
 /*
- * Computes the upgrade path to target for servers that run versions from oldest to newest. The two versions are equal
- * unless an upgrade was interrupted, and such an upgrade is finished first. If every_line is true, no step skips a
- * release line.
+ * Computes the upgrade path to the version `target`. `oldest` and `newest` are the oldest and the newest version that
+ * the servers run. They differ only after an interrupted upgrade, and the path then finishes that upgrade first. If
+ * every_line is true, no step skips a release line, such as 1.15.x.
  */
 void upgrade_path_find(const struct upgrade_version *oldest, const struct upgrade_version *newest,
                        const struct upgrade_version *target, bool every_line, struct upgrade_path *ret_path);
 
 /*
- * Returns a static clause that describes a known problem with changing from the version from to target, or NULL if
- * there is none.
+ * Returns a warning about a known problem with changing the Consul version from `from` to `target`, or NULL if no
+ * problem is known. The result is a static string that can be part of a sentence.
  */
 const char *upgrade_warning(const struct upgrade_version *from, const struct upgrade_version *target);
 

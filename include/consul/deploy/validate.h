@@ -33,7 +33,7 @@ enum validate_outcome {
 
 struct validation {
 	enum validate_outcome outcome;
-	char *words; /* The reason as one escaped line (owned), or NULL. Quotes Consul for a refusal. */
+	char *words; /* The reason as one escaped line (owned), or NULL. For VALIDATE_REFUSED, it is Consul's error. */
 };
 
 #define VALIDATION_INIT { 0 }

@@ -12,7 +12,10 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/tls/early_expiry.h"
 
-/* This hint is shown when the agents' certificate expires together with the CA of an external issuer. */
+/*
+ * This hint is shown if the agents' certificate expires soon, and the external issuer's CA expires no later than the
+ * certificate.
+ */
 #define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA and pass its files to deploy with --tls-ca-cert and --tls-ca-key"
 
 /*
@@ -20,7 +23,10 @@
  */
 struct deploy_renewal {
 	struct strv added, dropped;
-	/* True if the names in the certificate change while servers use it, so it must be reissued before the apply. */
+	/*
+	 * True if the DNS names or addresses change in a certificate that servers are using. The certificate must then
+	 * be reissued before the objects are applied.
+	 */
 	bool is_due;
 	/*
 	 * is_old is true if deploy must reissue the servers' certificate because it expires soon. agents_are_old is
@@ -32,7 +38,8 @@ struct deploy_renewal {
 	bool has_failed;             /* The renewal failed. src/cmd/deploy/certificate.c sets this member after the attempt. */
 	int64_t ends_s;              /* The earliest expiry of a certificate that deploy renews, or 0. */
 	int64_t window_s;            /* How many seconds before ends_s that certificate becomes due for renewal. */
-	int64_t stored_ends_s;       /* The expiry of the certificate in the servers' Secret, whichever tool renews it. */
+	/* When the certificate in the servers' Secret expires, even if another tool renews it. */
+	int64_t stored_ends_s;
 	const char *renewer;         /* The name of that tool (static), or NULL if deploy renews the certificate. */
 	/* Describes a CA that expires before the servers' certificate. Empty if renewer is NULL. */
 	struct early_expiry early_expiry;
@@ -52,14 +59,17 @@ struct deploy_secrets {
 
 /* This struct holds objects that are applied together. */
 struct deploy_objects {
-	struct apply_list applied; /* In order, with their live versions. */
+	struct apply_list applied; /* The objects to apply, in order. Each includes the live object, if any. */
 	struct apply_list removed; /* Existing objects that the new values no longer need. They are deleted before the apply. */
 	bool takes_over;           /* The apply changes fields of other field managers, so it is forced. */
 };
 
 void deploy_objects_release(struct deploy_objects *objects);
 
-/* A step holds the settings that running servers can change only gradually, with one rollout for each step. */
+/*
+ * Some settings of running servers must change in several steps, with one rollout for each step. This struct holds the
+ * values of those settings at one step.
+ */
 struct deploy_step {
 	enum manifest_tls tls;
 	enum manifest_acls acls;
@@ -67,17 +77,21 @@ struct deploy_step {
 };
 
 /*
- * This struct describes a change to the keys nodeAddresses and hostPorts of the values file. Running pods still use
- * their old ports after such a change. The objects keep these "former ports" usable (consul/manifest/host_ports.h).
+ * This struct describes a change to the keys nodeAddresses and hostPorts of the values file. After such a change,
+ * running pods still use their old ports. The ConfigMap and the NetworkPolicies therefore continue to include these
+ * "former ports" (consul/manifest/host_ports.h).
  */
 struct deploy_changeover {
 	/* Ports that the values no longer specify, but that servers or agents use during the rollout, or NULL. */
 	cJSON *ports_during;
 	/* The same list after the rollout, without the ports that only the replaced servers used, or NULL. */
 	cJSON *ports_after;
-	/* `ports_during` and `ports_after` differ, so the objects are applied again after the rollout. */
+	/* True if `ports_during` and `ports_after` differ. The objects are then applied again after the rollout. */
 	bool needs_cleanup;
-	/* Running client agents have another gossip port than the values specify, and need a new manifest. */
+	/*
+	 * True if the running client agents use a different gossip port than the values specify, so they need a new
+	 * manifest.
+	 */
 	bool agents_must_follow;
 };
 
@@ -86,7 +100,10 @@ struct deploy_changeover {
  * existing objects and from itself, so it must not be moved.
  */
 struct deploy_wanted {
-	/* The request, with omitted settings filled in from the Secrets and PVCs of an earlier cluster. */
+	/*
+	 * The request. Settings that it omits are filled in from the Secrets and PVCs that an earlier cluster left
+	 * behind.
+	 */
 	struct deploy_request request;
 	struct cluster_settings definition; /* The resulting value of every setting that has a command-line option. */
 	struct manifest_settings settings;
@@ -95,7 +112,7 @@ struct deploy_wanted {
 	struct deploy_changeover changeover;
 	char *tls_secret;   /* The name of the Secret with the server certificate. */
 	bool awaits_issuer; /* cert-manager has not written that Secret yet. */
-	bool publishes;     /* With TLS, deploy writes the ConfigMap NAME-ca. */
+	bool publishes;     /* Whether deploy writes the ConfigMap NAME-ca if TLS is enabled. */
 	bool sets_up_acls;  /* ACLs must be set up when there is a leader */
 
 	/* The following lists contain text for the user. */
@@ -125,8 +142,9 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 void deploy_wanted_release(struct deploy_wanted *wanted);
 
 /*
- * Renders the wanted objects with the settings of an intermediate step. If `is_first` is true, the objects also keep
- * open the ports that the servers use until they are replaced (`ports_during` in struct deploy_changeover).
+ * Renders the wanted objects with the settings of an intermediate step. If `is_first` is true, the objects also allow
+ * the old ports, which the running servers use until their pods are replaced (`ports_during` in struct
+ * deploy_changeover).
  */
 void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
 			const struct deploy_step *step, bool is_first, struct deploy_objects *ret);
@@ -137,7 +155,10 @@ void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_
  */
 bool deploy_object_changes(const struct apply_object *object);
 
-/* Returns whether applying the objects requires replacing servers, for a new template or to continue an interrupted rollout. */
+/*
+ * Returns whether applying the objects requires replacing the server pods. This is the case if the pod template
+ * changes, or if an interrupted rollout must be completed.
+ */
 bool deploy_would_restart(const struct deploy_objects *objects, const struct deploy_existing *existing);
 
 /*
@@ -146,7 +167,11 @@ bool deploy_would_restart(const struct deploy_objects *objects, const struct dep
  */
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing);
 
-/* Updates renewal->ends_s and renewal->window_s from the certificates in `existing`. */
+/*
+ * Finds which of the certificates that deploy renews expires first: the servers' or the client agents' certificate.
+ * Stores the expiry time in renewal->ends_s. Also sets renewal->window_s, which is how long before the expiry a renewal
+ * is due.
+ */
 void deploy_find_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal);
 
 /*

@@ -28,9 +28,9 @@ struct found_clusters {
 void found_clusters_release(struct found_clusters *clusters);
 
 /*
- * Finds the clusters in all namespaces. Blocks until deadline_ms at the latest. If the user may list neither the
- * StatefulSets of all namespaces nor the namespaces, fails with ERR_FORBIDDEN and a hint that describes the
- * permissions.
+ * Finds the clusters in all namespaces. Blocks until deadline_ms at the latest. The user needs permission to list
+ * either the StatefulSets of all namespaces, or the namespaces themselves. Without either permission, the function
+ * fails with ERR_FORBIDDEN and a hint that describes the permissions.
  */
 int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_clusters, struct err *err)
 	__attribute__((warn_unused_result));

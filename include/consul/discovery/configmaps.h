@@ -14,7 +14,7 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* This limits the number of ConfigMaps that are read. A single Consul cluster does not use more. */
+/* At most this many ConfigMaps are read. No single Consul cluster is expected to use more. */
 #define CONFIG_MAPS_MAX 32
 
 struct config_maps {

@@ -18,7 +18,7 @@
 
 struct discover_input {
 	const char *namespace_name;
-	const char *wanted;       /* The requested name, which no StatefulSet has. */
+	const char *wanted;       /* The requested name. The namespace has no StatefulSet with this name. */
 	bool is_explicit;         /* True if the user specified that name. */
 	bool any_workload;        /* Also accept a Deployment, a DaemonSet, or several StatefulSets. */
 	int64_t deadline_ms;

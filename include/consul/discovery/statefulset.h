@@ -25,19 +25,19 @@ bool discover_runs_servers(const struct kube_statefulset *set, const cJSON *conf
 bool discover_is_labelled(const struct kube_statefulset *set);
 
 /*
- * Adds to ret_names the names of the ConfigMaps that may contain further agent configuration for the StatefulSets in
- * list.
+ * Finds the ConfigMaps that must be read to determine whether the StatefulSets in `list` run Consul servers, and adds
+ * their names to ret_names. These ConfigMaps may contain part of an agent's configuration.
  */
 int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Finds the servers in a namespace that does not contain the StatefulSet specified by target. If exactly one
- * StatefulSet in list (a StatefulSetList) runs servers, stores its name in *ret_name, which the caller frees. If none
- * is known to run servers, the StatefulSets that might run servers are considered instead.
+ * Looks for another StatefulSet that runs Consul servers, when the StatefulSet that `target` names does not exist. The
+ * candidates are the StatefulSets in `list` (a StatefulSetList) that are known to run servers. If there are none, the
+ * candidates are those that might run servers. If there is exactly one candidate, stores its name in *ret_name, which
+ * the caller frees.
  *
- * If there is no such StatefulSet, or more than one, fails with ERR_NOT_FOUND. The error lists the existing
- * StatefulSets and has a hint. If the user specified the name (is_explicit), the function never selects another
- * StatefulSet.
+ * Fails with ERR_NOT_FOUND if there is no candidate or more than one. It also always fails if the user specified the
+ * name (is_explicit). The error lists the existing StatefulSets and has a hint.
  */
 int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,
 		   char **ret_name, struct err *err) __attribute__((warn_unused_result));

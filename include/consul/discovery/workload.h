@@ -31,8 +31,8 @@ struct workload_input {
 	const char *namespace_name;
 	const cJSON *sets;        /* a StatefulSetList of the namespace */
 	const cJSON *pods;        /* a PodList */
-	const cJSON *config_maps; /* See struct agent_source. May be NULL. */
-	const char *wanted;       /* The requested name, which no StatefulSet has. */
+	const cJSON *config_maps; /* An array of the ConfigMaps that were read, or NULL. */
+	const char *wanted;       /* The name that was looked up. No StatefulSet has this name. */
 	bool is_explicit;         /* The user specified the name, so no other workload may be selected. */
 };
 
@@ -40,17 +40,18 @@ struct workload_input {
 void workload_missing(const struct workload_input *input, struct strv *ret_names);
 
 /*
- * Stores the workload that runs the servers in `ret`, which must be empty.
+ * Finds the workload that runs the servers, and stores it in `ret`, which must be empty.
  *
- * If the user specified no name and StatefulSets run servers, other workloads are ignored. If there are several such
- * StatefulSets and all have the same headless Service, they are assumed to be one cluster, and the first by name is
- * stored. This is the only case in which `ret` receives a StatefulSet.
+ * If the user specified no name and at least one StatefulSet runs servers, Deployments and DaemonSets are ignored. If
+ * several StatefulSets run servers and share one headless Service, they are assumed to be one cluster, and the first by
+ * name is stored. In no other case does `ret` receive a StatefulSet.
  *
- * If the user specified a name or no StatefulSet runs servers, a Deployment or DaemonSet is stored if it has the
- * requested name, or if it is the only one and the user specified no name.
+ * If the user specified a name, or if no StatefulSet runs servers, the function searches the Deployments and DaemonSets
+ * that run servers. It stores the one that has the requested name. If the user specified no name and there is only one
+ * such workload, it stores that workload.
  *
- * If nothing is selected, `ret` remains empty. That is an error if server pods exist although no StatefulSet runs
- * servers. The error mentions their workloads, their cluster or one of the pods.
+ * If no workload is selected, `ret` remains empty. The function then fails if there are server pods but no StatefulSet
+ * runs servers. The error names the pods' workloads, their cluster or one of the pods.
  */
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));

@@ -27,7 +27,7 @@
  * and they may happen in a different order.
  */
 enum drill_mark_kind {
-	DRILL_DOWN,        /* The server does not respond, or its container has exited. */
+	DRILL_DOWN,        /* The crashed server does not respond, or its container has exited. */
 	DRILL_LEADER_LOST, /* Only if the leader was crashed: no other server still reports it as the leader. */
 	/*
 	 * Only if the leader was crashed: all other servers report a leader in a later term, and the reported server
@@ -36,7 +36,7 @@ enum drill_mark_kind {
 	DRILL_NEW_LEADER,
 	DRILL_RESTARTED,   /* The server's container or new pod is running, or the server responds again. */
 	DRILL_ALIVE,       /* All servers respond, and list the server as alive at its current address. */
-	DRILL_VOTER,       /* All servers list it as a voter at that address, and it has caught up with a leader. */
+	DRILL_VOTER,       /* All servers list the server as a voter at its current address, and it has caught up. */
 	DRILL_VERDICT,     /* The verdict is as good as before the crash, the pod is ready, and Kubernetes reports the restart. */
 };
 #define DRILL_MARKS 7
@@ -63,7 +63,7 @@ struct drill {
 	struct drill_mark marks[DRILL_MARKS];
 	int64_t observations;    /* The number of observations since the crash. */
 	int64_t since_ms;        /* The time from the crash to the end of the last observation. */
-	int64_t longest_interval_ms; /* The longest time between two observations, which limits precision. */
+	int64_t longest_interval_ms; /* The longest time between two observations. Event times are only this precise. */
 };
 
 #define DRILL_INIT { 0 }
@@ -85,12 +85,12 @@ void drill_check(const struct cluster_state *state, const char *pod, const char 
 void drill_begin(const struct cluster_state *state, const char *pod, struct drill *ret_drill);
 
 /*
- * Updates the drill from a state that was observed since_ms after the crash. Marks the events that the state shows for
- * the first time, and returns a mask with the bit (1 << kind) set for each of them.
+ * Updates the drill from a state that was observed since_ms after the crash. Records each event that this state is the
+ * first to show. Returns a mask in which the bit (1 << kind) is set for each newly recorded event.
  *
- * If the response to the crash request was lost (drill->in_doubt), no event is marked until Kubernetes reports that the
- * container has exited or was replaced. A server that does not respond to queries is no proof of the crash, because the
- * same connection problem may affect those queries.
+ * If the response to the crash request was lost (drill->in_doubt), no event is recorded until Kubernetes reports that
+ * the container has exited or was replaced. Failed queries to the server do not prove the crash, because the connection
+ * problem that lost the response may also affect the queries.
  */
 unsigned drill_take(struct drill *drill, const struct cluster_state *state, int64_t since_ms);
 
@@ -115,10 +115,13 @@ typedef void drill_notify(void *context, const struct drill *drill, unsigned mar
 
 struct drill_options {
 	const char *pod;      /* The pod to crash, or NULL for the leader. */
-	int64_t deadline_ms;  /* On the clock of ops->now_ms. */
+	int64_t deadline_ms;  /* The deadline, as a time from ops->now_ms. */
 	drill_notify *notify; /* The three callbacks are optional. Each is passed `context`. */
 
-	/* This callback reports why the crash is delayed: either a temporary refusal or a failed observation. */
+	/*
+	 * This callback reports why the crash is delayed. Either a safety rule forbids the crash for now, or the
+	 * cluster could not be observed.
+	 */
 	void (*wait)(void *context, const char *text);
 
 	/*
@@ -132,8 +135,8 @@ struct drill_options {
 
 #define DRILL_INTERVAL_MS ((int64_t)100)        /* The time between two observations after the crash. */
 /*
- * How long to wait for signs of the crash if the crash request got no response. That request, an exec, takes far less
- * time.
+ * If the crash request gets no response, the drill waits this long for evidence that the server has crashed. The
+ * request runs a command in the pod, which takes far less time than this.
  */
 #define DRILL_DOUBT_MS    ((int64_t)30 * 1000)
 

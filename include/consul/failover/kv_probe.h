@@ -42,8 +42,8 @@
 #define KV_PROBE_TIMEOUT_MS  ((int64_t)2000)
 #define KV_PROBE_LANES       3
 /*
- * All probes write below this prefix. If a probe is killed, `consul kv delete -recurse` removes the keys that it left
- * behind.
+ * All probes write their keys under this prefix. If the plugin is killed during a probe, the user can remove the
+ * leftover keys with `consul kv delete -recurse` and this prefix.
  */
 #define KV_PROBE_PREFIX      "kubectl-consul/probe/"
 
@@ -61,7 +61,7 @@ struct kv_probe_count {
 #define KV_PROBE_COUNT_INIT { .last_served_ms = -1 }
 void kv_probe_count_served(struct kv_probe_count *count, int64_t now_ms);
 void kv_probe_count_failed(struct kv_probe_count *count, struct err *err); /* Moves the error out of err. */
-void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms);     /* Measures an ongoing gap up to now_ms. */
+void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms);     /* Updates longest_gap_ms up to now_ms. */
 void kv_probe_count_release(struct kv_probe_count *count);
 
 /* In this result, writes.served is the number of acknowledged writes. */

@@ -37,8 +37,8 @@ struct quorum {
 	bool known;
 	int64_t voters;      /* The number of voters in the peer set. */
 	/*
-	 * The voters whose pod is running and that responded. For the verdict, this includes voters that the leader
-	 * reports as healthy.
+	 * The number of voters that have a running pod and responded to the plugin. When `health` computes its verdict,
+	 * it also counts voters that could not be queried but that the leader reports as healthy.
 	 */
 	int64_t live_voters;
 	int64_t quorum;      /* The number of voters required: voters / 2 + 1. */
@@ -52,7 +52,7 @@ struct quorum {
 struct server_status {
 	const struct server *server;
 	enum member_status member;   /* The status in the reference member list (see members_of). */
-	bool peer;                   /* Whether the server is in the reference peer set (see peers_of). */
+	bool peer;                   /* Whether the server is a Raft peer according to assessment->peers_of. */
 	bool voter;
 	/* Why the server is a non-voter by design in Consul Enterprise, such as "a read replica". Otherwise NULL. */
 	const char *reserve;
@@ -71,7 +71,10 @@ struct assessment {
 	enum verdict verdict;
 	struct quorum quorum;
 	const struct server *leader;   /* The leader, or NULL if there is none or it is not one of the state's servers. */
-	/* The leader's pod name, node name or address, whichever is known first. NULL without an agreed leader. */
+	/*
+	 * The leader's pod name. If that is unknown, its node name, or else its address. NULL if the servers do not
+	 * agree on a leader.
+	 */
 	char *leader_name;
 	/* The source of the reference member list: the leader, or else the server with the longest log. May be NULL. */
 	const struct server *members_of;

@@ -19,8 +19,9 @@ struct component_count {
 struct component_count clients_count(const struct inventory *inventory, enum component component);
 
 /*
- * Returns a line such as "agents 0/3 ready · injector 1/1" as a new string, or NULL if the installation has only
- * servers. members is the view that has the reference member list (see assess.h), and may be NULL.
+ * Returns a line such as "agents 0/3 ready, injector 1/1" as a new string, with a middle dot in place of the comma.
+ * Returns NULL if the installation has only servers. `members` is the view of the server whose member list the
+ * assessment uses (members_of in assess.h). It can be NULL.
  */
 char *clients_summary(const struct inventory *inventory, const struct agent_view *members)
 	__attribute__((warn_unused_result));

@@ -58,14 +58,17 @@ char *condition_expired(const struct cluster_state *state) __attribute__((warn_u
 /* Returns whether the server uses a certificate that a newly started server would reject. */
 bool condition_cert_untrusted(const struct cluster_state *state, const struct server *server);
 
-/* Adds the names of the failed client agents in the reference member list to ret_names. */
+/* Adds to ret_names the names of the client agents that the server assessment->members_of lists as failed. */
 void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names);
 
 /* Adds each server to group for which the callback `has` returns true. */
 void condition_group(const struct diagnosis *diagnosis, bool (*has)(const struct cluster_state *, const struct server *),
                    struct group *group);
 
-/* Adds one finding for all servers that log this error repeatedly. The message has the form "WHAT consul-0: …". */
+/*
+ * Adds a single finding that covers all servers that repeatedly log log_error. The message starts with `what`, followed
+ * by the server names, as in "TLS connections fail on consul-0: ...".
+ */
 void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind, const char *what);
 
 #endif

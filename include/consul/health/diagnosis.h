@@ -34,9 +34,9 @@
 /* ------------------------------------------------------------------------------------------ limits */
 
 #define RECENT_RESTART_S    ((int64_t)15 * 60)    /* A restart within this time is recent. */
-#define STABILIZATION_S     ((int64_t)60)         /* A non-voter counts as new for this long: autopilot's 10 s plus a margin. */
+#define STABILIZATION_S     ((int64_t)60)         /* A server is new for this long (autopilot's 10 s plus a margin). */
 #define JOIN_S              ((int64_t)45)         /* The time a server may need to join (up to 30 s was measured). */
-#define STARTING_S          ((int64_t)60)         /* The time a new pod may need to start, or an agent to listen. */
+#define STARTING_S          ((int64_t)60)         /* The time for a new pod to start, or an agent to open its ports. */
 #define LAG_MAX_ENTRIES     ((uint64_t)250)       /* The default of autopilot's max_trailing_logs. */
 /* After an election, autopilot may report a server as unhealthy for this long. */
 #define UNHEALTHY_S         ((int64_t)30)
@@ -48,14 +48,17 @@ struct server_info {
 	const struct server *server;
 	const struct member *member; /* The entry in the reference member list, or NULL. */
 	const struct peer *peer;     /* The entry in the reference peer set, or NULL. */
-	bool peer_is_guessed;        /* Several peers could be this server, so use peer only for counting. */
+	bool peer_is_guessed;        /* `peer` is one of several candidates, so use it only to count voters. */
 	char *word;                  /* The pod's name, quoted for a shell. */
 	bool wanted;                 /* The pod's ordinal is within the desired replicas, or the pod has no ordinal. */
 	bool running;                /* The pod and its Consul container are running. */
 	bool answered;
 	bool live;                   /* The server counts toward the quorum, provided that it is a voter. */
 	const char *reserve;         /* Why it is a non-voter by design, such as "a read replica", or NULL. A static string. */
-	/* Autopilot considers this live voter unhealthy, and first saw the server at least UNHEALTHY_S ago. */
+	/*
+	 * Autopilot considers this live voter unhealthy. The flag is set only if the leader has known the server for at
+	 * least UNHEALTHY_S, because autopilot can briefly report a server as unhealthy after an election.
+	 */
 	bool unhealthy;
 	bool explained;              /* A finding already explains why the server does not work correctly. */
 	enum severity worst;
@@ -65,7 +68,7 @@ struct diagnosis {
 	const struct cluster_state *state;
 	struct assessment *assessment;
 	struct server_info *infos;       /* One entry for each of the state's servers, in the same order. */
-	const struct server *members_of; /* The source of the reference member list, or NULL if no server has a list. */
+	const struct server *members_of; /* The server that provides the reference member list, or NULL if none does. */
 	const struct server *peers_of;   /* The source of the reference peer set, or NULL. */
 	bool *member_taken;              /* For each entry in the reference member list, whether it was matched with a server. */
 	bool *peer_taken;
@@ -223,8 +226,8 @@ const char *group_names(struct group *group);
 struct server_info *group_single(const struct group *group);
 
 /*
- * Records the group's servers in the finding, and raises their worst severity. If explain is true, also marks them as
- * explained.
+ * Records the group's servers in the finding. Raises each server's `worst` to the finding's severity if that is higher.
+ * If explain is true, also sets each server's `explained`.
  */
 void group_mark(const struct group *group, struct finding *finding, bool explain);
 void group_release(struct group *group);
@@ -246,15 +249,16 @@ bool server_is_out_of_memory(const struct server_info *info);
 bool server_has_former_entry(const struct server_info *info);
 
 /*
- * Returns another server whose member list shows the given running server as leaving or left, although the given server
- * did not leave. Returns NULL if there is none.
+ * Returns another server whose member list wrongly shows the running server `info` as leaving or left. Returns NULL if
+ * there is none.
  *
- * This happens when autopilot or a user forced an earlier server with the same name to leave, and gossip gave that
- * message a later Lamport time than the new server's join. The state lasts until the server joins again. If the leader
- * has such a member list, the server never becomes a voter. This was observed with Consul 1.8.7.
+ * This happens after autopilot or a user has forced an earlier server with the same name to leave. If the leave message
+ * has a later Lamport time than the new server's join message, gossip treats the leave as the newer event. The wrong
+ * status remains until the new server joins again. If the leader's member list has the wrong status, the new server
+ * never becomes a voter. This was observed with Consul 1.8.7.
  *
- * The function skips servers that the given server lists as failed. In that case the given server was only
- * disconnected, and rejoins by itself.
+ * The function ignores the member lists of servers that `info` lists as failed. `info` has only lost its connection to
+ * those servers, and rejoins them by itself.
  */
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);
 
@@ -296,7 +300,10 @@ const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, c
  */
 const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis, const struct peer *peer);
 
-/* Returns a member of the reference member list that has this status and could be the pod's agent, or NULL. */
+/*
+ * Looks in the reference member list (diagnosis->members_of) for a member that has this status and could be the pod's
+ * agent. Returns NULL if there is none.
+ */
 const struct member *diagnosis_member_of_client(const struct diagnosis *diagnosis, const struct client_pod *pod,
 						enum member_status status);
 

@@ -19,25 +19,26 @@
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
 
 /*
- * The classes of a kind determine how it relates to other kinds, and which evidence it gets
- * (consul/health/evidence/evidence.h).
+ * Each kind of finding has a set of these flags, called classes. They determine which other findings it can cause or
+ * result from, and which evidence is added to it (consul/health/evidence/evidence.h).
  */
 enum finding_class {
 	CLASS_NONE          = 0,
 	CLASS_NOT_RUNNING   = 1 << 0,  /* Explains why a server is not running, which can cause a loss of quorum. */
-	CLASS_KEEPS_APART   = 1 << 1,  /* Keeps running servers apart, which can cause CLASS_APART and CLASS_OUTAGE. */
+	/* Prevents running servers from communicating, which can cause CLASS_APART and CLASS_OUTAGE. */
+	CLASS_KEEPS_APART   = 1 << 1,
 	CLASS_APART         = 1 << 2,  /* A server is not a full member of the cluster. */
 	CLASS_OUTAGE        = 1 << 3,  /* The cluster has no working leader. */
 	CLASS_OF_POD        = 1 << 4,  /* The finding gets the pod's events and container logs as evidence. */
 	CLASS_OF_EXIT       = 1 << 5,  /* The Consul container has exited. */
 	/*
-	 * The finding states only that servers do not work together, and not why. A recognized log line becomes its
-	 * cause.
+	 * The finding reports a symptom: the servers do not work together. If a known error is found in their logs,
+	 * that error becomes the finding's cause.
 	 */
 	CLASS_SYMPTOM       = 1 << 6,
 	/*
-	 * Like CLASS_SYMPTOM, gets the servers' log lines as evidence unless the finding's cause was observed. The
-	 * lines never become the cause.
+	 * The finding gets the servers' log lines as evidence, unless its cause was already observed. Unlike with
+	 * CLASS_SYMPTOM, a log line never becomes the finding's cause.
 	 */
 	CLASS_MAY_QUOTE     = 1 << 7,
 	CLASS_ALWAYS_QUOTES = 1 << 8,  /* Gets the servers' log lines even if its cause was observed. */
@@ -53,7 +54,8 @@ struct finding_kind {
 	enum severity severity;
 	const char *title;       /* A one-line title. */
 	unsigned int classes;    /* A bit set of enum finding_class. */
-	const char *explanation; /* Unwrapped paragraphs on the meaning, usual causes and fix. Indented lines are commands. */
+	/* The meaning, usual causes and fix, as unwrapped text. Indented lines are commands. */
+	const char *explanation;
 };
 
 extern const struct finding_kind finding_kinds[]; /* The last row has a NULL code. */
@@ -77,9 +79,9 @@ struct glossary_word {
 	const char *text;  /* Paragraphs that are wrapped when printed. Indented lines are kept as they are. */
 };
 
-extern const struct glossary_word glossary[]; /* The last row has a NULL name. No term has the name of a finding. */
+extern const struct glossary_word glossary[]; /* Ends with a NULL name. Terms and findings never share a name. */
 
-/* Returns the term that has this name or other form, ignoring case, or NULL if there is none. */
+/* Returns the glossary term whose `name` or `other` field equals `name`, ignoring case, or NULL if there is none. */
 const struct glossary_word *glossary_find(const char *name);
 
 enum evidence_source { EVIDENCE_LOG, EVIDENCE_EVENT, EVIDENCE_CHANGE, EVIDENCE_TEST, EVIDENCE_STATE };
@@ -95,7 +97,7 @@ struct evidence {
 enum cause_basis {
 	CAUSE_SEEN,          /* The cause is based on an observation. */
 	CAUSE_GUESS,
-	CAUSE_GUESS_NETWORK, /* A guess that successful connection tests would disprove. */
+	CAUSE_GUESS_NETWORK, /* A guess that blames the network. It is dropped if the connection tests succeed. */
 };
 
 /* One finding in one cluster. It owns its strings, except where noted. */
@@ -104,7 +106,7 @@ struct finding {
 	char *server;        /* The pod's name, or NULL if the finding is about several servers or the whole cluster. */
 	struct strv servers; /* All servers that the finding is about. Empty for the whole cluster. */
 	const char *workload, *workload_namespace; /* The affected client workload, or NULL. Borrowed from the state. */
-	bool is_advisory;    /* If true, no client is known to be affected, which overrides CLASS_CLIENT_FAULT. */
+	bool is_advisory;    /* No client is known to be affected, so CLASS_CLIENT_FAULT is ignored. */
 	char *message;       /* One line that states what is wrong. */
 	char *cause;         /* One line that states the cause, or NULL if there is none. */
 	enum cause_basis basis;
@@ -114,7 +116,7 @@ struct finding {
 	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
 	char *space_command; /* The `kubectl consul top` command if memory or disk space is running out, or NULL. */
-	bool is_lookup;  /* The command is not known to fix the problem. */
+	bool is_lookup;  /* `command` only helps to investigate, or is a tentative fix. */
 	bool shows_log;  /* The command prints the log of the Consul container. */
 	struct command_target target;  /* The cluster that the command addresses. Borrowed from the state. */
 	enum log_error_kind log_error; /* The kind of log error that the finding reports. */

@@ -12,7 +12,7 @@ struct symptom_summary {
 	const struct server *server;       /* The server that logged the newest line, or NULL if no line is recent. */
 	const struct machine_lines *lines; /* The lines from that server's log. */
 	int64_t count;
-	bool goes_on; /* At least one server is still logging the line repeatedly. */
+	bool goes_on; /* At least one server keeps logging this symptom. */
 };
 
 struct symptom_summary machine_symptom_summary(const struct cluster_state *state, const struct machine *machine,

@@ -4,8 +4,9 @@
  * With nodeAddresses, servers and client agents advertise the address of their node, and open their RPC and gossip
  * ports on that node. A client agent can share a node with a server, so the agents use a separate gossip port.
  *
- * The WAN gossip port is also opened, although agents outside Kubernetes do not use it. Servers join each other's WAN
- * pool at their LAN addresses, and a server outside that pool would miss a rotation of the WAN pool's gossip key.
+ * The WAN gossip port is also opened, although agents outside Kubernetes do not use it. The servers need it, because
+ * they join each other's WAN pool at their advertised LAN addresses, which are now node addresses. A server that could
+ * not join the WAN pool would miss a rotation of that pool's gossip key.
  */
 #ifndef CONSUL_MANIFEST_HOST_PORTS_H
 #define CONSUL_MANIFEST_HOST_PORTS_H
@@ -43,7 +44,10 @@ void host_ports_list(const struct host_ports *ports, struct strv *list);
 /* Adds a message for each port in the values that is invalid or is used twice. */
 void host_ports_check(const cJSON *values, struct strv *problems);
 
-/* Returns a new container port, which is also a host port if host ports are enabled. */
+/*
+ * Returns a new entry for a container's `ports` list. If host ports are enabled, the entry also sets hostPort to the
+ * same number.
+ */
 cJSON *host_ports_container_port(const struct host_ports *ports, const char *name, int port, const char *protocol)
     __attribute__((warn_unused_result));
 
@@ -64,7 +68,7 @@ void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template);
 
 /* The ports that running pods still use, although the values no longer specify them. Initialize it with zeros. */
 struct former_ports {
-	struct strv join; /* gossip ports of servers, at which a new server must also try to join: "8301" */
+	struct strv join; /* former gossip ports that a new server must also try when it joins: "8301" */
 	struct strv open; /* host ports that the NetworkPolicies must still allow: "8301/UDP" */
 };
 

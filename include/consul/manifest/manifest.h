@@ -106,9 +106,9 @@ struct manifest_tokens {
 };
 
 /*
- * This struct holds the contents of new Secrets. A member is NULL if its Secret already exists, and the contents are
- * then not rendered. All members are borrowed. `authority` is the CA. It has no private key if the user supplied the
- * CA.
+ * This struct holds the contents of new Secrets. All members are borrowed. A member is NULL if its Secret already
+ * exists, and the contents are then not rendered. `authority` is the CA. If the user supplied the CA, `authority`
+ * contains only the certificate and no private key.
  */
 struct manifest_secrets {
 	const char *gossip_key;
@@ -130,8 +130,9 @@ struct manifest_settings {
 	const char *bundle; /* ca.crt from NAME-tls, for the ConfigMap NAME-ca; NULL omits that ConfigMap */
 	const cJSON *server_config; /* if not NULL, replaces the generated Consul configuration */
 	/*
-	 * The settings that the servers' ConfigMap starts from, or NULL. They are needed for pods that read their
-	 * configuration from that ConfigMap instead of from their annotations.
+	 * The Consul settings to write to the servers' ConfigMap, or NULL. bootstrap_expect and any former join
+	 * addresses are added to them. Only pods that read their configuration from that ConfigMap, instead of from
+	 * their annotations, need these settings.
 	 */
 	const cJSON *shared_config;
 	const cJSON *extra; /* the user's Consul settings (consul/manifest/user_config.h), or NULL */
@@ -140,7 +141,7 @@ struct manifest_settings {
 	enum manifest_names names;
 	bool names_recovery; /* with ACLs, servers use agent-1.11.json, not agent.json; requires MANIFEST_NAMES_1_11 or later */
 	enum manifest_tls tls;
-	enum manifest_tls tls_wanted; /* the final TLS mode of the transition */
+	enum manifest_tls tls_wanted; /* the target mode; `tls` can be an intermediate mode */
 	const char *going_back_to;    /* the name of the revision to roll back to, or NULL */
 	enum manifest_acls acls;
 	bool mesh; /* enables the service mesh: Consul's own CA for services and client agents, and the gRPC ports */
@@ -232,8 +233,8 @@ bool manifest_same_quantity(const char *a, const char *b);
 void manifest_complete(cJSON *object);
 
 /*
- * Returns true if a StatefulSet's pods appear to run Consul servers. This is the case if an image or a container is
- * named consul, and that container is the only one or is started with "-server".
+ * Returns true if a StatefulSet's pods appear to run Consul servers. One container must be named consul or use an image
+ * named consul. If the pod has several containers, that container must also be started with "-server".
  */
 bool manifest_runs_consul(const cJSON *set);
 

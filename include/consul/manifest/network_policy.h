@@ -1,8 +1,9 @@
 /*
- * consul/manifest/network_policy.h - renders the NetworkPolicies NAME-servers, NAME-agents and NAME-snapshot for the
- * key networkPolicy of the values file. Pure.
+ * consul/manifest/network_policy.h - renders the NetworkPolicies NAME-servers, NAME-agents and NAME-snapshot, which the
+ * key networkPolicy in the values file configures. The functions perform no I/O.
  *
- * The policies do not depend on TLS or the service mesh, so no stage of a deploy has to wait for a policy.
+ * The policies are the same whether or not TLS or the service mesh is enabled. A deploy that enables these features in
+ * stages therefore does not have to update a policy between the stages.
  */
 #ifndef CONSUL_MANIFEST_NETWORK_POLICY_H
 #define CONSUL_MANIFEST_NETWORK_POLICY_H

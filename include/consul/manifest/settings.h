@@ -31,10 +31,13 @@ struct cluster_settings {
 /* These flags specify which objects a setting applies to. */
 enum setting_target {
 	SETTING_SERVER_POD = 1 << 0,
-	SETTING_CONTAINER = 1 << 1,     /* the servers' Consul container, and each container of the row's other targets */
+	/*
+	 * applies to the servers' Consul container, and to every container in the pods of the setting's other targets
+	 */
+	SETTING_CONTAINER = 1 << 1,
 	SETTING_AGENTS = 1 << 2,        /* the pods of the client agents that `client agent` prints */
 	SETTING_SNAPSHOT_JOBS = 1 << 3, /* including temporary pods and test restores, which use the jobs' template */
-	SETTING_IMAGE_CHECK = 1 << 4,   /* the pod that checks an image; it inherits every field (see is_inherited) */
+	SETTING_IMAGE_CHECK = 1 << 4,   /* the pod that checks an image; treats all its settings as is_inherited */
 	SETTING_METADATA = 1 << 5,      /* the metadata of objects other than pods */
 
 	SETTING_JOBS = SETTING_SNAPSHOT_JOBS | SETTING_IMAGE_CHECK,
@@ -46,13 +49,14 @@ enum setting_target {
 enum setting_merge {
 	SETTING_REPLACE,
 	/*
-	 * Each entry of an object, such as a label, is set separately, and null removes an entry. In the pod of a job,
-	 * an existing entry is never overwritten, and entries that request sidecar injection are skipped. An inherited
-	 * field (see is_inherited) is instead copied to the job's pod as a whole.
+	 * The value is a map, such as a set of labels. Each entry is set separately, and a null value removes the
+	 * entry. In a job's pod, existing entries are never overwritten, and entries that request sidecar injection are
+	 * skipped. If the setting has is_inherited, the job's pod instead gets a copy of the servers' whole field.
 	 */
 	SETTING_ADD_ENTRIES,
 	SETTING_ADD_ITEMS, /* appends to a list */
-	SETTING_CUSTOM,    /* dedicated code applies the value; the row has no path, and lists the pods that are affected */
+	/* separate code applies the value; `path` is unused, and `targets` lists the affected pods */
+	SETTING_CUSTOM,
 };
 
 struct setting {
@@ -65,13 +69,13 @@ struct setting {
 	const char *path;
 	enum setting_merge merge;
 	/*
-	 * If true, jobs and agents copy the whole field from the servers' pod template instead of using the stored
-	 * value. The copy includes deploy's defaults, and is also possible for servers that another tool manages.
-	 * Labels, annotations and lists with SETTING_ADD_ITEMS cannot be inherited, because these fields contain
-	 * entries that only the servers may have.
+	 * If true, the pods of jobs and client agents copy the whole field from the servers' pod template, instead of
+	 * using the stored value of the setting. They then also get deploy's defaults, and the copy works even if
+	 * another tool manages the servers. Do not set this flag for labels, annotations or lists with
+	 * SETTING_ADD_ITEMS, because some of their entries belong only on the servers.
 	 */
 	bool is_inherited;
-	const char *shared_entry; /* the only entry of the value that jobs and agents get, or NULL for all entries */
+	const char *shared_entry; /* if set, jobs and agents get only this key of the value, such as "nodeAffinity" */
 	const char *item_key;     /* for SETTING_ADD_ITEMS, the field that must be unique among the items */
 	const char *object_kind;  /* for SETTING_METADATA, the only kind of object that gets the value, or NULL for all kinds */
 

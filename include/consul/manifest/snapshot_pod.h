@@ -37,7 +37,8 @@ struct snapshot_remote {
 };
 
 /*
- * In addition to the newest snapshots, a schedule can keep one snapshot for each of a number of days, weeks and months.
+ * These are the retention periods. In addition to the newest snapshots, a schedule can keep a configured number of
+ * daily, weekly and monthly snapshots.
  */
 enum keep_period { KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_PERIODS };
 
@@ -56,22 +57,27 @@ struct schedule_settings {
 	int64_t keep;              /* the number of newest snapshots to keep */
 	int64_t periods[KEEP_PERIODS];
 	/*
-	 * The maximum number of holds. A hold protects earlier snapshots from deletion after one suspected data loss. 0
-	 * disables holds, and SCHEDULE_HOLDS_UNLIMITED removes the limit.
+	 * The maximum number of holds. Each suspected data loss creates one hold, which protects snapshots from before
+	 * the loss from deletion. The value 0 disables holds, and SCHEDULE_HOLDS_UNLIMITED removes the limit.
 	 */
 	int64_t max_holds;
 	bool spares_remote;        /* the jobs never delete files from the remote storage */
-	/* Only snapshot_pod_settings sets this. If true, the jobs detect data loss by size, not by record counts. */
+	/*
+	 * True if the jobs detect a data loss from the snapshot's file size instead of its record counts, as the jobs
+	 * of earlier releases do. Only snapshot_pod_settings sets this field.
+	 */
 	bool judges_by_size;
 	const cJSON *resources;    /* the resources of each container (consul/manifest/snapshot_resources.h), or NULL */
 	bool verifies;             /* each job performs a test restore */
-	bool is_of_earlier_release; /* set only by snapshot_pod_settings: the template predates test restores */
-	const char *series;        /* 8 hex digits, unique to this schedule, used in file names if there is remote storage */
+	/* Set only by snapshot_pod_settings: an older plugin without `verifies` wrote the template. */
+	bool is_of_earlier_release;
+	/* 8 hex digits that identify this schedule in file names, if it has remote storage */
+	const char *series;
 	bool has_claim;            /* true if the PVC NAME-snapshots is used */
 	const char *storage_size;  /* a Kubernetes quantity */
 	const char *storage_class; /* NULL for the default StorageClass */
 	struct snapshot_remote remote;
-	/* for servers created by deploy: they use HTTPS, and their TLS Secret contains their CA */
+	/* Only for servers that deploy created: true if they use HTTPS. Their CA is then in their TLS Secret. */
 	bool https;
 	/* For servers that deploy did not create: the environment variables that `consul` needs to reach them. */
 	const cJSON *environment;
@@ -108,9 +114,9 @@ enum snapshot_pod_use {
 };
 
 /*
- * These are the names of a temporary pod's container, and of an environment variable in that container. The variable
- * contains the definitions of the shell functions that enum snapshot_pod_use lists, and of the shell function `hold`,
- * which keeps the pod running while the plugin is connected.
+ * SNAPSHOT_POD_CONTAINER is the name of a temporary pod's container. SNAPSHOT_POD_SCRIPTS is the name of an environment
+ * variable in that container. The variable defines the shell functions that enum snapshot_pod_use lists. It also
+ * defines the shell function `hold`, which keeps the pod running while the plugin is connected.
  */
 #define SNAPSHOT_POD_CONTAINER "snapshot"
 #define SNAPSHOT_POD_SCRIPTS   "SCRIPTS"

@@ -1,4 +1,7 @@
-/* consul/manifest/snapshot_resources.h - computes the CPU and memory of snapshot jobs and temporary pods. Pure. */
+/*
+ * consul/manifest/snapshot_resources.h - computes the CPU and memory resources for snapshot jobs and temporary pods.
+ * The functions perform no I/O.
+ */
 #ifndef CONSUL_MANIFEST_SNAPSHOT_RESOURCES_H
 #define CONSUL_MANIFEST_SNAPSHOT_RESOURCES_H
 

@@ -70,8 +70,9 @@ int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err)
 cJSON *values_of(const cJSON *set) __attribute__((warn_unused_result));
 
 /*
- * Applies the settings of the servers' workload, which may be NULL, to another pod or pod template. The target is
- * SETTING_AGENTS, SETTING_SNAPSHOT_JOBS or SETTING_IMAGE_CHECK.
+ * Copies the servers' pod settings to `pod`, which is another pod or pod template. `set` is the servers' workload, or
+ * NULL. `target` specifies the kind of pod, and so selects the settings: SETTING_AGENTS, SETTING_SNAPSHOT_JOBS or
+ * SETTING_IMAGE_CHECK.
  */
 void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod);
 
@@ -79,10 +80,12 @@ void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod)
 void values_add(const cJSON *values, const char *name, cJSON *object);
 
 /*
- * Returns the user's Consul settings after the values `before` (which may be NULL) are replaced by `values`. Starting
- * from the settings in live, it removes the settings that only `before` has, and adds the settings in `values`. HCL is
- * kept as text unless settings from both sources must be merged. Returns NULL if no settings remain. The caller frees
- * the result.
+ * Returns the user's Consul settings after a change of the values from `before` (which may be NULL) to `values`. The
+ * function starts with the current settings in `live`. It removes the settings that are in `before` but not in
+ * `values`, and then adds the settings in `values`.
+ *
+ * Settings written in HCL remain text, unless the result combines settings from `live` and `values`. Returns NULL if no
+ * settings remain. The caller frees the result.
  */
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live) __attribute__((warn_unused_result));
 
@@ -96,9 +99,10 @@ void values_certificate_names(const cJSON *values, struct strv *names);
 bool values_name_tls_secret(const cJSON *values);
 
 /*
- * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name. A
- * Secret that the values name takes precedence. Otherwise, the name is NAME-tls. With a cert-manager issuer it is
- * NAME-issued-tls instead, so that cert-manager cannot overwrite the CA that running servers use.
+ * Returns the name of the Secret that contains the server certificate, as a new string. If the values specify a Secret,
+ * returns that Secret's name. Otherwise returns NAME-tls, where NAME is the cluster's name in `name`. With a
+ * cert-manager issuer, the default is NAME-issued-tls instead, so that cert-manager cannot overwrite the CA that
+ * running servers use.
  */
 char *values_tls_secret(const cJSON *values, const char *name) __attribute__((warn_unused_result));
 

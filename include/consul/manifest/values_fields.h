@@ -32,11 +32,11 @@ struct values_field {
 	const struct values_field *fields; /* for VALUES_OBJECT: the allowed keys */
 	const char *const *choices;        /* for VALUES_TEXT: the allowed strings, or NULL to allow any string */
 	const struct option *option;       /* for VALUES_OPTION: the command-line option */
-	/* NULL for VALUES_OPTION, and for fields that the Kubernetes documentation describes */
+	/* The help text. It is NULL for VALUES_OPTION, and for fields that the Kubernetes documentation describes. */
 	const char *help;
 };
 
-/* These tables define the fields of the objects that the settings accept. */
+/* Each of these tables lists the fields of one type of nested object in a values file, such as a toleration. */
 extern const struct values_field values_resources[], values_toleration[], values_affinity[], values_spread_constraint[],
     values_pull_secret[], values_pod_security[], values_container_security[], values_variable[], values_variables_from[],
     values_volume[], values_volume_mount[], values_service[], values_issuer[], values_network_policy[];

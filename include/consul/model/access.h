@@ -29,8 +29,8 @@ struct access {
 	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
 	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
 	/*
-	 * The attempt to read the Secret had a final result, so it is not repeated. This stays false after a failure
-	 * that may be temporary.
+	 * True if the Secret does not need to be read again, because the read succeeded or failed permanently. Stays
+	 * false after a failure that may be temporary.
 	 */
 	bool looked;
 	struct err err;    /* Why the Secret provided no token. Empty if it did, or if it was not requested. */
@@ -39,8 +39,9 @@ struct access {
 #define ACCESS_INIT { 0 }
 
 /*
- * access_via returns the transport, where VIA_NONE selects it automatically. access_token returns the borrowed token to
- * send, or NULL if there is none. If access is NULL, they return VIA_NONE and NULL.
+ * access_via returns the transport to use. VIA_NONE means that the transport is chosen automatically. access_token
+ * returns the borrowed token to send, or NULL if there is none. If access is NULL, access_via returns VIA_NONE, and
+ * access_token returns NULL.
  */
 enum agent_via access_via(const struct access *access);
 const char *access_token(const struct access *access);

@@ -1,10 +1,10 @@
 /*
- * consul/model/agent_view.h - what a single server reports: the gossip members, the Raft peers and its own state. Plain
- * data.
+ * consul/model/agent_view.h - defines the view, which is what one server reports: the gossip members, the Raft peers
+ * and its own state. The view is plain data.
  *
  * consul/agent/decode.h fills in the view from the agent's HTTP responses or from the output of the CLI, so other code
- * does not depend on the source. If one of the three parts (members, peers, self) is unknown, its err field contains
- * the reason.
+ * does not need to know which was used. If one of the three parts (members, peers, self) is unknown, that part's err
+ * field contains the reason.
  */
 #ifndef CONSUL_MODEL_AGENT_VIEW_H
 #define CONSUL_MODEL_AGENT_VIEW_H
@@ -80,7 +80,7 @@ struct self {
 	int64_t leave_on_terminate; /* This and the next five fields are 1 (yes), 0 (no) or -1 (unknown). */
 	int64_t verifies_outgoing;  /* The agent connects to servers with TLS, and verifies them. */
 	int64_t verifies_incoming;  /* The agent accepts RPC only over TLS, with a certificate signed by the CA. */
-	int64_t verifies_hostname;  /* The agent also requires that a server presents a server certificate. */
+	int64_t verifies_hostname;  /* The agent also checks the host name in a server's certificate. */
 	int64_t acls_enabled;
 	int64_t acls_allow;         /* The default ACL policy is "allow", even for requests without a token. */
 	char *data_dir;        /* For example "/consul/data", or NULL if unknown, as with `consul info`. */
@@ -93,7 +93,7 @@ struct self {
 	int64_t connections_max;     /* http_max_conns_per_client, or 0 if unlimited or unknown. */
 	char *primary_datacenter;    /* NULL if unknown. */
 	int64_t datacenters;         /* The number of known datacenters, including unreachable ones. */
-	int64_t wan_failed;          /* The number of failed servers in all datacenters. */
+	int64_t wan_failed;          /* The number of servers that the WAN gossip pool lists as failed. */
 	struct agent_network network;
 };
 
@@ -134,7 +134,7 @@ struct mesh_view {
  * This struct holds the responses to /v1/status/leader and /v1/status/peers, which every agent serves without a token.
  */
 struct status_view {
-	bool known;           /* These endpoints are queried only if ACLs deny /v1/agent/self. */
+	bool known;           /* The responses were read. They are requested only if ACLs deny /v1/agent/self. */
 	char *leader_address; /* NULL if the agent knows no leader. */
 	struct strv peers;    /* Addresses such as "10.244.0.7:8300", including non-voters. Empty if the server has no data. */
 };
@@ -187,8 +187,9 @@ void self_release(struct self *self);
 void autopilot_view_release(struct autopilot_view *autopilot);
 
 /*
- * Records index and term as the last log entry if index is higher than the current value. A server's last entry is in
- * its log or, after log compaction, in its snapshot. Consul reports both, with 0 for whichever does not exist.
+ * Stores `index` and `term` as the server's last Raft entry, if `index` is higher than the stored index. Consul reports
+ * one index for the log and one for the latest Raft snapshot, each 0 if there is none. The higher one is the last
+ * entry, because log compaction removes entries that a snapshot contains.
  */
 void self_take_last(struct self *self, uint64_t index, uint64_t term);
 void agent_view_release(struct agent_view *view);
@@ -251,8 +252,9 @@ enum err_cause agent_status_cause(long http_status);
 enum { PART_TUNNEL, PART_EXEC };
 
 /*
- * Combines the errors after both the tunnel and exec have failed. err must be either by_tunnel or by_exec. It receives
- * both messages, and both errors as its parts (PART_TUNNEL, PART_EXEC), unless the messages are equal. Returns -1.
+ * Combines the two errors after both the tunnel and exec have failed. err must point to the same struct as by_tunnel or
+ * by_exec. The function stores both messages in err, and keeps the two errors as its parts (PART_TUNNEL, PART_EXEC). If
+ * the messages are equal, err is left unchanged. Returns -1.
  */
 int agent_errors_join(struct err *err, const struct err *by_tunnel, const struct err *by_exec);
 

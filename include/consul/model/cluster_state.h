@@ -60,8 +60,8 @@ struct autopilot_state {
 	int64_t min_quorum;    /* 0 if not set. */
 	bool cleans_up;        /* cleanup_dead_servers */
 	/*
-	 * Consul Enterprise's upgrade migration is enabled: servers with a newer version become voters only once there
-	 * are enough of them.
+	 * True if upgrade migration, an autopilot feature of Consul Enterprise, is enabled. Servers with a newer
+	 * version then remain non-voters until there are enough of them to replace the current voters.
 	 */
 	bool migrates;
 	struct err err;        /* Why the query failed. Empty if it was not sent. */
@@ -78,7 +78,7 @@ struct expect_state {
 	/* The resourceVersion of deploy's ConfigMap. This and `config` are NULL if the value is set elsewhere. */
 	char *resource_version;
 	cJSON *config;
-	char *place;     /* Where the value is set if it cannot be changed, such as "-bootstrap-expect=1", or NULL. */
+	char *place;     /* If can_change is false: where the value is set, such as "-bootstrap-expect=1", or NULL. */
 	struct err err;  /* Why the value could not be read. Empty if no read was needed or attempted. */
 };
 
@@ -109,7 +109,7 @@ struct schedule_state {
 	 */
 	int64_t held_count;
 	char *held_because; /* The reason, safe to print, or NULL if no snapshots are held. */
-	int64_t held_at;    /* The creation time of that job's pod, even if no snapshots are held. */
+	int64_t held_at;    /* When the pod of the newest successful job was created. Set even if held_count is 0. */
 
 	/* The following fields describe the newest job that has finished or has a problem. */
 	char *job;          /* The job's name, or NULL if there is none. */
@@ -175,8 +175,8 @@ struct cluster_state {
 	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
 	/*
-	 * The cluster's pods other than the servers should also get the label app=consul, which exempts a pod from the
-	 * mesh injector's webhook (injector_shares_label).
+	 * True if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
+	 * should get it too (see injector_shares_label). The label exempts a pod from the mesh injector's webhook.
 	 */
 	bool shares_injector_label;
 	struct token_state token;
@@ -189,7 +189,9 @@ struct cluster_state {
 
 #define CLUSTER_STATE_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
 
-/* Returns the target with which printed commands select this cluster. */
+/*
+ * Returns the connection options, namespace and name that a command printed for the user needs to select this cluster.
+ */
 struct command_target cluster_state_target(const struct cluster_state *state);
 
 /* Returns the server with this pod name, or NULL if there is none. */
@@ -261,11 +263,15 @@ int64_t cluster_state_size_with(const struct cluster_state *state, int64_t repli
 /* Returns the current number of replicas of all StatefulSets together. */
 int64_t cluster_state_size(const struct cluster_state *state);
 
-/* Returns the ordinal N if the PVC is named TEMPLATE-SET-N for state->set, and -1 otherwise. */
+/*
+ * Returns the ordinal of the pod that a PVC belongs to, such as 2 for "data-consul-2". Returns -1 if the name matches
+ * no PVC template of state->set.
+ */
 int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const char *claim_name);
 
 /*
- * Returns the pod name SET-N if the PVC is named TEMPLATE-SET-N for any StatefulSet of the cluster, and NULL otherwise.
+ * Returns the name of the pod that a PVC belongs to, such as "consul-2" for "data-consul-2". The result points into
+ * claim_name. Returns NULL if the name matches no PVC template of the cluster's StatefulSets.
  */
 const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name);
 

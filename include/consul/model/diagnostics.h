@@ -1,9 +1,9 @@
 /*
- * consul/model/diagnostics.h - the signals that show that a cluster is broken even though it has a leader. Plain data,
- * and part of the cluster state.
+ * consul/model/diagnostics.h - defines the results of checks that can show that a cluster is broken even though it has
+ * a leader. These structs contain only data, and are part of the cluster state.
  *
- * A struct that is all zeros was not read. If a requested signal could not be read, its `err` field is set. Such an
- * error never changes the verdict on the cluster's health.
+ * A struct is all zeros if its data was not read. If requested data could not be read, the struct's `err` field is set.
+ * Such an error never changes the verdict on the cluster's health.
  */
 #ifndef CONSUL_MODEL_DIAGNOSTICS_H
 #define CONSUL_MODEL_DIAGNOSTICS_H
@@ -45,8 +45,8 @@ struct server_diagnostics {
 	struct recent_log log;
 
 	/*
-	 * The fields from volume to usage_err are read by diagnostics_read_usage, which runs for OBSERVE_DEEP,
-	 * cluster_investigate and `top`.
+	 * diagnostics_read_usage sets the fields from `volume` through `usage_err`. That function runs for
+	 * OBSERVE_DEEP, cluster_investigate and `top`.
 	 */
 	struct usage volume; /* The file system of the data directory. */
 	struct usage memory; /* The container's memory, excluding the page cache. */
@@ -97,13 +97,13 @@ struct certificates {
 	size_t count;
 	struct err err;      /* Why some files could not be read. */
 	bool is_leaf_shared; /* All servers read their HTTPS certificate from the same key of the same object. */
-	struct err unusable; /* Why a server with these RPC files would fail to start, or would not become a voter. */
+	struct err unusable; /* Why the RPC TLS files would keep a server from starting or becoming a voter. */
 	/*
 	 * The name of the tool that renews the certificate (tls_secret_renewer), as a static string. Set only for
 	 * servers created by deploy.
 	 */
 	const char *renewer;
-	/* The CA in the ConfigMap NAME-ca does not verify the certificate that `renewer` issued. */
+	/* True if the CA in the ConfigMap NAME-ca does not verify the certificate that `renewer` issued. */
 	bool publishes_other_authority;
 	/*
 	 * If the servers' Secret has a renewed CA but the ConfigMap NAME-ca still has the older one, this is when the
@@ -111,14 +111,14 @@ struct certificates {
 	 */
 	int64_t published_expires_s;
 	/*
-	 * Another tool renews the RPC certificate, and that certificate is self-signed or is the only one in the CA
-	 * bundle (tls_secret_is_own_ca).
+	 * True if the RPC certificate is its own CA: it is self-signed, or it is the only certificate in the CA bundle
+	 * (tls_secret_is_own_ca). This is checked only if another tool renews the certificate.
 	 */
 	bool is_own_ca;
 	/*
-	 * The CA of the RPC certificate, if the CA expires before that certificate. The expiry is checked only if
-	 * another tool is known to renew the certificate. The certificate and the CA must also be stored in the same
-	 * Kubernetes object, because a renewal does not update a CA that is stored elsewhere.
+	 * Describes the CA of the RPC certificate if that CA expires before the certificate does. This is checked only
+	 * if another tool is known to renew the certificate, and the CA is stored in the same Kubernetes object as the
+	 * certificate. A CA in a different object is not checked, because a renewal does not update it.
 	 */
 	struct early_expiry early_expiry;
 	struct err mesh_err;
@@ -192,7 +192,7 @@ struct network_policies {
 	cJSON *items;   /* the policies in the servers' namespace; NULL if they were not read */
 	cJSON *foreign; /* The policies of the other namespaces in which client agents run, or NULL if they were not read. */
 	cJSON *servers; /* the servers' pod template */
-	bool has_own;   /* The values that deploy stored enable the plugin's own NetworkPolicies. */
+	bool has_own;   /* The plugin's own NetworkPolicies are enabled in the values that deploy stored. */
 	struct err err, foreign_err;
 };
 

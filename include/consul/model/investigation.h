@@ -52,8 +52,8 @@ enum change_effect {
 };
 
 /*
- * This struct describes how the StatefulSet's newest pod template differs from the revision of the outdated pods. If no
- * pod is outdated, the template is compared with the previous revision.
+ * This struct describes how the StatefulSet's newest pod template differs from the template that its outdated pods
+ * still use. If no pod is outdated, the newest template is compared with the template of the previous revision.
  */
 struct template_change {
 	int64_t from_number; /* The older ControllerRevision's number, or 0 if it is missing or unreadable. */

@@ -82,8 +82,8 @@
  */
 #define MANIFEST_ANNOTATION_HURRY "kubectl-consul/certificate"
 /*
- * This annotation on the PVC of a scaled-down server records that the gossip key has changed since the server was
- * removed.
+ * This annotation marks a PVC that contains an outdated gossip key. The key was rotated after a scale-down had removed
+ * the PVC's server.
  */
 #define MANIFEST_ANNOTATION_OLD_KEY "kubectl-consul/old-gossip-key"
 
@@ -111,15 +111,15 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 #define SCHEDULE_UPLOAD   "upload"
 
 /*
- * Snapshot jobs keep older snapshots from being deleted after a data loss. This annotation on the CronJob's pod
- * template records which of these snapshots a user has released for deletion. See schedule_release_until in
- * consul/backup/schedule.h.
+ * After a suspected data loss, the snapshot jobs protect older snapshots from automatic deletion. This annotation on
+ * the CronJob's pod template records which of the protected snapshots a user has released for deletion. See
+ * schedule_release_until in consul/backup/schedule.h.
  */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
 /*
- * This format string for printed_text takes the cluster's name, and produces the command that resumes the snapshot
- * CronJob.
+ * This is the command that resumes the snapshot CronJob. Use it as a format string for printed_text, with the cluster's
+ * name as the argument.
  */
 #define SCHEDULE_RESUME_COMMAND "kubectl patch cronjob %s-snapshot {namespace} -p '{\"spec\":{\"suspend\":false}}'"
 
@@ -130,8 +130,8 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 const char *manifest_remote_of(const cJSON *template);
 
 /*
- * When a snapshot job detects a data loss, it keeps older snapshots that it would normally delete. This environment
- * variable limits the number of losses for which snapshots are kept in this way.
+ * When a snapshot job detects a data loss, it keeps older snapshots that it would normally delete. This is called a
+ * hold. This environment variable sets the maximum number of data losses that can have a hold.
  */
 #define SCHEDULE_MAX_HOLDS_VARIABLE "MAX_HOLDS"
 #define SCHEDULE_HOLDS_UNLIMITED    (-1)

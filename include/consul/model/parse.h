@@ -1,5 +1,6 @@
 /*
- * consul/model/parse.h - parses single values as Consul prints them in JSON and in the tables of its CLI. Pure.
+ * consul/model/parse.h - parses single values as Consul prints them in JSON and in the tables of its CLI. This module
+ * sends no requests.
  *
  * Sources: hashicorp/raft Stats() (durations, states, latest_configuration), hashicorp/serf MemberStatus, Consul's
  * agent/metadata (the build tag), and Go's net.JoinHostPort and time.Duration.String.

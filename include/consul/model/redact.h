@@ -31,7 +31,7 @@ void redactor_release(struct redactor *redactor);
 
 /*
  * These functions register a secret, a harmless name and a harmless UUID, respectively. The string may be NULL. A
- * secret of only a few characters is hidden only in the field where it was found, and not in other text.
+ * secret of only a few characters is not registered, so it is not hidden where it occurs in other text.
  */
 void redactor_add_secret(struct redactor *redactor, const char *secret);
 void redactor_add_name(struct redactor *redactor, const char *name);

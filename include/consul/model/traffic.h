@@ -36,7 +36,10 @@ void denied_traffic_release(struct denied_traffic *denied);
 /* Returns a new string such as "NetworkPolicy deny-all denies 8300/TCP between the servers". */
 char *denied_traffic_text(const struct denied_traffic *denied) __attribute__((warn_unused_result));
 
-/* Returns the party for the cluster's servers, with the given pod template and the ports that the servers advertise. */
+/*
+ * Returns a traffic_party that describes the cluster's servers. It has the given pod template and policies, and the
+ * ports that the servers advertise.
+ */
 struct traffic_party traffic_servers(const struct cluster_state *state, const cJSON *template, const cJSON *policies);
 
 /* Returns whether one connection is denied. If so, adds the responsible policies to denied. */
@@ -44,18 +47,18 @@ bool traffic_is_denied(const struct traffic_party *from, const struct traffic_pa
 		       struct denied_traffic *denied);
 
 /*
- * Adds the denied RPC and gossip connections from the party `from` to the party `to`. `direction` describes them in
- * messages, for example "between the servers".
+ * Checks the RPC and gossip connections from `from` to `to`, and adds those that are denied to `denied`. `direction`
+ * describes the connections in messages, for example "between the servers".
  */
 void traffic_check(const struct traffic_party *from, const struct traffic_party *to, const char *direction,
 		   struct denied_traffic *denied);
 
-/* Adds the servers' DNS lookups if they are denied. */
+/* Adds an entry to `denied` if NetworkPolicies block the servers' DNS lookups. */
 void traffic_check_dns(const struct traffic_party *servers, struct denied_traffic *denied);
 
 /*
- * Adds the denied connections that servers need in order to rejoin after a restart: RPC, gossip, and DNS if they join
- * by name.
+ * Checks the connections that a server needs in order to rejoin after a restart, and adds those that are denied to
+ * `denied`. These connections are RPC, gossip and, if the servers join by name, DNS.
  */
 void traffic_check_servers(const struct cluster_state *state, const struct traffic_party *servers,
 			   struct denied_traffic *denied);
@@ -70,9 +73,9 @@ bool traffic_has_own_policies(const cJSON *set);
 bool traffic_lacks_own_policy(const struct cluster_state *state, const cJSON *policies, const char *suffix);
 
 /*
- * Returns a server that started after the denying policies were last changed, but has still joined the other servers.
- * Returns NULL if there is none. Such a server suggests that the policies are not enforced, although a policy that
- * allowed its traffic may have been deleted since.
+ * Looks for evidence that the denying NetworkPolicies are not enforced. Returns a server that started after these
+ * policies were last changed and still joined the other servers, or NULL if there is none. Such a server is not proof,
+ * because another policy may have allowed its traffic and been deleted since.
  */
 const struct server *traffic_find_witness(const struct cluster_state *state, const cJSON *policies,
 					  const struct denied_traffic *denied);

@@ -16,9 +16,9 @@
 #define APPLICATIONS_MS ((int64_t)8000)
 
 /*
- * Fills each server's registrations, including the locked keys (consul/observe/locks.h). If of_catalog is true, the
- * lists are read from the catalog, and there is no search for locks. The lists of a server that does not respond are
- * also read from the catalog.
+ * Fills each server's `registrations` with its services, checks, sessions and locked keys (consul/observe/locks.h). If
+ * of_catalog is true, the registrations are read from the catalog instead of from each server, and the locked keys are
+ * not read. The catalog is also used for any server that does not respond.
  */
 int applications_read(struct kube_client *client, const struct access *access, bool of_catalog, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
@@ -39,8 +39,9 @@ int applications_read_proxies(struct kube_client *client, const struct access *a
 			      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Sets reason unless the token is allowed to read all services and nodes, and also all sessions if with_sessions is
- * true. This check is needed because Consul returns an empty list, not an error, to a token without the permission.
+ * Checks that the token can read all services and nodes, and also all sessions if with_sessions is true. If that cannot
+ * be confirmed, sets `reason`. This check is needed because Consul returns an empty list, not an error, to a token
+ * without the permission.
  */
 int applications_check_rights(struct kube_client *client, const struct access *access, const struct server *source,
 			      bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)

@@ -21,14 +21,14 @@ struct catalog_request {
 	bool with_nodes;                   /* Whether to read nodes, with their instances and agents. */
 	bool with_tokens;
 	const struct user_word *word;
-	struct strv *unused; /* Receives the --dead arguments that had no effect (catalog_judge). May be NULL. */
+	struct strv *unused; /* Receives the --dead arguments that caused no entry to be judged dead. May be NULL. */
 	int64_t deadline_ms;
 
 	/*
-	 * gone_pods is an optional sorted list of pods that are known to be deleted. It saves requests: if such a pod
-	 * is missing from Kubernetes' pod list, catalog_read trusts gone_pods instead of checking again. gone_pods must
-	 * therefore be empty, or come from a read that has just finished. catalog_read replaces its contents with the
-	 * pods that are confirmed to be deleted.
+	 * gone_pods is an optional sorted list of pods ("NAMESPACE/NAME") that are known to be deleted. If a pod is
+	 * missing from Kubernetes' pod list, catalog_read normally sends a GET request to confirm the deletion. It
+	 * skips that request for the pods in gone_pods. The list must therefore be empty, or come from a catalog_read
+	 * call that has just finished. catalog_read adds the pods whose deletion it confirms.
 	 */
 	struct strv *gone_pods;
 };

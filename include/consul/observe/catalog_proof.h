@@ -1,11 +1,11 @@
 /*
  * consul/observe/catalog_proof.h - checks whether the pods and nodes that are missing from Kubernetes' lists were
- * really deleted.
+ * really deleted. The check is needed because access proxies such as Teleport and Capsule silently remove objects from
+ * a list.
  *
- * Access proxies such as Teleport and Capsule silently remove objects from a list. The functions block, send at most
- * KUBE_BATCH_AT_ONCE requests at a time, and fail only when interrupted. Except for catalog_count_pods, they add
- * anything that they could not confirm to catalog->unchecked, and set index->is_filtered if they find evidence that a
- * list was filtered.
+ * The functions block, send at most KUBE_BATCH_AT_ONCE requests at a time, and fail only when interrupted. All
+ * functions except catalog_count_pods also record two results. They add anything that they could not confirm to
+ * catalog->unchecked. They set index->is_filtered if they find evidence that a list was filtered.
  *
  * Optional RBAC: get on the pods that the entries refer to, get on nodes, and get and list on namespaces.
  */
@@ -15,21 +15,22 @@
 #include "consul/observe/catalog.h"
 
 /*
- * Sends one GET request for each distinct pod and node that an entry refers to, but that is missing from a list that
- * was read successfully. Adds the objects that exist to the index. Adds the objects that return NotFound to
- * index->gone_pods or index->gone_nodes. Sorts the index.
+ * Checks the pods and nodes that catalog entries refer to but that are missing from Kubernetes' lists. Sends one GET
+ * request for each such object, unless the list itself could not be read. An object that exists is added to the index.
+ * An object that returns NotFound is added to index->gone_pods or index->gone_nodes. Finally, sorts the index.
  */
 int catalog_confirm_missing(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
 			    struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Checks that the pod list is complete for each namespace in which a token's pod is unknown. Such a token can be judged
- * only by comparing it with all pods of its namespace.
+ * Checks that no pods are missing from the pod list. The check covers each namespace that has a token whose pod is
+ * unknown, because such a token can be judged only by comparing its age with the ages of all pods in its namespace.
  *
- * The function asks the API server for the number of pods, which stays correct even if a proxy removes items from the
- * list. It adds the namespace to index->counted if that number equals the number of listed pods. A namespace without
- * listed pods is added only if it does not exist, because a namespace whose only pod is hidden would look empty in the
- * response.
+ * The function asks the API server how many pods the namespace has. This number is correct even if a proxy removes
+ * items from the list. If it equals the number of listed pods, the namespace is added to index->counted.
+ *
+ * A count of zero cannot be trusted, because a namespace whose only pod is hidden also looks empty. A namespace without
+ * listed pods is therefore added only if the namespace does not exist.
  */
 int catalog_count_pods(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
 		       struct err *err) __attribute__((warn_unused_result));

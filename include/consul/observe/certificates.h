@@ -55,7 +55,10 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
  */
 void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set);
 
-/* Fills state->diagnostics.certs and the servers' part of inventory.ca. Call this after the batch has finished. */
+/*
+ * Fills state->diagnostics.certs. Also stores the servers' certificates and CAs in state->inventory.ca, for comparison
+ * with the clients' copies of the CA. Call this after the batch has finished.
+ */
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set);
 
 /*

@@ -15,9 +15,12 @@
 #include "kube/rest/client.h"
 
 /*
- * Records the Services that select the servers or seem intended to. services and pods are the lists of the namespace,
- * and labels are the labels of the pod template. pods is NULL if not all pods are known. In that case, a Service that
- * selects no server is ignored, because it may belong to another application. Sends no requests.
+ * Records the Services that select the servers, and those that seem intended for the servers but select no pod.
+ * `services` and `pods` list the namespace's Services and pods, and `labels` holds the labels of the servers' pod
+ * template.
+ *
+ * `pods` is NULL if not all pods are known. In that case, a Service that selects no server is ignored, because it may
+ * belong to another application. Sends no requests.
  */
 void client_access_take_services(const cJSON *services, const cJSON *pods, const cJSON *labels,
 				 struct cluster_state *state);

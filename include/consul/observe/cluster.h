@@ -1,14 +1,14 @@
 /*
  * consul/observe/cluster.h - the handle for the Consul cluster that a command works on. Every command uses this handle
- * to find and observe the servers, keep their ACL token, hold their Lease, and get the options with which a printed
- * command reaches the servers. The module does not use the terminal. cmd/common/connect.h creates the handle from the
- * user's options.
+ * to find and observe the servers. The handle stores the ACL token and the Lease. It also provides the options, such as
+ * the namespace, for commands that the plugin suggests to the user. The module does not use the terminal.
+ * cmd/common/connect.h creates the handle from the user's options.
  *
  * After the servers have been found, the handle always refers to their StatefulSet.
  *
- * Only the command that holds the Lease "SET-kubectl-consul" (kube/objects/lease.h) may change a cluster. The Lease is
- * renewed whenever the event loop runs, which includes every wait and transfer. Even so, call cluster_check_lease
- * before each write.
+ * A command must hold the Lease "SET-kubectl-consul" (kube/objects/lease.h) to change a cluster. SET is the name of the
+ * StatefulSet. The Lease is renewed whenever the event loop runs, which includes every wait and transfer. The Lease can
+ * still be lost, so call cluster_check_lease before each write.
  */
 #ifndef CONSUL_OBSERVE_CLUSTER_H
 #define CONSUL_OBSERVE_CLUSTER_H
@@ -35,7 +35,8 @@ struct consul_cluster {
 	struct access access;       /* Shared by the whole command, so that the token is read only once. */
 	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
-	int64_t idle_ms;            /* How long a data transfer or deploy's wait may stall. 0 for no limit. */
+	/* How long a transfer or a wait in deploy may go without progress. 0 for no limit. */
+	int64_t idle_ms;
 	bool is_changing;           /* Whether the command has attempted a change through struct cluster_ops. */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
 	/*
@@ -64,15 +65,15 @@ void cluster_release(struct consul_cluster *cluster);
 /* Returns the name of the StatefulSet, or the default name if it is not known yet. The string is borrowed. */
 const char *cluster_name(const struct consul_cluster *cluster);
 
-/* Returns the target that printed commands use to refer to this cluster. */
+/* Returns the connection options, namespace and StatefulSet name that select this cluster in printed commands. */
 struct command_target cluster_target(const struct consul_cluster *cluster);
 
 /* Returns the time that is `milliseconds` from now, or the cluster's deadline if that is earlier. */
 int64_t cluster_deadline(const struct consul_cluster *cluster, int64_t milliseconds);
 
 /*
- * Sleeps, and renews the Lease in the meantime. Also waits for a login to finish (kube_client_sleep). Fails only when
- * interrupted.
+ * Sleeps, and renews the Lease in the meantime. If the user's Kubernetes credentials have expired, also waits until the
+ * user has logged in again (see kube_client_sleep). Fails only when interrupted.
  */
 int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, struct err *err)
 	__attribute__((warn_unused_result));
@@ -80,11 +81,13 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
 /* ------------------------------------------------------------------------------------------- observing */
 
 /*
- * Observes the cluster (consul/observe/observe.h) within timeout_ms. wants is a combination of enum observe_wants.
- * Requests that depend on the servers' responses get a few more seconds, because an unresponsive server may use up
- * timeout_ms. Fails with ERR_TIMEOUT if the cluster's deadline cuts the queries short, because the result would then
- * prove nothing about the servers. ret_state must be initialized with CLUSTER_STATE_INIT, and the caller releases it
- * even after a failure.
+ * Observes the cluster (consul/observe/observe.h) within timeout_ms. `wants` is a combination of enum observe_wants.
+ * Follow-up requests that need the servers' responses get a few more seconds, because an unresponsive server can use up
+ * timeout_ms.
+ *
+ * Fails with ERR_TIMEOUT if the overall deadline in `cluster` ends the queries early, because a missing response would
+ * then not mean that a server is down. ret_state must be initialized with CLUSTER_STATE_INIT, and the caller releases
+ * it even after a failure.
  */
 int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t timeout_ms, struct cluster_state *ret_state,
 		    struct err *err) __attribute__((warn_unused_result));

@@ -13,8 +13,9 @@
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
 
 /*
- * Returns the "saved" time of the newest snapshot, as reported by the pods of the CronJob's jobs. Returns 0 if the last successful
- * job reports none, because its pod was deleted or its scripts are from an earlier release. The lists may be NULL.
+ * Returns the time at which the newest snapshot was saved, as reported by the pods of the CronJob's jobs. Returns 0 if
+ * the last successful job reports no such time, because its pod was deleted or its scripts are from an earlier release
+ * of the plugin. `jobs` and `pods` may be NULL.
  */
 int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *pods);
 

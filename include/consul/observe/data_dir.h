@@ -34,9 +34,9 @@ struct data_dir {
 	char *path;          /* "/consul/data" */
 	char *node_id;       /* The content of the file node-id in lower case, or NULL. */
 	/*
-	 * has_raft is true if there is a non-empty raft/raft.db, a write-ahead log, or a snapshot. A new server that
-	 * has never joined also has a raft.db, although without entries. Only the agent can report that case
-	 * (self.last_log_index is 0).
+	 * has_raft is true if there is a non-empty raft/raft.db, a write-ahead log, or a snapshot. This does not prove
+	 * that the server has data: a new server that has never joined also has a raft.db, but without log entries.
+	 * Only the running agent can reveal this case, by reporting a self.last_log_index of 0.
 	 */
 	bool has_raft;
 	uint64_t raft_bytes; /* The disk usage of raft/ without the write-ahead log's open segment, or 0 if unknown. */

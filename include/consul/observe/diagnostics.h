@@ -21,7 +21,8 @@
 /* The diagnostics read this many seconds from the end of each log. */
 #define DIAGNOSTICS_LOG_S 300
 /*
- * Writes are considered stalled if the commit index does not advance for this long. Even a slow disk takes less time.
+ * Writes are considered stalled if the commit index does not advance for this long. Even with a slow disk, a commit
+ * takes less time.
  */
 #define DIAGNOSTICS_STALL_MS ((int64_t)4000)
 
@@ -42,8 +43,8 @@ int diagnostics_ask_status(struct kube_client *client, const struct access *acce
 			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * If the servers' responses do not prove that writes are being committed, polls the leader's commit index until it
- * advances or DIAGNOSTICS_STALL_MS has passed.
+ * Checks whether writes are stalled. If the leader has uncommitted entries and no response shows that they will be
+ * committed, polls the leader's commit index until it advances or DIAGNOSTICS_STALL_MS has passed.
  */
 int diagnostics_watch_commits(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
@@ -71,7 +72,10 @@ int diagnostics_read_usage(struct kube_client *client, const struct access *acce
 
 /* --------------------------------------------------------------------------------------------- pure */
 
-/* Returns whether the leader has uncommitted entries, and no server's response shows that they will be committed. */
+/*
+ * Returns whether writes may be stalled. This is the case if the leader has uncommitted entries, no voter reports a
+ * higher commit index than the leader, and no majority of voters is known to have stored an uncommitted entry.
+ */
 bool diagnostics_may_stall(const struct cluster_state *state);
 
 /*

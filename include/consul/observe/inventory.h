@@ -22,9 +22,9 @@
 #include "kube/rest/client.h"
 
 /*
- * Adds the mesh pods, the Secrets created by the `client` command, the workloads that use those Secrets or the servers'
- * CA, and the pods of the workloads in other namespaces. Reads pods page by page, so that thousands of pods need little
- * memory.
+ * Adds the remaining holders of a CA or a token to the inventory: the mesh pods, the Secrets that the `client` command
+ * created, and the workloads that use those Secrets or the servers' CA. Also adds the pods of workloads outside the
+ * servers' namespace. Pods are read page by page, so that thousands of pods need little memory.
  */
 int inventory_read_holders(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
@@ -54,9 +54,12 @@ void inventory_take_machines(struct cluster_state *state, const struct kube_call
 void inventory_note_unread_machines(struct cluster_state *state);
 
 /*
- * Lists the Secrets that the `client` command created for this cluster. The caller frees the array *ret_secrets with
- * json_free_secret. If the request for all namespaces fails, its error is stored in ret_gap. After a transient error,
- * the array is empty. After any other error, only the servers' namespace is listed.
+ * Lists the Secrets that the `client` command created for this cluster, in all namespaces. The caller frees the array
+ * *ret_secrets with json_free_secret.
+ *
+ * If the Secrets cannot be listed in all namespaces, the function does not fail, but stores the error in ret_gap. If
+ * that error is transient, the array is empty. Otherwise, the function lists only the Secrets in the servers'
+ * namespace.
  */
 int inventory_list_secrets(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
 			   cJSON **ret_secrets, struct err *ret_gap, struct err *err) __attribute__((warn_unused_result));

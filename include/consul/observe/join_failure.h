@@ -22,8 +22,9 @@
 #include "util/err.h"
 
 /*
- * Records the causes that it finds: state->hides_unready for the Service, and each server's other_key for the gossip
- * key. Blocks until deadline_ms at the latest, and fails only when interrupted.
+ * Checks for both causes. Sets state->hides_unready if the Service has no DNS names for unready pods. Sets other_key
+ * for each server that has none of the cluster's gossip keys. Blocks until deadline_ms at the latest, and fails only
+ * when interrupted.
  */
 int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -12,8 +12,9 @@
 #include "consul/agent/http.h"
 
 /*
- * Fills locked_keys for each owner that has session_ids. If keys were skipped or could not be read, also sets the owner's
- * locks_gap. Sends no request if no owner has a session. Blocks, and fails only when interrupted.
+ * Finds the keys that the sessions of several agents have locked. Each item of `owners` holds one agent's
+ * registrations, and gets locked_keys filled in if it has session_ids. If keys were skipped or could not be read, the
+ * item's locks_gap says why. Sends no request if there are no sessions. Blocks, and fails only when interrupted.
  */
 int locks_read(struct kube_client *client, const struct access *access, const struct server *source,
 	       struct registrations *const *owners, size_t count, int64_t deadline_ms, struct err *err)

@@ -33,14 +33,14 @@ enum observe_wants {
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* Why servers do not find each other (join_failure.h). cluster_observe only. */
 	OBSERVE_RELEASE = 1 << 5,      /* The Helm release (helm_release.h). cluster_observe only. */
 	/*
-	 * Only for a cluster that a tool such as Helm manages: autopilot's min_quorum, and the Helm release if the
-	 * health findings need it. cluster_observe only.
+	 * Reads autopilot's min_quorum. Also reads the Helm release if the health findings need it. The flag applies
+	 * only to a cluster that a tool such as Helm manages. cluster_observe only.
 	 */
 	OBSERVE_OWNER = 1 << 6,
 
 	/*
-	 * The following flags select the diagnostics in consul/model/diagnostics.h. Only cluster_observe reads them
-	 * completely.
+	 * The following flags select the diagnostics in consul/model/diagnostics.h. observe() collects only some of
+	 * these diagnostics. Use cluster_observe to collect all of them.
 	 */
 	OBSERVE_STORES = 1 << 7,  /* Whether each voter stores the entries that the leader commits. */
 	OBSERVE_COMMITS = 1 << 8, /* Whether writes are committed. */
@@ -49,8 +49,9 @@ enum observe_wants {
 	OBSERVE_DEEP = 1 << 11,   /* With OBSERVE_DIAGNOSTICS: checks that need exec or an additional round trip. */
 	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the objects that the pod template uses exist. */
 	/*
-	 * The Services of the namespace. With OBSERVE_DIAGNOSTICS, also some clients' logs. With OBSERVE_DEEP, also a
-	 * test of Consul's DNS, and the catalog's dead service instances.
+	 * Reads the Services of the namespace. Combined with OBSERVE_DIAGNOSTICS, this flag also reads the logs of some
+	 * clients. Combined with OBSERVE_DEEP, it also tests Consul's DNS and looks for dead service instances in the
+	 * catalog.
 	 */
 	OBSERVE_CLIENTS = 1 << 13,
 	OBSERVE_PROXIES = 1 << 14,     /* The proxies of the service mesh, if it is enabled (applications.h). */
@@ -60,8 +61,8 @@ enum observe_wants {
 	 */
 	OBSERVE_INVENTORY = 1 << 15, /* Client agents, the workloads of HashiCorp's chart, and the injector's webhook. */
 	/*
-	 * Everything in OBSERVE_INVENTORY. cluster_observe also adds the other holders of a CA or a token: mesh pods,
-	 * applications and their Secrets.
+	 * Selects everything in OBSERVE_INVENTORY. In cluster_observe, this flag also selects the other objects that
+	 * hold a copy of the CA or a token: mesh pods, applications and their Secrets.
 	 */
 	OBSERVE_HOLDERS = 1 << 16,
 
@@ -78,7 +79,7 @@ struct observe_options {
 	 */
 	const char *name;
 	unsigned wants;        /* A combination of enum observe_wants. */
-	struct access *access; /* Receives a token that is found. NULL means any transport and no token. */
+	struct access *access; /* Stores the ACL token if one is found. If NULL, any transport and no token are used. */
 	int64_t deadline_ms;   /* The monotonic deadline for the whole observation. */
 };
 

@@ -21,7 +21,7 @@ struct pod_references {
 	const struct kube_batch *beside;
 
 	struct kube_needs needs;
-	struct kube_batch batch; /* The calls for all remaining objects. */
+	struct kube_batch batch; /* The requests for the objects that `beside` does not already request. */
 };
 
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,

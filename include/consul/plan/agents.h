@@ -1,9 +1,9 @@
 /*
  * consul/plan/agents.h - plans a restart of the client agents that run in DaemonSets, one node at a time. Pure.
  *
- * The cluster state must include the inventory. Broken agents restart first, because they serve no application and show
- * whether a new pod works. The agents with the most locks restart last, so that a lock usually moves only once, to
- * an agent that has already restarted.
+ * The cluster state must include the inventory. Broken agents restart first. They serve no application, so restarting
+ * them is a safe test of whether a new pod works. The agents whose sessions hold the most locks restart last. A lock
+ * then usually moves only once, to an agent that has already restarted.
  */
 #ifndef CONSUL_PLAN_AGENTS_H
 #define CONSUL_PLAN_AGENTS_H
@@ -29,7 +29,7 @@ struct agent_step {
 
 struct agents_plan {
 	int64_t created_before; /* only pods created before this time are restarted */
-	struct strv nodes;      /* the chosen nodes, and chosen pods of `foreign` DaemonSets; empty for all nodes */
+	struct strv nodes;      /* the nodes to restart (for `foreign` DaemonSets: pod names); empty for all nodes */
 	struct strv foreign;    /* the DaemonSets that appear to serve another cluster, as "namespace/daemonset/name" */
 	struct agent_step *steps;
 	size_t count;
@@ -58,13 +58,18 @@ void agents_plan_finish(struct agents_plan *plan, struct strv *notes);
 
 void agents_plan_release(struct agents_plan *plan);
 
-/* Returns whether an agent with this DaemonSet's pod template keeps its registrations when its pod is deleted. */
+/*
+ * Returns what happens to an agent's registered services and checks when a pod of this DaemonSet is deleted: they are
+ * kept, they are erased, or the result is unknown.
+ */
 enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set);
 
 /*
- * Returns the next step, or NULL if no pod of the plan remains. Sets *ret_is_broken if that step's agent is broken now,
- * and was either already broken when the plan was made or has been unready for several minutes. Such a step does not
- * wait for any other agent or service.
+ * Returns the next step, or NULL if no pod of the plan remains.
+ *
+ * Steps for broken agents come first, and do not wait for any other agent or service. *ret_is_broken is set to true for
+ * such a step. An agent counts as broken if it has a fault now and the fault is not new: the agent already had a fault
+ * when the plan was made, or it has been unready for several minutes.
  */
 struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken);
 

@@ -34,10 +34,12 @@
 #include "util/err.h"
 
 /*
- * Returns 0 if the step, as planned from this state, is safe for the data. Fails with ERR_REFUSED if it is not, and the
- * error explains why and how to save the data first. Fails with ERR_UNAVAILABLE if this state has too little
- * information, or if the step replaces a volume while the other servers do not form a quorum. In both cases, a later
- * state might allow the step.
+ * Checks whether the step, which was planned from `state`, could lose data. Returns 0 if the step is safe.
+ *
+ * Fails with ERR_REFUSED if the step is unsafe. The error explains why, and how to save the data first.
+ *
+ * Fails with ERR_UNAVAILABLE if `state` has too little information, or if the step replaces a volume while the other
+ * servers do not form a quorum. After ERR_UNAVAILABLE, a later observation might allow the step.
  */
 int data_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step, struct err *err)
 	__attribute__((warn_unused_result));
@@ -47,8 +49,8 @@ int data_guard_crash(const struct cluster_state *state, const struct server *ser
 	__attribute__((warn_unused_result));
 
 /*
- * Like data_guard_step, but checks whether this server's pod can be deleted without relying on the other servers'
- * copies of the data.
+ * Like data_guard_step, but checks that deleting this server's pod loses none of the server's own data. Copies on other
+ * servers do not count, so condition 3 at the top of this file does not apply.
  */
 int data_guard_pod(const struct cluster_state *state, const struct server *server, struct err *err)
 	__attribute__((warn_unused_result));

@@ -74,7 +74,7 @@
 /* --------------------------------------------------------------------------------------------- goals */
 
 enum goal_kind {
-	GOAL_SCALE,   /* the cluster has exactly this many servers, all voters, and no entries of removed servers */
+	GOAL_SCALE,   /* the requested number of servers exists, all are voters, and no removed server is listed */
 	GOAL_REAP,    /* gossip and Raft list no removed servers */
 	GOAL_ROLLOUT, /* all pods have the newest revision, and all servers are stable voters */
 	GOAL_UNBLOCK, /* nothing prevents new servers from forming a cluster (see consul/plan/unblock.h) */
@@ -89,13 +89,14 @@ struct goal {
 	bool unchecked; /* scale, rollout: skips the check that new pods can start (rule 8) */
 
 	int64_t replicas;   /* scale: the desired number of replicas, at least 1 */
-	bool force;         /* scale: allows an even size, a size below 3, and data that may be too old */
+	bool force;         /* scale: allows an even size, a size below 3, and reusing a PVC with very old data */
 	bool delete_claims; /* scale: deletes unused PVCs, before a server joins and after a server has left */
 
 	bool prune;                  /* reap: removes servers with the status "left" immediately, not after 72 hours */
 	/*
-	 * reap: only these servers are removed, even if they could return. Each entry is a node name, a pod name, a
-	 * Raft ID or an address. NULL or an empty list selects all removed servers.
+	 * reap: restricts the removal to these servers, which are removed even if they could return. Each entry is a
+	 * node name, a pod name, a Raft ID or an address. NULL or an empty list selects all servers of this StatefulSet
+	 * that have neither a replica nor a pod.
 	 */
 	const struct strv *servers;
 
@@ -108,8 +109,9 @@ struct goal {
 	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log rejects all entries */
 
 	/*
-	 * rollout: the revision that the StatefulSet's partition holds back, or NULL if there is none. The command
-	 * lifts the partition to roll this revision out (consul/run/partition_override.h).
+	 * rollout: the pending revision that rollingUpdate.partition keeps from reaching some pods, or NULL if there is
+	 * none. To roll out this revision, the command temporarily switches the StatefulSet to the OnDelete strategy
+	 * (consul/run/partition_override.h).
 	 */
 	const char *held_revision;
 
@@ -124,7 +126,8 @@ struct goal {
 	 * UIDs, and deletes those PVCs. The run also replaces unscheduled pods whose PVC is missing.
 	 */
 	const struct strv *old_claims;
-	const struct start_blockers *new_volumes; /* the start check for the new PVCs, used for the notes; may be NULL */
+	/* rollout: the checks that had to be skipped for the new PVCs, which are reported in the notes; may be NULL */
+	const struct start_blockers *new_volumes;
 
 	/*
 	 * The remaining members record what the reconcile loop (consul/run/reconcile.h) has learned about the cluster
@@ -156,7 +159,7 @@ enum step_kind {
 	STEP_MIN_QUORUM,      /* number is autopilot's new min_quorum */
 	STEP_DELETE_CLAIM,    /* object is the name of the PVC, and uid is its current UID */
 	STEP_EXPECT,          /* number is the bootstrap_expect for servers that will join */
-	STEP_JOIN,            /* through is the server that rejoins; object is the address to join */
+	STEP_JOIN,            /* `through` is the server that rejoins, and `object` is the address that it joins */
 	STEP_REGISTER,        /* object and through are the server whose registrations are restored */
 	STEP_RESTART,         /* object is the pod to delete, which Kubernetes recreates; uid is its current UID */
 };
@@ -193,12 +196,12 @@ bool step_shows(const struct cluster_state *state, const struct step *step);
 enum rule {
 	RULE_NONE,
 	RULE_QUORUM,       /* rule 1 */
-	RULE_ONE_CHANGE,   /* rule 2; rule 3 makes the plan wait instead of refusing */
+	RULE_ONE_CHANGE,   /* rule 2; rule 3 has no constant, because it only causes waits */
 	RULE_COULD_RETURN, /* rule 4 */
 	RULE_AGREEMENT,    /* rule 5 */
 	RULE_UNKNOWN,      /* rule 6 */
 	RULE_SIZE,         /* an even number of servers, or fewer than 3, requires --force */
-	RULE_OLD_DATA,     /* no server starts with data that is too old */
+	RULE_OLD_DATA,     /* no server starts with data that may be older than 168 hours */
 	RULE_DATA,         /* rule 7 */
 	RULE_COMES_BACK,   /* rule 8 */
 	RULE_WRITES,       /* rule 9 */
@@ -214,7 +217,7 @@ const char *rule_name(enum rule rule);
 enum decision_kind {
 	DECISION_DONE,   /* the goal is reached */
 	DECISION_STEP,   /* the caller must perform `step` */
-	DECISION_WAIT,   /* the caller must wait; `text` describes what will happen without any action */
+	DECISION_WAIT,   /* the caller must wait; `text` describes what it is waiting for */
 	DECISION_REFUSE, /* `rule` forbids the next step; `text` says why, and `hint` says what to do */
 };
 
@@ -264,7 +267,7 @@ void plan_predict(struct cluster_state *state, const struct step *step);
  */
 void plan_predict_template(struct cluster_state *state);
 
-/* Like plan_predict, but predicts the end of a wait: all servers have finished starting or stopping. */
+/* Like plan_predict, but predicts the state after all servers have finished starting or stopping. */
 void plan_predict_settled(struct cluster_state *state);
 
 /* This struct holds the steps that plan_forward computes, and owns its members. */

@@ -34,25 +34,27 @@ struct planner {
 bool plan_check_agreement(struct planner *planner);
 
 /*
- * Waits if Kubernetes has not finished an earlier change (rules 2 and 3). It may instead plan a leave for a server that
- * is being removed (plan_saves_quorum), or refuse if a missing pod cannot start.
+ * Waits if Kubernetes has not finished an earlier change (safety rules 2 and 3). There are two exceptions. If stopping
+ * a server that is being removed would endanger the quorum, plans a step in which that server leaves first
+ * (plan_saves_quorum). If a missing pod cannot start, refuses.
  */
 bool plan_check_in_progress(struct planner *planner);
 
 /*
- * Waits or refuses if a server within the desired replicas is not a live and stable voter (rules 1 and 2). The server
- * `except` is skipped, and may be NULL. Plans a join if a server is wrongly listed as "left". Also refuses while
- * outdated pods remain that this goal does not replace.
+ * Checks that every server within the desired replica count is a live and stable voter (rules 1 and 2 in
+ * src/manual/safety.md), and plans a wait or a refusal if one is not. The server `except` is skipped; pass NULL to
+ * check all servers. Plans a join if a server is wrongly listed as "left". Also refuses if there are outdated pods that
+ * this goal does not replace, because only one change can run at a time.
  */
 bool plan_is_unsettled(struct planner *planner, const struct server_info *except);
 
 /*
- * Plans a step that removes the leftover gossip or Raft entries of a removed server, or of a server that the user
- * specified.
+ * Plans a step that removes a server's leftover entries from gossip or Raft. The server is either one that was already
+ * removed from the cluster, or one that the user specified by name.
  */
 bool plan_reap(struct planner *planner);
 
-/* Plans a step that restores the registrations from a server's previous volume to its new volume. */
+/* Plans a step that registers a server's services and checks again after the server has received a new volume. */
 bool plan_registers_again(struct planner *planner);
 
 /*
@@ -65,21 +67,23 @@ bool plan_reap_peers(struct planner *planner);
 bool plan_is_server_unsettled(struct planner *planner, const struct server_info *info);
 
 /*
- * Tells a server to leave again if it is a voter although its pod is being deleted, and the quorum would not survive
- * its termination.
+ * Protects the quorum when the pod of a live voter is already being deleted. If the quorum would not survive the loss
+ * of that voter, and the server does not leave by itself on SIGTERM, plans a step that tells the server to leave.
  */
 bool plan_saves_quorum(struct planner *planner, const struct server_info *info);
 
 /*
- * Refuses if a dead voter has no pod. Such a voter reduces the failure tolerance, and only the user knows whether it
- * might return (`reap NAME` removes it).
+ * Refuses if a dead Raft voter has no pod. Such a voter reduces the failure tolerance. Only the user knows whether it
+ * might return, so the hint suggests removing it with `reap NAME`.
  */
 bool plan_check_orphan_voter(struct planner *planner);
 
 /*
- * Refuses if writes are not being committed, if they could not be committed without target, or if a starting server
- * could not connect to the other servers (rules 9 and 10). target is the server to be stopped, or NULL if a server is
- * to be added. Never refuses if target is not alive or is the only server.
+ * Enforces rules 9 and 10 in consul/plan/plan.h. Refuses the next step if the cluster is not committing writes, if it
+ * could not commit writes without `target`, or if a starting server could not connect to the other servers.
+ *
+ * `target` is the server to be stopped, or NULL if a server is to be added. The function never refuses if `target` is
+ * already down or is the only server.
  */
 bool plan_check_writes(struct planner *planner, const struct server_info *target);
 
@@ -89,10 +93,16 @@ bool plan_scale(struct planner *planner);
 /* Plans the replacement of pods with outdated revisions, one at a time (rollout.c). */
 bool plan_rollout(struct planner *planner);
 
-/* Plans the deletion of outdated pods that never ran, and tells new servers to join (unblock.c). */
+/*
+ * Plans one step that helps new servers form a cluster (unblock.c). The step either deletes an outdated pod in which
+ * Consul never ran, or tells a server to join another server that it has not found.
+ */
 bool plan_unblock(struct planner *planner);
 
-/* Like plan_rollout, but replaces the servers whose PVCs are in goal->old_claims. */
+/*
+ * Plans the next step of a rollout that gives servers new volumes. Works like plan_rollout, but selects the servers
+ * whose PVCs are in goal->old_claims.
+ */
 bool plan_replaces_volumes(struct planner *planner);
 
 /* Refuses if the PVCs could not be listed (rule 6). */
@@ -107,8 +117,8 @@ bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim,
 struct stop_target {
 	const struct server_info *info;
 	bool voter;
-	bool live;           /* the server can be told to leave */
-	bool may_die;        /* the quorum would survive the server's sudden failure, even if it first becomes a voter */
+	bool live;           /* the server is alive, and its pod is not being deleted */
+	bool may_die;        /* a quorum would remain if the server crashed, even after a promotion to voter */
 	bool may_die_now;    /* like may_die, but assuming that the server does not become a voter */
 	bool leaves_cleanly; /* the server leaves the cluster on SIGTERM, within the grace period */
 	bool is_leader;
@@ -145,7 +155,10 @@ bool plan_hint(struct planner *planner, const char *format, ...) __attribute__((
 /* Sets the decision's hint to "WHAT; details: kubectl consul health …", and returns true. */
 bool plan_hint_health(struct planner *planner, const char *what);
 
-/* Waits for a server, with the reason taken from its pod's status. Refuses instead if waiting is unlikely to help. */
+/*
+ * Decides to wait for the server, and takes the reason from the status of its pod. Refuses instead if the server is
+ * within the desired replica count and is broken, because waiting is then unlikely to help. Always returns true.
+ */
 bool plan_wait_for(struct planner *planner, const struct server_info *info);
 
 /*
@@ -182,9 +195,9 @@ const char *plan_through(const struct planner *planner, const struct server_info
 const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);
 
 /*
- * Returns a hint that explains how to scale to this number of replicas although bootstrap_expect is 1. If `adds` is
- * true, the hint also tells the user to add servers, because the user's command needs more servers but does not add
- * them itself. The caller frees the string.
+ * Returns a hint on how to raise bootstrap_expect from 1 to 3, so that the cluster can be scaled to `replicas` servers.
+ * Set `adds` if the user's command needs more servers but does not add them itself. The hint then also tells the user
+ * to add servers first. The caller frees the string.
  */
 char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds);
 

@@ -18,8 +18,8 @@
 bool start_guard_concerns_goal(const struct cluster_state *state, const struct goal *goal);
 
 /*
- * Returns true if the step needs the check that new pods can start. These are the steps that add a server or prepare
- * for one, and the steps that lead to replacing a running server's pod.
+ * Returns true if the plugin must check that new pods can start before it performs this step. The check is needed for
+ * steps that add a server or prepare to add one, and for steps that lead to replacing a running server's pod.
  */
 bool start_guard_concerns_step(const struct cluster_state *state, const struct goal *goal, const struct step *step);
 
@@ -41,8 +41,8 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 void start_guard_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list);
 
 /*
- * Like start_guard_notes, but before a server's process is killed. Problems that prevent new pods from starting are
- * only notes here, because a killed process restarts in its existing pod.
+ * Like start_guard_notes, but for a command that kills a server's process. A killed process restarts in its existing
+ * pod. A problem that prevents new pods from starting therefore adds a note, but does not cause a refusal.
  */
 void start_guard_crash_notes(const struct cluster_state *state, struct strv *list);
 

@@ -19,7 +19,8 @@ struct volumes_plan {
 	struct strv expanded; /* PVCs that are too small, and whose storage request will be raised */
 	struct strv growing;  /* PVCs whose request is large enough, but whose volume has not grown yet */
 	struct strv replaced; /* PVCs that will be replaced by new PVCs */
-	struct strv unused;   /* PVCs that also differ, but are left unchanged because their servers were removed */
+	/* PVCs that do not match the request, but are skipped because their servers were removed */
+	struct strv unused;
 	/*
 	 * The names of the servers (not PVCs) whose write-ahead log has failed. Such a server stores nothing until it
 	 * restarts with free space. These servers are detected only if their container logs were read.
@@ -28,19 +29,22 @@ struct volumes_plan {
 	bool template_changes;
 	/*
 	 * True if Raft still lists a peer that has no server, for example because a volume replacement was interrupted
-	 * in its last step. It is computed only if no template, PVC or sealed server needs a change.
+	 * in its last step. This is checked only if the plan is otherwise empty: the PVC template and the PVCs need no
+	 * change, and `sealed` is empty.
 	 */
 	bool has_former_id;
-	bool has_registrations; /* an interrupted volume replacement has yet to restore services and checks */
+	bool has_registrations; /* After an interrupted volume replacement, services and checks must be restored. */
 };
 
 #define VOLUMES_PLAN_INIT { 0 }
 
 /*
- * Compares the PVCs with `wanted`. `wanted` always has a size, and its class is NULL if the PVCs keep their class.
- * `template` is the current PVC template. A PVC that is too small is added to `expanded`, unless its class changes, it
- * is being deleted, or it has no volume, in which case it is added to `replaced`. The caller uses volumes_plan_replace
- * for other PVCs that cannot be expanded.
+ * Compares the PVCs with `wanted`, which must have a size. wanted->class is NULL if the PVCs keep their StorageClass.
+ * `template` is the current PVC template.
+ *
+ * A PVC is added to `replaced` if its StorageClass changes. A PVC that is too small is also added to `replaced` if it
+ * is being deleted or has no volume, and to `expanded` otherwise. If a PVC in `expanded` turns out not to be
+ * expandable, the caller moves it with volumes_plan_replace.
  *
  * Fails with ERR_REFUSED if a volume would shrink, or if the template changes and the user has no permission to list
  * PVCs. Fails with ERR_UNAVAILABLE if listing failed for another reason. The caller releases ret_plan even after a
@@ -52,7 +56,7 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 /* Moves the PVC at this index from `expanded` to `replaced`. */
 void volumes_plan_replace(struct volumes_plan *plan, size_t index);
 
-/* Adds the UIDs of the replaced PVCs, for goal.old_claims. */
+/* Adds the UIDs of the PVCs that the plan replaces to `uids`. The caller uses this list as goal.old_claims. */
 void volumes_plan_uids(const struct volumes_plan *plan, const struct cluster_state *state, struct strv *uids);
 
 /* Returns the name of the first PVC that does not match the request yet, or NULL if all PVCs match. */

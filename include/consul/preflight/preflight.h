@@ -42,10 +42,11 @@ struct preflight_check {
 	 */
 	const char *name;
 	enum preflight_outcome outcome;
-	bool is_warning; /* True if a real deploy also prints this note, as a warning. */
+	bool is_warning; /* If true, deploy prints this result as a warning even when it omits the other results. */
 	char *text;  /* The result. */
 	char *hint;  /* What to do, as sentences separated by newlines, or NULL. */
-	char *paste; /* Shell commands that are printed unchanged (such as a Role), or NULL. */
+	/* Shell commands for the user to paste, such as one that creates a Role, or NULL. Printed as is. */
+	char *paste;
 	struct command_target target; /* The cluster that the commands in hint and paste refer to. */
 };
 
@@ -53,8 +54,8 @@ struct preflight {
 	struct preflight_check *items; /* The checks, in the order in which they are shown. */
 	size_t count;
 	/*
-	 * The checks of pod startup (volumes, admission, nodes) that had to be skipped. No actual blockers are stored
-	 * here.
+	 * Records which checks of pod startup (volumes, admission, nodes) had to be skipped. Despite its type, this
+	 * field holds no blockers.
 	 */
 	struct start_blockers start;
 };
@@ -82,20 +83,21 @@ struct preflight_request {
 	const struct apply_list *objects; /* The objects to apply, with their paths and live versions (kube/apply/apply.h). */
 	const struct apply_list *removed; /* The objects to delete, or NULL. */
 	/*
-	 * True if deploy renders the objects itself. The objects of later deploys are then predictable, so the printed
-	 * Role also covers those deploys.
+	 * True if deploy renders the objects itself, so that the objects of later deploys are predictable. The RBAC
+	 * Role that is suggested for missing permissions then also covers those later deploys.
 	 */
 	bool is_repeated;
-	/* The cluster will have ACLs, so deploy needs port forwarding and the Secrets. */
+	/* The cluster will have ACLs. deploy then needs permission for port forwarding and for updating the Secrets. */
 	bool acls;
 	/* The StatefulSet exists, so the deploy needs the Lease. Not set for `deploy -f`. */
 	bool exists;
-	unsigned needs;                   /* The needs of all stages, as a bit mask of enum preflight_need. */
-	bool needs_ready_issuer;          /* An issuer that is missing or not ready is a problem, not a warning. */
+	unsigned needs;                   /* The actions of all deploy stages, as a bit mask of enum preflight_need. */
+	/* Report a missing or unready issuer as PREFLIGHT_PROBLEM, not as a warning. */
+	bool needs_ready_issuer;
 	const char *refusal;              /* Why the servers cannot be upgraded to the image, or NULL if they can. */
 	const char *refusal_paste;        /* The commands for a supported upgrade, one per line. */
 	const char *way;                  /* The upgrade path ("Consul 1.12.9 to 1.14.11"), or NULL without an upgrade. */
-	/* The cluster is only assumed to be new, so the StatefulSet may already exist. */
+	/* True if deploy could not check whether the StatefulSet exists, and only assumes that the cluster is new. */
 	bool blind;
 	int64_t stopped_s;                /* When the servers of an earlier cluster stopped, or 0 if unknown. */
 	int64_t rejoin_age_max_s;         /* The configured server_rejoin_age_max, or 0 for the default. */

@@ -2,11 +2,11 @@
  * consul/recover/apply.h - observes a cluster that has lost quorum, and performs its recovery using struct cluster_ops
  * (consul/run/ops.h). All functions block.
  *
- * No progress is stored, so an interrupted recovery is simply started again. If it was interrupted before the processes
- * were killed, nothing has changed. If it was interrupted while they were being killed, the servers without a
- * peers.json still vote for the best server, which is one of the voters that they know. If there is then no leader, the
- * next run repeats the whole recovery. If there is a leader, the next run gives the leader's peers to the servers that
- * do not have them (RECOVERY_TIDY).
+ * No progress is stored, so an interrupted recovery is simply started again. If it was interrupted before the Consul
+ * processes were killed, nothing has changed. If it was interrupted while they were being killed, some servers have no
+ * peers.json. These servers can still vote for the server with the newest data, because it is a voter in their old Raft
+ * configuration. If no leader is elected, the next run repeats the whole recovery. Otherwise, the next run gives the
+ * leader's list of peers to the servers that do not have it (RECOVERY_TIDY).
  */
 #ifndef CONSUL_RECOVER_APPLY_H
 #define CONSUL_RECOVER_APPLY_H
@@ -44,11 +44,15 @@ struct recovery_apply_options {
 #define RECOVERY_GRACE_MS ((int64_t)20 * 1000)
 
 /*
- * Observes the cluster every second until the plan is stable. Waits for at most RECOVERY_GRACE_MS, but starts that wait
- * again if the unfinished steps of an earlier recovery change. Never waits beyond options->deadline_ms. Reports what it
- * is waiting for to options->notify. Returns 0 even if the plan is a refusal, but fails with ERR_REFUSED if a server
- * that the plan restarts would not start again (consul/plan/start_guard.h). ret_observation must be initialized with
- * RECOVERY_OBSERVATION_INIT, and the caller releases it even after a failure.
+ * Observes the cluster and computes a recovery plan. While the plan is based on a condition that may be temporary, such
+ * as an election, repeats the observation every second and reports the reason to options->notify.
+ *
+ * The wait lasts at most RECOVERY_GRACE_MS. That period starts again whenever the steps of a RECOVERY_TIDY plan change,
+ * because the servers are then still catching up. The wait never extends beyond options->deadline_ms.
+ *
+ * Returns 0 even if the plan is RECOVERY_REFUSED. Fails with ERR_REFUSED if the plan restarts a server that would not
+ * start again (consul/plan/start_guard.h). Initialize ret_observation with RECOVERY_OBSERVATION_INIT, and release it
+ * even after a failure.
  */
 int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
 		     struct recovery_observation *ret_observation, struct err *err) __attribute__((warn_unused_result));

@@ -2,9 +2,10 @@
  * consul/recover/raft_copy.h - saves one server's raft directory and node-id file as a local tar archive. The archive
  * is either complete or not created.
  *
- * This module is meant for a cluster without a quorum. Its servers constantly hold elections, and cannot be paused,
- * because Consul is PID 1 and ignores a SIGSTOP from inside its container. tar therefore runs through exec while the
- * server is running. The pages that votes modify are then replaced with a consistent version from before the copy
+ * This module is meant for a cluster without a quorum, whose servers constantly hold elections. A server cannot be
+ * paused, because Consul is PID 1 and ignores a SIGSTOP from inside its container. tar therefore runs through exec
+ * while the server is running. Each vote modifies a few pages of Raft's BoltDB file. To make the archive consistent,
+ * these pages are read before the copy starts, and replace the pages that tar has read
  * (src/consul/recover/boltdb_meta.h). If the Raft log itself changed during the copy, the copy starts again. The server
  * is not modified. The data is streamed, and never held in memory as a whole. The image must contain sh, tar, dd and
  * od.
@@ -25,15 +26,16 @@ struct raft_copy {
 	const struct server *server;
 	const char *data_dir;
 	const char *directory;
-	void (*on_bytes)(void *context, uint64_t total); /* Called after each chunk. May be NULL. */
+	/* Called after each chunk. May be NULL. */
+	void (*on_bytes)(void *context, uint64_t total);
 	/*
-	 * This optional function is called after the copy, and must fail if Raft's last entry has changed since before
-	 * the copy. BoltDB reuses pages, so its root page can look unchanged after two writes to the log, whereas
-	 * Raft's index and term never repeat.
+	 * This optional function is called after the copy. It must fail if the index or term of the last Raft entry has
+	 * changed since before the copy. Comparing BoltDB's root page is not enough: BoltDB reuses pages, so the root
+	 * page can look unchanged after two writes to the log. Raft's index and term never repeat.
 	 */
 	int (*check_log)(void *context, struct err *err);
 	void *context;
-	int64_t idle_ms; /* Each chunk moves the deadline this far ahead. 0 keeps the deadline fixed. */
+	int64_t idle_ms; /* Each chunk extends the deadline to now + idle_ms. 0 keeps the deadline fixed. */
 };
 
 /*

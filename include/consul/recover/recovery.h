@@ -69,22 +69,25 @@ struct recovery_server {
 	char *address;
 	enum recovery_role role;
 	char *why;                     /* One line that explains the role. */
-	bool peer;                     /* Whether it is in the best server's peer set, or could be an unidentified peer. */
-	bool voter;                    /* Whether it is a voter in that peer set, or could be an unidentified voter. */
+	bool peer;                     /* Whether the server is, or might be, in the best server's peer set. */
+	/* Whether it is a voter in that peer set, or could be one of its unnamed voters. */
+	bool voter;
 	bool differs;                  /* For RECOVERY_TIDY: whether the server did not get the leader's peers. */
 	bool log_known;
 	uint64_t last_index, last_term;
-	uint64_t behind;               /* The number of missing log entries. Known only if last_term equals the best server's. */
+	/* Log entries behind the best server. Known only if both have the same last_term. */
+	uint64_t behind;
 };
 
 enum recovery_kind {
 	RECOVERY_REFUSED, /* `text` has the reason. If `forceable` is set, options.force overrides the refusal. */
 	RECOVERY_GO,      /* All surviving servers get peers_json, and restart. */
 	/*
-	 * The cluster has a leader, but an earlier recovery is incomplete. A leftover peers.json is removed, because it
-	 * would undo the recovery when its server restarts. A server that did not get the leader's peers gets them as
-	 * peers_json, and restarts. This is needed because those peers came from a peers.json, so they are not in any
-	 * Raft log.
+	 * The cluster has a leader, but an earlier recovery is incomplete. The plan repairs two problems. First, it
+	 * removes any leftover peers.json, because the file would undo the recovery when its server restarts. Second,
+	 * it writes peers_json to each server whose peer list differs from the leader's, and restarts that server. Raft
+	 * cannot replicate the leader's peer list to such a server, because the list came from a peers.json and is not
+	 * in the Raft log.
 	 */
 	RECOVERY_TIDY,
 };
@@ -150,12 +153,16 @@ bool recovery_gets_peers(const struct recovery *recovery, const struct recovery_
 /* Returns whether the plan removes a leftover peers.json from this server. */
 bool recovery_loses_file(const struct recovery *recovery, const struct recovery_server *row);
 
-/* Returns whether a has newer data than b, in which case a does not vote for b. Both logs must be known. */
+/*
+ * Returns whether server `a` has a newer Raft log than server `b`. If so, `a` does not vote for `b` in an election.
+ * log_known must be true for both servers.
+ */
 bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_server *b);
 
 /*
- * Returns whether the server may have the newest data. This is true for the best server. It is also true for another
- * surviving server whose log is unknown, if that server is a voter or is the only such server.
+ * Returns whether the server might have the newest data. This is true for recovery->best. It is also true for a
+ * surviving server whose Raft log is unknown, in two cases: the server is a voter, or it is the only surviving server
+ * with an unknown log.
  */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row);
 

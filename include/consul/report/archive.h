@@ -44,8 +44,8 @@ void report_miss(struct report_archive *archive, const struct err *why, const ch
 	__attribute__((format(printf, 3, 4)));
 
 /*
- * Collects the cluster's Kubernetes objects and their events. `state` may be incomplete, and contain only the
- * namespace.
+ * Collects the cluster's Kubernetes objects and their events. The function also works with an incomplete `state`, even
+ * one that contains only the namespace.
  */
 int report_collect_objects(struct report_archive *archive, const struct consul_cluster *cluster,
 			   const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));

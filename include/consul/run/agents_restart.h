@@ -41,7 +41,8 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 			bool checks_new_pods, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Returns whether the plan has a step, or there is something to wait for, such as the services of an interrupted run.
+ * Returns whether the restart has anything left to do: an agent to restart, or a condition to wait for. For example,
+ * after an interrupted run, the services of a restarted agent might not have registered again yet.
  */
 bool agents_restart_has_work(const struct agents_restart *restart);
 

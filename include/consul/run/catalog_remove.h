@@ -2,10 +2,10 @@
  * consul/run/catalog_remove.h - removes catalog entries (consul/model/catalog/catalog.h) that a recent read found to be
  * dead.
  *
- * A service instance is deleted with compare-and-set. If the instance has a live agent, which would register it again,
- * it is deregistered at that agent. The agent API has no compare-and-set, so the instance's address and pod are
- * compared immediately before. A virtual node is deleted only if a read immediately before shows that it is empty. A
- * failed agent is pruned.
+ * A service instance is deleted from the catalog with compare-and-set. If its agent is alive, the instance is instead
+ * deregistered at that agent, which would otherwise register it again. The agent API has no compare-and-set, so the
+ * plugin first checks that the instance still has the same address and pod. A virtual node is read again just before
+ * its deletion, and is deleted only if it is empty. A failed agent is pruned from the member list.
  *
  * Required RBAC permissions: those in consul/agent/http.h, and get on the pods of client agents. Required ACL
  * permissions: write on the services and nodes, operator:write for agents, and acl:write for tokens.

@@ -30,17 +30,17 @@ int partition_override(const struct consul_cluster *cluster, const char *revisio
 	__attribute__((warn_unused_result));
 
 /*
- * Makes the tool that manages the StatefulSet, such as Helm, the field manager of spec.replicas again, if the replica
- * count that it specifies matches the current count. If `with_strategy` is true, also restores the updateStrategy.
- * `known` describes that tool, and must come from a state observed with OBSERVE_RELEASE. This function blocks. It does
- * not change any pods.
+ * Gives ownership of spec.replicas back to the tool that manages the StatefulSet, such as Helm. This happens only if
+ * the tool's replica count equals the current count. If `with_strategy` is true, the function also restores the
+ * updateStrategy. `known` describes the tool, and must come from a state observed with OBSERVE_RELEASE. This function
+ * blocks. It does not change any pods.
  */
 int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * These functions return the next merge patch for the StatefulSet `set`, or NULL if no patch is needed. They send no
- * requests. The caller frees the patch.
+ * These functions return the merge patch that partition_override or partition_restore must send next for the
+ * StatefulSet `set`, or NULL if no further patch is needed. They send no requests. The caller frees the patch.
  */
 cJSON *partition_override_patch(const cJSON *set) __attribute__((warn_unused_result));
 cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)

@@ -35,7 +35,7 @@
 struct poller_clock {
 	void *context;
 	int64_t (*now_ms)(void *context); /* If NULL, clock_monotonic_ms is used. */
-	/* If this callback is NULL, `context` must be a struct kube_client. */
+	/* If this callback is NULL, kube_client_sleep is used, so `context` must be a struct kube_client. */
 	int (*sleep)(void *context, int64_t milliseconds, struct err *err);
 };
 
@@ -65,7 +65,7 @@ struct poller {
 	char *waiting_for; /* The last text passed to poller_wait, or NULL. Owned by the poller. */
 };
 
-/* Returns a poller that checks the cluster's Lease whenever the Lease is held. */
+/* Returns a poller that also checks the cluster's Lease, if this process holds the Lease. */
 struct poller poller_on(struct consul_cluster *cluster, int64_t interval_ms, int64_t deadline_ms);
 
 /*
@@ -115,7 +115,10 @@ typedef int poller_act_fn(void *context, bool *ret_over, struct err *err);
 int poller_run(struct poller *poller, poller_observe_fn *look, poller_act_fn *act, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Replaces *state with a new observation, for use in a `look` function. After a failure, *state is unchanged. */
+/*
+ * Replaces *state with a new observation. Call this function from the `look` callback of poller_run. After a failure,
+ * *state is unchanged.
+ */
 int poller_observe(const struct cluster_ops *ops, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 

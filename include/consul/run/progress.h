@@ -1,7 +1,7 @@
 /*
- * consul/run/progress.h - the callbacks that a change gets from its caller, for example a change to ACLs, certificates
- * or the gossip key, or a restart of the client agents. The change uses them to report progress, and to check the Lease
- * before each write.
+ * consul/run/progress.h - defines the callbacks that a caller passes to an operation that changes the cluster. The
+ * operation uses them to report progress, and to check the Lease before each write. Examples of such operations are
+ * changes to ACLs, certificates or the gossip key, and a restart of the client agents.
  */
 #ifndef CONSUL_RUN_PROGRESS_H
 #define CONSUL_RUN_PROGRESS_H
@@ -17,7 +17,10 @@ struct lease_check {
 	void *context;
 };
 
-/* Returns a check that verifies the cluster's Lease whenever the Lease is held. The result borrows `cluster`. */
+/*
+ * Returns a check that fails if the cluster's Lease was lost. The check succeeds if the command has not locked the
+ * cluster. The result borrows `cluster`.
+ */
 struct lease_check lease_check_of(struct consul_cluster *cluster);
 int lease_check(const struct lease_check *lease, struct err *err) __attribute__((warn_unused_result));
 
@@ -25,7 +28,7 @@ struct progress {
 	void (*notify)(void *context, const char *line); /* Receives one line for each action. May be NULL. */
 	void *context;
 	struct lease_check lease;
-	bool *would_write; /* NULL in a real run. A dry run sets this flag and stops at its first write. */
+	bool *would_write; /* NULL in a real run. A dry run stops before its first write, and sets *would_write. */
 };
 
 /* Checks the Lease before a write. In a dry run, sets *would_write and fails instead. */

@@ -65,16 +65,16 @@ struct reconcile_options {
 #define RECONCILE_LOAD_MS(bytes_) ((int64_t)((bytes_) / 2000))
 #define RECONCILE_INTERVAL_MS ((int64_t)500)       /* The pause between observations. */
 /*
- * At the start of a run, a temporary refusal or a failing observation is retried for this long. Once the first step has
- * started, refusals are normally retried for the timeout of a step instead. The timeout of a step also applies to
- * failing observations once an observation has succeeded.
+ * At the start of a run, temporary refusals and failed observations are retried for this long. Later, the timeout of a
+ * step applies instead. For failed observations, it applies once an observation has succeeded. For refusals, it
+ * normally applies once the first step has started.
  */
 #define RECONCILE_GRACE_MS ((int64_t)20 * 1000)
 
 /*
- * Makes the first observation, from which the plan is computed before the user confirms it. While the plan is a
- * temporary refusal, observes again for at most RECONCILE_GRACE_MS. If the goal needs new pods, the state includes the
- * reasons why they could not start (`blockers`).
+ * Makes the first observation, from which the caller computes the plan that the user confirms. If the plan is refused
+ * for a reason that may be temporary, observes again for at most RECONCILE_GRACE_MS. If the goal needs new pods,
+ * ret_state->blockers lists the problems that would keep them from starting.
  *
  * `options` is the same as for reconcile. The caller initializes *ret_state with CLUSTER_STATE_INIT, and releases it
  * even after a failure.

@@ -22,26 +22,30 @@ int registration_files_find(struct consul_cluster *cluster, struct cluster_state
 	__attribute__((warn_unused_result));
 
 /*
- * Sets copy_waits for each server whose copy still has to be restored. That is the case if the server's volume has been
- * deleted or replaced since the copy was made.
+ * Sets copy_waits for each server whose saved registrations still have to be restored. That is the case if the server's
+ * volume has been deleted or replaced since the registrations were saved.
  */
 void registration_files_mark(const struct consul_cluster *cluster, struct cluster_state *state);
 
 /*
- * Tests whether the server's registrations can be read, and sets its can_copy or copy_err. Fails only if interrupted.
+ * Tests whether the server's registration files can be read, and stores the result in can_copy and copy_err of
+ * server->registrations. Fails only if interrupted.
  */
 int registration_files_try(const struct consul_cluster *cluster, struct server *server, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Creates or updates the copy of the server's registrations. An existing copy is kept if it has yet to be restored, or
- * if the files cannot be read. If the copy cannot be stored in the Secret, it exists only in memory, and *ret_unstored
- * is set to the reason.
+ * Creates or updates the backup copy of the services and checks that are registered on the server. An existing copy is
+ * left unchanged if it still has to be restored, or if the server's files cannot be read. If the new copy cannot be
+ * stored in the Secret, it is kept only in memory, and *ret_unstored is set to the reason.
  */
 int registration_files_save(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			    struct err *ret_unstored, struct err *err) __attribute__((warn_unused_result));
 
-/* Writes the files that the agent is missing, makes the agent reload, and deletes the copy. */
+/*
+ * Restores the server's registrations from the saved copy. Writes the files that are missing from the agent's data
+ * directory, makes the agent reload, and then deletes the copy.
+ */
 int registration_files_restore(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			       struct err *err) __attribute__((warn_unused_result));
 

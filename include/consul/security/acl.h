@@ -77,7 +77,10 @@ int acl_setup(struct kube_client *client, const struct cluster_state *state, str
 	      const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Calls acl_setup with *reset set to true. Use this after data has been restored from a snapshot. */
+/*
+ * Calls acl_setup with *reset set to true, which allows it to reset the ACL bootstrap if Consul does not know the
+ * management token. Use this after data has been restored from a snapshot.
+ */
 int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,
 		const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

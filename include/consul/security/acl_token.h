@@ -21,8 +21,9 @@ struct acl_caller {
 };
 
 /*
- * This struct describes a token's permissions: a policy, or a service identity if `policy` is NULL. An existing policy
- * keeps its rules.
+ * This struct describes a token's permissions. The token gets the policy named `policy`. If `policy` is NULL, the token
+ * gets a service identity for `service` instead. `rules` is used to create the policy. If the policy already exists,
+ * its rules are not changed.
  */
 struct acl_grant {
 	const char *policy;
@@ -30,7 +31,7 @@ struct acl_grant {
 	const char *service;
 };
 
-/* Creates the token with this secret, unless it exists. */
+/* Creates an ACL token whose SecretID is `token`. It is not an error if the token already exists. */
 int acl_token_create(const struct acl_caller *caller, const struct acl_grant *grant, const char *description,
 		     const char *token, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,10 +1,12 @@
 /*
  * consul/security/auth_methods.h - ensures that pods can still log in to Consul after a snapshot is restored.
  *
- * An auth method of type "kubernetes" contains the reviewer JWT that Consul uses to ask the API server to verify a
- * login. The JWT in a snapshot might no longer be valid, so the current address, CA and JWT are preserved. An auth
- * method that is missing from the snapshot is preserved only if pods use it. The same applies to a role, together with
- * its policies and binding rules.
+ * To verify a login, Consul calls the API server with a reviewer JWT, which is stored in the auth method of type
+ * "kubernetes". The JWT in a snapshot might no longer be valid. This module therefore preserves each method's current
+ * API server address, CA and JWT across the restore.
+ *
+ * If an auth method or a role is missing from the snapshot, it is preserved only if pods use it. A role is preserved
+ * together with its policies and binding rules.
  *
  * The functions block, and need a management token. Source: Consul's agent/consul/authmethod/kubeauth/k8s.go.
  */
@@ -23,7 +25,10 @@ struct auth_methods {
 	cJSON *configs;
 	struct acl_objects missing; /* the objects that logins need, but that are missing from the snapshot */
 
-	/* These lists are filled after the restore, with one message for each affected method or object. */
+	/*
+	 * These lists are filled after the restore. `failures` has a message for each auth method or object that does
+	 * not work or could not be written. `unchecked` has a message for each auth method whose test was inconclusive.
+	 */
 	struct strv failures, unchecked;
 };
 
@@ -46,9 +51,10 @@ int auth_methods_read(const struct acl_caller *caller, const struct auth_methods
 void auth_methods_describe(const struct auth_methods *methods, struct strv *notes);
 
 /*
- * Writes the preserved objects back after the restore. Then tests each method with an invalid login, so that no token
- * is created. If a method passes the test only with the settings from the snapshot, those settings are used. Fails only
- * if it is interrupted or the Lease is lost.
+ * Writes the preserved objects back after the restore. Then tests each auth method by logging in with invalid
+ * credentials, which creates no token. If a method fails the test with its settings from before the restore, but passes
+ * with the settings from the snapshot, the snapshot's settings are used. Fails only if it is interrupted or the Lease
+ * is lost.
  */
 int auth_methods_repair(const struct acl_caller *caller, struct auth_methods *methods, const struct progress *progress,
 			struct err *err) __attribute__((warn_unused_result));

@@ -94,13 +94,15 @@ const char *certificate_domain(const struct strv *names, const char *name, const
 bool certificate_same_domain(const char *a, const char *b);
 
 /*
- * Validates a CA that the user provides: the first certificate in certificate_pem, and its private key. key_pem may be
+ * Validates a CA that the user provides: the first certificate in certificate_pem, and its private key. key_pem can be
  * NULL. On success, ret contains the whole chain.
  *
- * Fails with ERR_INVALID if the input is not PEM, if the certificate is not CA:TRUE, may not sign certificates, or is
- * outside its validity period, if the key is encrypted or does not match the certificate, or if certificates signed by
- * the CA would not be trusted. Error messages refer to the files as certificate_name and key_name, for example
- * "--tls-ca-cert ca.pem".
+ * Fails with ERR_INVALID if the input is not PEM, or if the certificate or the key is unusable. The certificate must
+ * have CA:TRUE, must be allowed to sign certificates, and must be within its validity period. The key must be
+ * unencrypted, and must match the certificate. The function also fails with ERR_INVALID if certificates signed by the
+ * CA would not be trusted.
+ *
+ * Error messages refer to the files as certificate_name and key_name, for example "--tls-ca-cert ca.pem".
  */
 int certificate_read_authority(const char *certificate_pem, const char *certificate_name, const char *key_pem,
                                const char *key_name, int64_t now_s, struct key_pair *ret, struct err *err)

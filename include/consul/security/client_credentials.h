@@ -50,9 +50,10 @@ int client_credentials_check_authority(const struct client_credentials_request *
 	__attribute__((warn_unused_result));
 
 /*
- * Creates the Secret, the certificate and the token if they are missing. Replaces a certificate that the servers do not
- * trust, or that expires within CERTIFICATE_RENEW_S and can be extended. The certificate is stored with the
- * intermediate CAs that chain it to the bundle. state must be recent. This function blocks.
+ * Creates the Secret, the certificate and the token if they are missing. Replaces the certificate if the servers do not
+ * trust it. Also replaces it if it expires within CERTIFICATE_RENEW_S and the CA is valid for longer. The certificate
+ * is stored together with the intermediate CAs that link it to a CA in request->bundle. `state` must be recent. This
+ * function blocks.
  *
  * Fails with ERR_FORBIDDEN or ERR_NOT_FOUND if a management token is needed but not available, and with ERR_UNAVAILABLE
  * if the servers have no leader.

@@ -30,11 +30,14 @@ struct client_secret {
 };
 
 /*
- * Writes the token and the entries of `texts`, an object of strings, to the Secret. An entry that the user has edited
- * is left unchanged, except for the CA, for which the function fails with ERR_CONFLICT. If Consul does not know the
- * existing token as this client's token, a new token is generated. The old token is never recreated, because it might
- * have been revoked. Sets *ret_changed if the contents of an existing Secret have changed. Free *ret_token with
- * free_secret. It is not set in a dry run.
+ * Writes the client's token and the entries of `texts`, a JSON object of strings, to the Secret. An entry that the user
+ * has edited is left unchanged. If the user has edited the CA, the function fails with ERR_CONFLICT instead.
+ *
+ * If Consul does not recognize the Secret's token as this client's token, a new token is generated. The old token is
+ * never recreated, because it might have been revoked.
+ *
+ * Sets *ret_changed if the contents of an existing Secret have changed. *ret_token receives the token, except in a dry
+ * run. Free it with free_secret.
  */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
 			struct err *err) __attribute__((warn_unused_result));

@@ -2,11 +2,11 @@
  * consul/security/client_tokens.h - ensures that the ACL tokens of clients still work after a snapshot is restored.
  *
  * This covers the tokens in the inventory's Secrets (OBSERVE_HOLDERS) and in the Secrets NAME-agent, NAME-dataplane and
- * NAME-snapshot, the tokens of external machines, and the policy created by `client dns`.
+ * NAME-snapshot. It also covers the tokens of external machines, and the policy created by `client dns`.
  *
- * A token is written back only if the plugin created it and it worked before the restore. It gets the same secret ID
- * and permissions. A Secret alone is not sufficient evidence, because any user might have written it, or its token
- * might have been revoked. The functions block.
+ * A token is recreated in Consul only if the plugin created it and it worked before the restore. It gets the same
+ * secret ID and permissions. Finding a token in a Secret is not enough, because any user might have written that
+ * Secret, or the token might have been revoked. The functions block.
  */
 #ifndef CONSUL_SECURITY_CLIENT_TOKENS_H
 #define CONSUL_SECURITY_CLIENT_TOKENS_H
@@ -18,7 +18,7 @@ struct client_token {
 	char *command; /* the command that issues a new token for this client */
 	char *namespace_name, *name; /* the Secret's namespace and name; NULL if there is no Secret, as for DNS */
 	char *secret;
-	cJSON *json;   /* the token as Consul stored it (secret), or NULL if it must not be written back */
+	cJSON *json;   /* the token's JSON, including its secret; NULL if the plugin must not restore the token */
 	bool needs_reissue; /* set by client_tokens_repair if the token may not work */
 };
 

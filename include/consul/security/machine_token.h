@@ -18,9 +18,10 @@ int machine_token_read(const struct acl_caller *caller, const char *name, char *
 	__attribute__((warn_unused_result));
 
 /*
- * These functions check that `name` is available for a new machine, and otherwise fail with ERR_REFUSED. The first
- * fails if the catalog already has a node with this name. The second fails if another node runs a service that the
- * machine's token could modify. They see only the nodes and services that the caller's token can read.
+ * These functions check that `name` is available for a new machine, and otherwise fail with ERR_REFUSED.
+ * machine_token_check_node fails if the catalog already has a node with this name. machine_token_check_services fails
+ * if another node runs the service NAME or NAME-sidecar-proxy, because the machine's token could modify that service.
+ * Both functions see only the nodes and services that the caller's token can read.
  */
 int machine_token_check_node(const struct acl_caller *caller, const char *name, struct err *err)
 	__attribute__((warn_unused_result));

@@ -37,8 +37,8 @@ int saved_tokens_find_working(const struct acl_caller *caller, const struct save
 			      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Recreates the caller's token as a management token, using a management token from the snapshot. Use this if an
- * earlier restore has locked the user out of the cluster.
+ * Creates a management token in Consul that has the same secret as the caller's token. The request is authorized with a
+ * management token from the snapshot. Use this function if an earlier restore removed the user's token from Consul.
  */
 int saved_tokens_revive(const struct acl_caller *caller, const struct saved_tokens *saved, struct err *err)
 	__attribute__((warn_unused_result));

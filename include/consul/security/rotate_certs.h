@@ -38,7 +38,8 @@
 
 struct renew_request {
 	const char *datacenter;
-	const char *cluster_domain;         /* NULL keeps the current certificate's domain; its other names are always kept */
+	/* the new cluster domain, or NULL to keep it; other names are not affected */
+	const char *cluster_domain;
 	const struct key_pair *authority;   /* the user's CA, with its key; NULL uses the CA in the Secret, or a new CA */
 	const char *key_in_use;             /* the private key of the current CA, if the Secret does not contain it */
 	bool new_authority;                 /* replaces the current CA with `authority`, or with a new CA if that is NULL */
@@ -46,7 +47,8 @@ struct renew_request {
 	bool only_loads;                    /* issues no certificate; the servers only load the certificate in the Secret */
 	bool overwrites;                    /* writes the Secret even if another tool has taken it over */
 	bool pauses;                        /* stops a CA change once all servers trust both CAs (step 1) */
-	bool prefers_pause;                 /* like `pauses`, but finishes the CA change if it cannot be paused */
+	/* like `pauses`, but has no effect once the new CA has signed the certificate */
+	bool prefers_pause;
 };
 
 struct renew_result {
@@ -55,12 +57,14 @@ struct renew_result {
 };
 
 /*
- * Renews the certificates. state must be recent, and ret_result may be NULL.
+ * Renews the certificates. `state` must be recent, and ret_result may be NULL.
  *
- * Fails with ERR_REFUSED if a server is missing, TLS is disabled, deploy did not create the Secret NAME-ca, the request
- * needs a new certificate but another tool renews it, or the current CA's key is neither in the Secret nor in the
- * request. Fails with ERR_TIMEOUT if a server still presents the old certificate, in which case another run continues
- * the renewal. Errors from progress are returned unchanged.
+ * Fails with ERR_REFUSED if a server is missing, if TLS is disabled, or if deploy did not create the Secret NAME-ca. It
+ * also refuses if a new certificate is needed but another tool manages the certificate, or if neither the Secret nor
+ * the request contains the current CA's key.
+ *
+ * Fails with ERR_TIMEOUT if a server still presents the old certificate. Running the command again then continues the
+ * renewal. Errors from `progress` are returned unchanged.
  */
 int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
@@ -84,11 +88,11 @@ enum renew_kind {
 	RENEW_SETTLE,      /* wait until every server presents the certificate in NAME-tls */
 	RENEW_CERTIFICATE, /* issue a new certificate from the same CA */
 	RENEW_PREPARE,     /* write the next CA to NAME-ca */
-	RENEW_TRUST_BOTH,  /* step 1 of a CA change */
+	RENEW_TRUST_BOTH,  /* CA change, step 1: trust both CAs; the old CA signs the certificate */
 	RENEW_USE_NEW,     /* step 2 of a CA change */
-	RENEW_TRUST_NEW,   /* step 3 of a CA change */
+	RENEW_TRUST_NEW,   /* CA change, step 3: trust only the new CA, which signs the certificate */
 	RENEW_REPLACE,     /* the only step of a CA change if the current CA has expired */
-	RENEW_ADOPT,       /* make the next CA the current CA in NAME-ca */
+	RENEW_ADOPT,       /* in the Secret NAME-ca, replace the current CA with the next CA */
 };
 
 /*
@@ -115,7 +119,7 @@ struct renew_order {
 	const struct connection_flags *connection; /* used for the commands in hints; may be NULL */
 	int64_t now_s;
 	bool settled; /* every server presents the certificate in NAME-tls */
-	bool begun;   /* this run or an earlier run has started the requested change, so no new change starts */
+	bool begun;   /* the requested change is already in progress or done, so it must not start again */
 };
 
 /*

@@ -54,11 +54,12 @@ struct pending_key {
 struct saved_keys {
 	struct strv prefixes;     /* Owned. Prefixes may overlap, and "" matches all keys. */
 	struct acl_caller caller; /* Must be set before keys_compare is called. */
-	int64_t idle_ms;          /* Each response extends the caller's deadline to this far in the future. */
+	int64_t idle_ms;          /* Each response extends caller.deadline_ms to now + idle_ms. */
 	struct saved_key *items;  /* keys_compare sorts these by name. */
 	size_t count;
 	size_t only_in_cluster;
-	size_t left_out; /* Skipped keys: in another Consul Enterprise namespace or partition, or with NUL in the name. */
+	/* The number of keys skipped for a non-default namespace or partition, or a NUL in the name. */
+	size_t left_out;
 
 	/* These internal members hold the next transaction. */
 	struct pending_key batch[KEYS_BATCH_MAX];

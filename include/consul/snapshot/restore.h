@@ -40,13 +40,16 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
     __attribute__((warn_unused_result));
 
 /*
- * Repairs the ACLs and the catalog after restore_send. `state` was observed before the restore, and `leader` points
- * into it. The repair of the ACLs waits for a leader until deadline_ms, and also recreates the token of the snapshot
- * jobs.
+ * Repairs the ACLs and the catalog after restore_send. `state` is the observation from before the restore, and `leader`
+ * points into it. If `deploy` did not set up the ACLs, the caller must first repair them with
+ * consul/security/owner_acls.h.
  *
- * Afterwards, `access` holds a token that is valid in the restored data. The user's own token is dropped if it is no
- * longer valid. If `deploy` did not set up the ACLs, the caller must first use consul/security/owner_acls.h. Changes
- * other than the jobs' token are reported to `progress`, and the Lease is checked before each change.
+ * The ACL repair waits for a leader until deadline_ms, and also recreates the token of the snapshot jobs. Afterward,
+ * `access` holds a token that is valid in the restored data. The user's own token is removed from `access` if it is no
+ * longer valid.
+ *
+ * The Lease is checked before each change. Every change is reported to `progress`, except for recreating the token of
+ * the snapshot jobs.
  */
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 		   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)

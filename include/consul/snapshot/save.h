@@ -58,7 +58,7 @@ struct snapshot_info {
 	uint64_t data_bytes; /* The size of state.bin, which is the uncompressed data. */
 	bool is_bare;       /* True for a state.bin without an archive. It has no checksum, index or time. */
 	int64_t version;    /* The version of the archive format, or 0 if it is unknown. */
-	int64_t saved_at;   /* The Unix time by the server's clock, or 0 if it is unknown. */
+	int64_t saved_at;   /* When it was taken (Unix time, by the server's clock), or 0 if unknown. */
 	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
 	uint64_t counts[SNAPSHOT_KINDS];
 	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, not escaped for display. Empty if unknown. */
@@ -66,7 +66,7 @@ struct snapshot_info {
 
 /* Holds the names of a snapshot's services. Neither list has duplicates, but a service may be in both lists. */
 struct snapshot_services {
-	struct strv of_agents; /* Services on nodes that run an agent. Services on other nodes are `external`. */
+	struct strv of_agents; /* Services on nodes that run an agent. `external` has those on all other nodes. */
 	struct strv external;
 	bool is_cut;           /* Whether names are missing, because a name is too long or there are too many. */
 };
@@ -110,7 +110,7 @@ struct snapshot_target {
 	void (*on_bytes)(void *context, uint64_t total); /* Called after each chunk. May be NULL. */
 	void *on_bytes_context;
 	struct snapshot_visitor visitor; /* Receives the records as they arrive. */
-	int64_t idle_ms; /* If not 0, each chunk extends the deadline to this far in the future. */
+	int64_t idle_ms; /* If not 0, each chunk extends the deadline to idle_ms after its arrival. */
 };
 
 /*

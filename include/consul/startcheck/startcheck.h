@@ -35,10 +35,12 @@ struct startcheck_plan {
 };
 
 /*
- * Runs the checks, and replaces state->blockers with the result. If plan is NULL, the StatefulSet's current template is
- * checked. If adds_servers is true, the host ports must also be free on additional nodes. The function blocks for three
- * round trips, but not beyond deadline_ms. It fails if the API server does not respond, and state->blockers then
- * contains the blockers found so far.
+ * Runs the checks, and replaces state->blockers with the result. If plan is NULL, checks the StatefulSet's current
+ * template. Set adds_servers if the change may add servers. The function then also checks that enough nodes have the
+ * host ports free for the new servers.
+ *
+ * The function waits for three rounds of requests to the API server, but not beyond deadline_ms. It fails if the API
+ * server does not respond. state->blockers then contains the blockers found so far.
  */
 int startcheck(struct kube_client *client, const struct startcheck_plan *plan, bool adds_servers, int64_t deadline_ms,
 	       struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));

@@ -2,10 +2,10 @@
  * consul/top/prefixes.h - finds the key prefixes that hold most of the data. Memory usage does not grow with the number
  * of keys. This module sends no requests.
  *
- * A prefix ends after one of the characters / : _ - and the period. Consul writes the keys of a snapshot in sorted
+ * A prefix ends with one of the characters "/", ":", "_", "-" and ".". Consul writes the keys of a snapshot in sorted
  * order, so all keys of a prefix arrive together, and the prefix's total is final when the next prefix starts. The tree
- * keeps only the prefixes that hold at least a thousandth of the bytes. All others are included in the totals of their
- * parents.
+ * keeps only the prefixes that hold at least a thousandth of the bytes. Smaller prefixes are included in the totals of
+ * their parents.
  */
 #ifndef CONSUL_TOP_PREFIXES_H
 #define CONSUL_TOP_PREFIXES_H
@@ -13,20 +13,21 @@
 #include "consul/top/tally.h"
 
 /*
- * A prefix with more than this share of the bytes always appears in the result, as a row or as the start of a row's
- * path.
+ * A key prefix that holds more than this percentage of all bytes always appears in the result. Either it has its own
+ * row, or a longer prefix that starts with it has a row.
  */
 #define PREFIX_ALWAYS_PERCENT 5
 
 struct prefix_tree;
 
-/* The tree ignores keys that do not start with base, which may be empty. */
+/* Creates an empty tree. The tree ignores keys that do not start with `base`, which may be empty. */
 struct prefix_tree *prefix_tree_new(const char *base) __attribute__((warn_unused_result));
 void prefix_tree_free(struct prefix_tree *tree);
 
 /*
- * Makes the tree keep prefixes down to 0.001% of the bytes, as far as its memory limit allows, because even a small prefix can
- * account for all of the growth. Call this before the first key if snapshots will be compared.
+ * Makes the tree keep every prefix that holds at least 0.001% of all bytes, as far as the tree's memory limit allows.
+ * Call this function before adding the first key if two snapshots will be compared, because even a small prefix can
+ * account for all of the growth between them.
  */
 void prefix_tree_keep_small(struct prefix_tree *tree);
 
@@ -36,7 +37,10 @@ void prefix_tree_add(struct prefix_tree *tree, const void *key, size_t length, u
 /* Call this once, after the last prefix_tree_add and before the functions below. */
 void prefix_tree_finish(struct prefix_tree *tree);
 
-/* Adds a key of an earlier snapshot to the prefixes that the tree has kept. These keys may arrive in any order. */
+/*
+ * Adds a key of the earlier snapshot in a comparison. The key is counted in the `before` totals of the prefixes that
+ * are already in the tree, and creates no new prefix. These keys can arrive in any order.
+ */
 void prefix_tree_add_before(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
 
 /*
@@ -48,7 +52,7 @@ bool prefix_tree_is_exact(const struct prefix_tree *tree);
 struct prefix_row {
 	char *path;   /* untrusted text; a NUL byte in the key is written as \0 */
 	bool is_key;  /* path is a whole key rather than a prefix */
-	bool is_rest; /* keys under `path` that have their own rows are not counted in this row */
+	bool is_rest; /* the row counts only those keys under `path` that no other row covers */
 	struct measure measure;
 };
 
@@ -62,12 +66,12 @@ struct prefix_rows {
 };
 
 /*
- * Fills ret_rows with the longest prefixes that have more than PREFIX_ALWAYS_PERCENT of the bytes, and a row for the
- * remaining keys. If two snapshots are compared, a prefix's growth is measured instead, as a percentage of the largest
+ * Fills ret_rows with the most specific prefixes whose share of all bytes exceeds a threshold, and with a row for the
+ * remaining keys. If two snapshots are compared, a prefix's share is instead its growth, as a percentage of the largest
  * growth of any prefix.
  *
- * To show more detail, the threshold is then lowered in steps to as little as 1%, as long as the result has at most
- * `wanted` rows. Names that look generated, such as UUIDs, must still exceed PREFIX_ALWAYS_PERCENT.
+ * The threshold starts at PREFIX_ALWAYS_PERCENT. To show more detail, it is lowered in steps to as little as 1%, as
+ * long as the result has at most `wanted` rows. It is not lowered for names that look generated, such as UUIDs.
  */
 void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct prefix_rows *ret_rows);
 

@@ -11,8 +11,8 @@
 #include "consul/top/raft_files.h"
 
 /*
- * Returns the Raft files of the server with the newest snapshot, not counting the leader. If only the leader has a
- * snapshot, returns the leader's files. Returns NULL if no server has a snapshot.
+ * Returns the Raft files of the server that has the newest snapshot among the servers other than the leader. If only
+ * the leader has a snapshot, returns the leader's files. Returns NULL if no server has a snapshot.
  */
 struct raft_files *source_on_volume(const struct raft_volumes *volumes);
 

@@ -31,10 +31,11 @@ struct space {
 	struct measure kinds[SPACE_KINDS];
 	struct prefix_tree *keys;
 	struct tally services;      /* instances and their bytes, by service name */
-	struct tally check_outputs; /* the bytes of the output alone, by "NODE/CHECK" */
+	struct tally check_outputs; /* the size of each health check's output, by "NODE/CHECK" */
 	struct tally auth_methods;  /* tokens and their bytes, by auth method; "" for tokens that no login created */
 	struct measure vault_leases, vault_tokens; /* the keys of Vault's leases and tokens, recognized by their paths */
-	bool has_first;             /* the first snapshot has ended, so further records belong to the earlier snapshot */
+	/* True once the main snapshot has been read. Further records come from the earlier snapshot in a comparison. */
+	bool has_first;
 };
 
 /*

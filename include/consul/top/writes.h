@@ -14,7 +14,7 @@
 #include "consul/top/prefixes.h"
 #include "util/str.h"
 
-/* Consul's metrics cover intervals of this length, and it reports the last interval that has ended. */
+/* Consul aggregates its metrics over intervals of this length, and reports the most recent complete interval. */
 #define WRITES_METRICS_INTERVAL_S 10
 
 /* This struct describes one source of write requests, as one agent saw it. */
@@ -43,8 +43,8 @@ struct writes {
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
 	struct strv modified_checks; /* checks that changed in the catalog during the sample, other than those in `checks` */
 	/*
-	 * Checks with new output that their agent did not write to the catalog during the sample. Agents delay such
-	 * writes.
+	 * Checks whose output changed on the agent during the sample, but was not written to the catalog yet. An agent
+	 * delays the write if only the output has changed.
 	 */
 	struct strv changing_checks;
 	struct write_sender *senders;
@@ -71,8 +71,9 @@ void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, 
 void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64_t start_index);
 
 /*
- * Sorts the tallies and the senders by descending number of writes, and sorts the lists of keys and checks by name.
- * Leaves each check in only one list. Call this function once, at the end.
+ * Sorts the tallies and the senders by descending number of writes, and sorts the lists of keys and checks by name. A
+ * check that appears in several lists is kept only in the first, in this order: checks, modified_checks,
+ * changing_checks. Call this function once, after all data has been added.
  */
 void writes_rank(struct writes *writes);
 

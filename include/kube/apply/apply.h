@@ -29,11 +29,12 @@ struct apply_object {
 	bool create_only; /* If true, an existing object is never modified. */
 	bool must_be_new; /* With create_only: fail if another run created the object after apply_read. */
 	/*
-	 * is_part is true if json is a partial object from a file, which means that it has no pod template. Applying it
-	 * keeps the fields that it omits, even if the plugin applied them earlier.
+	 * True if `json` comes from a file and is only a partial object, which is recognized by its missing pod
+	 * template. Applying a partial object keeps the fields that it omits, even if the plugin applied those fields
+	 * earlier.
 	 */
 	bool is_part;
-	bool takes_strategy; /* True for a StatefulSet whose updateStrategy is taken over from other managers. */
+	bool takes_strategy; /* For a StatefulSet: take over updateStrategy from other field managers. */
 
 	/* apply_locate sets the following fields. */
 	const char *manager; /* The field manager name. This struct does not own the string. */
@@ -47,7 +48,7 @@ struct apply_object {
 
 	/* apply_send sets the following fields. */
 	enum apply_change change;
-	cJSON *result; /* The object that the API server returned (owned), also in a dry run. NULL if nothing was written. */
+	cJSON *result; /* The API server's response (owned), even in a dry run. NULL if no write was accepted. */
 };
 
 struct apply_list {
@@ -64,8 +65,8 @@ struct apply_list {
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json);
 
 /*
- * Appends an object and takes ownership of json. The new object gets a copy of the paths and the live version of the
- * object `like`.
+ * Appends an object and takes ownership of json. The new object inherits the API paths, the resource name, the field
+ * manager, the rank and a copy of the live object from `like`.
  */
 struct apply_object *apply_list_add_like(struct apply_list *list, cJSON *json, const struct apply_object *like);
 
@@ -120,8 +121,8 @@ struct apply_options {
 };
 
 /*
- * Sends one object. Sets object->change, and stores the API server's version in object->result. A server-side dry run
- * also reports conflicts with other field managers.
+ * Applies one object, and sets object->change. Stores the object that the API server returns in object->result. A
+ * client-side dry run sends no request. A server-side dry run also reports conflicts with other field managers.
  */
 int apply_send(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                struct err *err) __attribute__((warn_unused_result));
@@ -135,16 +136,16 @@ int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t d
     __attribute__((warn_unused_result));
 
 /*
- * Returns true if takes_strategy is set and another field manager owns part of the StatefulSet's updateStrategy. An
- * apply would keep that part. If the part is rollingUpdate and the apply sets the type OnDelete, Kubernetes rejects the
- * combination (HTTP 422).
+ * Returns true if object->takes_strategy is set and another field manager owns fields in the StatefulSet's
+ * updateStrategy. An apply would not remove those fields. For example, if rollingUpdate remains and the apply sets the
+ * type to OnDelete, Kubernetes rejects the apply (HTTP 422).
  */
 bool apply_is_shared(const struct apply_object *object);
 
 /*
- * Makes the object's field manager the only owner of a shared updateStrategy. The strategy keeps its values until the
- * next apply, so that no pod is replaced. Does nothing if the strategy is not shared. apply_send calls this function
- * before any apply that is not a dry run.
+ * If another field manager owns part of the StatefulSet's updateStrategy (see apply_is_shared), makes object->manager
+ * the only owner. Otherwise does nothing. Only the ownership changes. The strategy keeps its values until the next
+ * apply, so no pod is replaced. apply_send calls this function before any apply that is not a dry run.
  */
 int apply_take_strategy(struct kube_client *client, struct apply_object *object, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
@@ -155,9 +156,10 @@ const char *apply_change_name(enum apply_change change);
 /* -------------------------------------------------------------------------------------------- pure */
 
 /*
- * Copies Kubernetes' default values from `live` into the atomic fields of `wanted`, if those fields otherwise match. An
- * atomic field, such as a fieldRef or volumeClaimTemplates, is owned as a whole. Without the defaults, applying such a
- * field would conflict with the manager that set it first.
+ * Copies the default values that Kubernetes has added in `live` into the atomic fields of `wanted`. A field is changed
+ * only if all of its other values match. Server-side apply treats an atomic field, such as a fieldRef or
+ * volumeClaimTemplates, as a single value. Without the defaults, the value would differ from the live one, and the
+ * apply would conflict with the field's current manager.
  */
 void apply_take_defaults(cJSON *wanted, const cJSON *live);
 

@@ -24,8 +24,8 @@
 #define EXEC_CREDENTIAL_MAX ((size_t)1024 * 1024)
 
 /*
- * These are the names of the environment variable and of the cluster entry's extension that are passed to a credential
- * plugin.
+ * EXEC_CREDENTIAL_INFO is the environment variable that passes input to a credential plugin. EXEC_CREDENTIAL_EXTENSION
+ * names the extension in a kubeconfig's cluster entry that holds settings for the credential plugin.
  */
 #define EXEC_CREDENTIAL_INFO      "KUBERNETES_EXEC_INFO"
 #define EXEC_CREDENTIAL_EXTENSION "client.authentication.k8s.io/exec"

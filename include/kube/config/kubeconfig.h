@@ -40,7 +40,7 @@ struct kubeconfig_cluster {
 	char *ca_file;
 	char *ca_pem; /* The decoded certificate-authority-data. */
 	char *proxy_url;
-	cJSON *exec_config; /* The extension for credential plugins (kube/config/exec_credential.h). */
+	cJSON *exec_config; /* The cluster's settings for credential plugins (kube/config/exec_credential.h). */
 	bool insecure;
 };
 
@@ -55,7 +55,7 @@ struct kubeconfig_user {
 	char *token_file;
 	char *username;
 	char *password;      /* The password for basic authentication (secret). */
-	char *auth_provider; /* The name of the auth provider, which may be "". */
+	char *auth_provider; /* The auth provider's name: "" if it has none, NULL if there is no provider. */
 	cJSON *exec;         /* The input for exec_plugin_decode. It may contain secrets. */
 	struct impersonation as;
 };

@@ -67,8 +67,9 @@ char *printed_vtext(struct command_target target, const char *format, va_list ar
 	})
 
 /*
- * Returns "kubectl consul WORDS {set}" as a new string. `words` must already be quoted for a shell, as in "scale 5
- * --force". If `words` contains the separator "--", the options for {set} are inserted before the separator.
+ * Returns the command "kubectl consul WORDS" as a new string, followed by the options that the placeholder {set}
+ * expands to. If `words` contains the separator "--", those options are inserted before the separator. `words` must
+ * already be quoted for a shell, as in "scale 5 --force".
  */
 char *printed_command(struct command_target target, const char *words) __attribute__((warn_unused_result));
 

@@ -17,7 +17,10 @@ enum kube_admission {
 	KUBE_ADMISSION_UNKNOWN,    /* The user is not allowed to create pods, or the request failed. */
 	KUBE_ADMISSION_NO_ACCOUNT, /* The pod's ServiceAccount does not exist. */
 	KUBE_ADMISSION_NO_ROOM,    /* The pod would exceed a ResourceQuota. */
-	/* Pod Security, a LimitRange, a policy, a webhook, or a quota that requires limits rejected the pod. */
+	/*
+	 * The pod was rejected by Pod Security, a LimitRange, a policy or a webhook, or by a ResourceQuota that
+	 * requires resource limits.
+	 */
 	KUBE_ADMISSION_REFUSED,
 };
 
@@ -35,7 +38,7 @@ struct kube_pod_test {
 struct kube_dry_run {
 	struct kube_batch *batch;
 	const char *namespace_name;
-	struct kube_call *review; /* The access review for impersonating the controllers. It is sent only once. */
+	struct kube_call *review; /* The check whether the user can impersonate controllers. Sent only once. */
 };
 
 /*

@@ -30,7 +30,10 @@ bool kube_has_host_ports(const cJSON *pod);
 cJSON *kube_host_port_conflicts(const cJSON *pods, const struct strv *ports, const char *namespace_name,
 				const cJSON *selector) __attribute__((warn_unused_result));
 
-/* Returns the conflict on the node, or NULL if there is none. conflicts may be NULL. */
+/*
+ * Returns the description of the node's host port conflict, or NULL if the node has none. `conflicts` is the result of
+ * kube_host_port_conflicts, or NULL.
+ */
 const char *kube_host_port_conflict_on(const cJSON *conflicts, const cJSON *node);
 
 /* Returns a new array of references to the nodes without a conflict. */

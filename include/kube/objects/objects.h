@@ -288,8 +288,8 @@ int64_t kube_statefulset_at_once(const struct kube_statefulset *set);
 bool kube_statefulset_updates_all(const struct kube_statefulset *set);
 
 /*
- * Returns false if Kubernetes is going to replace the pod because the pod has an old revision. The result is true if
- * either the pod's or the StatefulSet's revision is unknown. It is also true with OnDelete or a partition, because
+ * Returns false if Kubernetes will replace the pod because the pod has an old revision. Returns true if the pod's or
+ * the StatefulSet's revision is unknown. With OnDelete or a partition, returns true even for an old pod, because
  * Kubernetes then does not update all pods automatically.
  */
 bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod);

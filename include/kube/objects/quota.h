@@ -41,7 +41,7 @@ struct kube_limit {
 	const char *quota;
 	const char *resource;
 	bool is_scoped;    /* True if the quota has scopes. Only the API server knows which objects they match. */
-	double hard, used; /* The limit and the current usage, in thousandths. */
+	double hard, used; /* The limit and the current usage, in thousandths of a unit: 1 CPU is 1000. */
 	const char *hard_text, *used_text;
 };
 

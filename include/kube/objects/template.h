@@ -27,7 +27,7 @@ struct kube_need {
 	const char *kind; /* The static string "secret", "configmap" or "serviceaccount". */
 	char *name;
 	struct strv keys;   /* The keys that the object must contain. */
-	bool for_variables; /* True if a regular container rereads the object for variables on each restart. */
+	bool for_variables; /* True if a non-init container reads environment variables from it on every start. */
 };
 
 struct kube_needs {

@@ -32,7 +32,7 @@
 struct kube_batch {
 	struct kube_client *client;
 	int64_t deadline_ms;  /* The monotonic deadline for each call. */
-	kube_call_done *done; /* An optional callback that loop_run calls for each finished call. It may add calls. */
+	kube_call_done *done; /* An optional callback that loop_run runs for each finished call. It can add calls. */
 	void *context;
 
 	/* Callers may read the following fields, but must not modify them. */

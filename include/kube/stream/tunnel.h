@@ -70,8 +70,8 @@ void kube_tunnel_free(struct kube_tunnel *tunnel); /* Cancels the tunnel's reque
  * of handshakes run at the same time. Never blocks or fails.
  *
  * If no connection is ready after 25 ms, the latency to the API server is considered high, and more connections are
- * opened, up to a total of far_count. If any WebSockets were opened since the previous call, far_count is capped at
- * their number.
+ * opened, up to a total of far_count. If N WebSockets were opened since the previous call and N is not 0, far_count is
+ * limited to N.
  */
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 
@@ -102,7 +102,7 @@ struct kube_tunnel_call {
 	 */
 	uint64_t file_size;
 	int file;
-	kube_sink *sink;  /* Receives the body of a 200 response without a size limit. If NULL, body_out is used. */
+	kube_sink *sink;  /* Receives a 200 response's body, of any size. If NULL, body_out is used. */
 	void *sink_context;
 	int64_t idle_ms; /* If not 0, each chunk of `file` or `sink` extends the deadline to now + idle_ms. */
 	bool wants_certificate; /* With HTTPS, store the server's certificate in `certificate`. */

@@ -319,7 +319,9 @@ void complete_words(const struct program *program, char *const *words, struct co
 	tables = tables_of(ret_completion->command);
 	walk = walk_words(&tables, &ret_completion->before, &ret_completion->used);
 	if (walk.wanting) {
-		/* Forget the operands, because an option's value may repeat one. */
+		/*
+		 * Clear the list of words not to offer again, because an option's value can be the same as an operand.
+		 */
 		strv_release(&ret_completion->used);
 		want_value(program, walk.wanting, ret_completion);
 	} else if (*word == '-' && !walk.only_operands) {

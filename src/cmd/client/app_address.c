@@ -106,8 +106,9 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 		                "pass --through servers, or set up client agents; see: kubectl consul explain clients");
 	}
 	/*
-	 * The plugin's own agents are reached through a Service, whose address goes into the Secret. Other agents are
-	 * reached at the node's address, which differs from pod to pod, so it goes into the printed pod spec instead.
+	 * Applications reach the plugin's own agents through a Service, so the Service's address is stored in the
+	 * Secret. They reach other agents at the address of their node. That address differs from pod to pod, so it is
+	 * put in the printed pod spec instead of the Secret.
 	 */
 	if (run->secret.uses_agent)
 		json_set(is_ours ? texts : run->values, is_ours ? KEY_ADDRESS : "node_address", json_string(address));
@@ -166,9 +167,11 @@ static void split_url(cJSON *object, const char *address_key, const char *ssl_ke
 }
 
 /*
- * Writes the address as a URL or as HOST:PORT. --address-format selects the format, and the default is the format in
- * the existing Secret. An address that the user has edited in the Secret is kept. CONSUL_HTTP_SSL is then kept too,
- * because it must match that address.
+ * Writes Consul's address either as a URL or as HOST:PORT. --address-format selects the format. By default, the format
+ * in the existing Secret is used.
+ *
+ * If the user has edited the address in the Secret, that address is kept. CONSUL_HTTP_SSL is then kept too, because it
+ * must match the address.
  */
 static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
 {

@@ -10,9 +10,9 @@
 #include "util/json.h"
 
 /*
- * Returns true if the policies deny the flow, and adds their names to `names`. *ret_some then tells how far the denial
- * is known to reach: false means every source pod, and true means pods without labels. In the second case, pods with
- * certain labels may still be allowed.
+ * Returns true if the policies deny the flow, and adds the names of those policies to `names`. In that case, *ret_some
+ * is false if the flow is denied for every source pod. It is true if the flow is only known to be denied for a source
+ * pod without labels, so a pod with the right labels might still be allowed.
  */
 static bool is_denied(const cJSON *policies, struct kube_flow flow, enum kube_direction direction, struct strv *names,
                       bool *ret_some)

@@ -79,10 +79,11 @@ static int find_address(struct client_run *run, struct err *err)
 }
 
 /*
- * Attaches the DNS policy to the anonymous token, or detaches it for --remove. If DNS queries already succeed under the
- * default ACL policy "deny", the DNS policy is unnecessary and is not attached. This happens, for example, if the
- * servers have their own token for DNS. Under "allow", the DNS policy is always attached, to prepare for a change to
- * "deny".
+ * Attaches the ACL policy for DNS to the anonymous token, or detaches it for --remove.
+ *
+ * If Consul denies requests by default and DNS queries already succeed, the policy is unnecessary and is not attached.
+ * This happens, for example, if the servers have their own token for DNS. If Consul allows requests by default, the
+ * policy is always attached, so that DNS keeps working after a later change to "deny".
  */
 static int set_policy(struct client_run *run, struct err *err)
 {

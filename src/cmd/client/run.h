@@ -1,9 +1,10 @@
 /*
  * run.h - contains the code that the subcommands of `client` share.
  *
- * The subcommands work on any cluster, and do not modify the cluster's own Kubernetes objects. Text for the user to
- * apply comes from a template in texts/ (see util/template.h), and goes to standard output. Other messages go to
- * standard error, except that `client machine` prints its result on standard output.
+ * The subcommands work on any Consul cluster, and do not modify that cluster's own Kubernetes objects. Manifests and
+ * settings that the user must apply are generated from the templates in texts/ (see util/template.h), and are printed
+ * on standard output. `client machine` also prints its result on standard output. All other messages go to standard
+ * error.
  */
 #ifndef CMD_CLIENT_RUN_H
 #define CMD_CLIENT_RUN_H
@@ -83,14 +84,15 @@ int client_check_rights(const struct client_run *run, const char *sentence, stru
 			struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Returns the name of another object in HashiCorp's chart as a new string, for example "consul-dns" for the suffix
- * "-dns".
+ * Returns the name that HashiCorp's Helm chart gives to the object with this suffix, as a new string. For example, the
+ * StatefulSet "consul-server" and the suffix "-dns" result in "consul-dns".
  */
 char *client_chart_name(const struct client_run *run, const char *suffix) __attribute__((warn_unused_result));
 
 /*
- * Chooses between the servers and the client agents, and adds the corresponding variables to `texts` and run->values.
- * Prints the address, and adds notes about it for the user to `advice`. Defined in app_address.c.
+ * Chooses whether the application connects to the servers or to the client agents. Adds the variables for that address
+ * to `texts` and run->values. Prints the address, and adds notes about it for the user to `advice`. Defined in
+ * app_address.c.
  */
 int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));

@@ -190,9 +190,9 @@ static int read_registrations(struct change_run *run, struct cluster_state *stat
 static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
 	/*
-	 * The plan must assume two changes that precede its steps but have not happened yet. A restart that overrides a
-	 * partition will first switch the StatefulSet to OnDelete. A dry run of `deploy` has skipped the apply, which
-	 * would have set the new pod template.
+	 * Adjust the observed state for changes that will happen before the plan's first step. If a restart overrides a
+	 * partition, it first switches the StatefulSet to OnDelete. If this is a dry run of `deploy`, the new pod
+	 * template was not applied, so the plan assumes that it was.
 	 */
 	if (run->change->goal.held_revision)
 		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
@@ -403,7 +403,7 @@ int change_reconcile(struct change_run *run, struct err *err)
 		options.step_ms = run->change->timeout_ms;
 	} else {
 		options.idle_ms = run->change->timeout_ms;
-		run->cluster->deadline_ms = 0; /* reconcile has its own deadline, which progress extends. */
+		run->cluster->deadline_ms = 0; /* reconcile enforces the timeout, and restarts it on progress. */
 	}
 	status = reconcile(&run->ops, &options, &result, err);
 	change_renew_clock(run, 0);
@@ -503,8 +503,8 @@ static bool was_noted(const struct preview *agreed, const char *note)
 }
 
 /*
- * Plans again, and sets run->has_changed if the new plan has steps or notes that the user did not confirm. `context` is
- * the confirmed preview.
+ * Computes the plan again, and compares it with the preview that the user confirmed, which is passed as `context`. Sets
+ * run->has_changed if the user must confirm again, for example because the plan has new steps or notes.
  */
 static int check_agreed(struct change_run *run, void *context, struct err *err)
 {
@@ -529,8 +529,8 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 	for (size_t i = 0; i < now.notes.count; i++)
 		run->has_changed |= !was_noted(agreed, now.notes.items[i]);
 	/*
-	 * Sessions and services change constantly. Therefore, ask again only if there are more notes about
-	 * applications, not if the names in the notes differ.
+	 * Sessions and services change constantly, so the names in the notes about applications are not compared. The
+	 * user must confirm again only if the number of these notes has grown.
 	 */
 	run->has_changed |= now.application_notes.count > agreed->application_notes.count;
 	return 0;

@@ -22,9 +22,10 @@ static bool is_wrong(const struct assessment *assessment)
 }
 
 /*
- * Fills `questions` with what must be read about the clients to explain the findings. Returns true if there is anything
- * to read. The addresses in an informational finding are looked up only in a deep check (state->diagnostics.is_deep).
- * Failing health checks and unregistered services are looked up at any severity.
+ * Fills `questions` with the additional data about clients that is needed to explain the findings. Returns true if
+ * there is anything to read. The pods behind a finding's addresses are looked up if the finding is more than
+ * informational, or in a deep check (state->diagnostics.is_deep). Failing health checks and unregistered services are
+ * looked up at any severity.
  */
 static bool find_questions(const struct cluster_state *state, const struct findings *findings,
                            struct client_questions *questions)

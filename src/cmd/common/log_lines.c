@@ -11,7 +11,9 @@
 /* Longer lines are truncated. Consul's log lines, including those in a panic, are shorter than this limit. */
 #define LINE_SHOWN ((size_t)16 * 1024)
 
-/* Returns the fractional part of a timestamp in nanoseconds, or 0 if the timestamp has none. */
+/*
+ * Returns the fractional seconds of a timestamp, converted to nanoseconds. Returns 0 if the timestamp has no fraction.
+ */
 static int32_t read_fraction(const char *time)
 {
 	const char *at = strchr(time, '.');

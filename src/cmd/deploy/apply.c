@@ -45,8 +45,8 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 /* ----------------------------------------------------------------------------------------------- printing */
 
 /*
- * Prints one line for the object. On a terminal, a real run only counts the created and unchanged objects, and
- * print_numbers prints the totals later.
+ * Prints one line that says how the object was changed. If the output is a terminal and this is not a dry run, created
+ * and unchanged objects are only counted, and print_numbers prints the totals later.
  */
 static void print_change(struct deploy_run *run, const char *resource, enum apply_change change)
 {
@@ -215,8 +215,8 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *ob
 {
 	const struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
 	/*
-	 * The API server's response is the baseline for detecting a later revert. It is usable only if it names one of
-	 * this run's StatefulSets.
+	 * The API server's response is saved, so that the run can later detect whether another tool has reverted the
+	 * change. The response is used only if its metadata.name is one of this run's StatefulSets.
 	 */
 	const char *name = set && set->live ? json_string_at(set->result, "metadata.name") : NULL;
 

@@ -81,8 +81,8 @@ int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *want
 }
 
 /*
- * A renewal is refused while a server is unavailable, but this deploy may be about to repair that server. Therefore, a
- * refused renewal is tried again at the end of the deploy.
+ * A renewal is refused while a server is unavailable. That refusal does not fail the deploy, because the deploy may be
+ * about to repair the server. The renewal is tried again at the end of the deploy.
  */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
@@ -210,7 +210,8 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wan
 void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal)
 {
 	/*
-	 * This date is the first full day of the renewal period, which is the last third of the certificate's lifetime.
+	 * `from` is the first full day of the renewal period, which starts window_s seconds before the certificate
+	 * expires.
 	 */
 	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - renewal->window_s + CERTIFICATE_DAY_S);
 	_cleanup_free_ char *end = clock_format_rfc3339(renewal->ends_s);
@@ -289,8 +290,9 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_wan
 }
 
 /*
- * Returns the Certificate from the final objects or from any stage, or NULL. When TLS is being disabled, the servers
- * need the Certificate only until the last stage, so the final objects may not include it.
+ * Returns the Certificate that this deploy applies, or NULL. Searches the final objects first, and then the objects of
+ * each stage. The stages must be searched because a deploy that disables TLS still needs the Certificate in its earlier
+ * stages, although the final objects may not include it.
  */
 static struct apply_object *find_certificate(const struct deploy_round *round)
 {

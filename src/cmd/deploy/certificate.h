@@ -8,8 +8,8 @@
 #include "run.h"
 
 /*
- * Adds a warning to `wanted` if the CA expires before the external issuer renews the certificate. Fails only when
- * interrupted.
+ * Adds a warning to `wanted` if the CA will expire before the external issuer is due to renew the server certificate.
+ * Fails only when interrupted.
  */
 int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 	__attribute__((warn_unused_result));
@@ -31,10 +31,12 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *
 int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Performs the remaining renewals once the servers are running, makes the servers load a newer certificate, and updates
- * wanted->renewal. A failed renewal normally causes only a warning. If a certificate expires in less than
- * CERTIFICATE_WARN_S, a failed renewal or an expiring CA is an error. A failure to change the DNS names in the
- * certificate is always an error.
+ * Renews the remaining certificates once the servers are running, and updates wanted->renewal. If the Secret has a
+ * newer certificate than the servers use, makes the servers load it.
+ *
+ * A failed renewal normally causes only a warning. However, if a certificate expires in less than CERTIFICATE_WARN_S,
+ * the function fails if the renewal has failed or if the certificate's CA also expires. A failure to change the DNS
+ * names in the certificate is always an error.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 

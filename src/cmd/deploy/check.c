@@ -72,8 +72,8 @@ static int run_checks(struct deploy_run *run, const struct preflight_request *re
 		if (!all && check->is_warning && deploy_is_news(run, check->text))
 			cmd_notify(context, "Warning: %s; %s", check->text, check->hint);
 	/*
-	 * For a new cluster, record the checks of pod startup that could not be made, so that the user is warned later.
-	 * For an existing cluster, the plan already reports these skipped checks.
+	 * Some checks of whether the pods can start may have been skipped. For a new cluster, record them, so that the
+	 * user is warned later. For an existing cluster, the plan already reports them.
 	 */
 	if (!request->exists)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
@@ -89,8 +89,9 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 	_cleanup_free_ char *next =
 	    upgrade->refusal ? deploy_next_versions(cluster_target(run->cluster), run->options, upgrade) : NULL;
 	/*
-	 * A refused upgrade counts as one problem. If it is the only problem, the checks do not fail, because the
-	 * caller reports the refusal with a shorter message.
+	 * at_least is the number of problems at which the checks fail. A refused upgrade counts as one problem. If it
+	 * is the only problem, the checks pass, because the caller reports the refusal with a shorter message. With
+	 * --preflight, any problem makes the checks fail.
 	 */
 	const size_t at_least = upgrade->refusal && run->options->mode != DEPLOY_PREFLIGHT ? 2 : 1;
 
@@ -159,8 +160,9 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 	    deploy_preflight(run, request_for(run, round, &objects), &plan->upgrade, err) < 0)
 		return -1;
 	/*
-	 * A real run normally skips these warnings about pods that might not start, because each rollout prints its
-	 * own.
+	 * plan->doubts holds warnings about pods that might not start. When the plan is executed, each rollout prints
+	 * such warnings itself. They are therefore printed here only if the plan is not executed, or if it replaces
+	 * volumes.
 	 */
 	if (deploy_only_shows(run->options) || plan->old_claims.count > 0)
 		deploy_warn(run, &plan->doubts);

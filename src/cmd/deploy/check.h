@@ -6,9 +6,11 @@
 #include "run.h"
 
 /*
- * deploy_print_warnings prints the warnings of the round, and then calls deploy_print_losses. deploy_print_losses lists
- * the user settings that the deploy would remove or overwrite. Each warning is printed once per run. The whole list of
- * losses is printed whenever it contains a new entry.
+ * deploy_print_warnings prints the warnings in `round`, and then calls deploy_print_losses. Each warning is printed
+ * only once per run.
+ *
+ * deploy_print_losses lists the user's settings that the deploy would remove or overwrite. It prints the whole list
+ * again whenever the list contains an entry that has not been printed before.
  */
 void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *round);
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
@@ -20,10 +22,12 @@ void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
 int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. If the checks find problems, prints
- * them and fails with ERR_REFUSED. With --preflight, prints all results. Without --preflight, the function succeeds if
- * a refused upgrade is the only problem, and the caller must report that refusal. The function completes `request` with
- * the run's namespace and cluster name, and with the details from `upgrade`.
+ * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. Before that, adds the run's
+ * namespace and cluster name and the details from `upgrade` to `request`. If the checks find problems, prints them and
+ * fails with ERR_REFUSED. With --preflight, prints all results.
+ *
+ * There is one exception without --preflight: if the only problem is that the upgrade is refused, the function
+ * succeeds. The caller must then report that refusal.
  */
 int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade, struct err *err)
 	__attribute__((warn_unused_result));

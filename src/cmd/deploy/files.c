@@ -21,8 +21,8 @@
 struct pass {
 	struct deploy_files files;
 	/*
-	 * The planned upgrade. With several StatefulSets, the first refused upgrade takes precedence over the first
-	 * allowed one.
+	 * The planned upgrade. If the files contain several StatefulSets, this is the first upgrade that is refused. If
+	 * none is refused, it is the first allowed upgrade.
 	 */
 	struct upgrade upgrade;
 	struct strv steps; /* The intermediate images that this pass applies, each as "RESOURCE IMAGE". */
@@ -36,8 +36,8 @@ static void pass_release(struct pass *pass)
 }
 
 /*
- * Returns whether the object is a StatefulSet of Consul servers. The callers check every such object, because several
- * files may contain the same StatefulSet.
+ * Returns whether the object is a StatefulSet of Consul servers. Callers must not stop at the first match for a name,
+ * because several files can define the same StatefulSet.
  */
 static bool has_servers(const struct apply_object *object)
 {

@@ -22,9 +22,10 @@
 #include "servers.h"
 
 /*
- * Protects the object from pruning. The user may have committed the object to Git from earlier output of `deploy -o`,
- * and a GitOps tool could delete the object once it is removed from Git. The function also removes the annotation and
- * the label by which `kubectl apply --prune` selects objects.
+ * Adds annotations that keep GitOps tools from pruning the object. The user may have committed the object to Git as
+ * part of earlier `deploy -o` output. Without the annotations, the tool could delete the object when the user removes
+ * it from Git. The function also removes the annotation and the label that `kubectl apply --prune` uses to select
+ * objects.
  */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
@@ -43,10 +44,12 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
 }
 
 /*
- * Sets run->request.awaits_keys if the servers' keys have never been created, as after the GitOps tool's first sync.
- * Then takes the Lease, unless the run only shows changes. Two signs show that the keys existed before, so that a
- * missing key was lost: a server has started, or the record ConfigMap (consul/deploy/record_configmap.h) exists. The
- * plugin writes that ConfigMap only after it has created the keys.
+ * Sets run->request.awaits_keys if the servers' keys have never been created, for example just after the GitOps tool's
+ * first sync. Then takes the Lease, unless the run only shows changes.
+ *
+ * The keys must have existed if a server has started, or if the record ConfigMap (consul/deploy/record_configmap.h)
+ * exists, because the plugin writes that ConfigMap after it creates the keys. In both cases, a missing key has been
+ * lost.
  */
 static int find_servers(struct deploy_run *run, struct err *err)
 {
@@ -129,8 +132,8 @@ static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 }
 
 /*
- * Prints a notice if the snapshot schedule has had no successful job yet. The notice is printed here because the GitOps
- * tool creates the CronJob, so no earlier command of the plugin has seen the new schedule.
+ * Prints a notice if the snapshot schedule has had no successful job yet. With GitOps, the GitOps tool creates the
+ * CronJob instead of the plugin, so this is the plugin's first chance to print the notice.
  */
 static void notify_of_new_schedule(const struct deploy_run *run)
 {

@@ -84,9 +84,9 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 	if (status == 0 && !leader)
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
 	/*
-	 * The StatefulSet's annotation is the only record that migration must be enabled again, so it must survive a
-	 * sync by Flux. Make MANIFEST_STATE_MANAGER an owner of the annotation, because Flux does not remove that field
-	 * manager's fields.
+	 * Before upgrade migration is disabled, protect the StatefulSet's annotation from a sync by Flux. The
+	 * annotation is the only record that migration must be enabled again later. Flux does not remove the fields of
+	 * the field manager MANIFEST_STATE_MANAGER, so make that manager an owner of the annotation.
 	 */
 	if (status == 0 && !on)
 		status = state_annotations_adopt(run->cluster->client, set->path, deploy_deadline_ms(run), err);

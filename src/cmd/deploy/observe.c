@@ -93,8 +93,8 @@ static int check_new_volumes(const struct deploy_run *run, struct deploy_observe
 }
 
 /*
- * Checks whether pods with the final template could start, assuming that the objects that the stages create already
- * exist.
+ * Checks whether pods could start with the final pod template. The check treats the objects that this deploy will
+ * create as if they already existed.
  */
 static int check_start(const struct deploy_run *run, struct deploy_round *round, struct err *err)
 {

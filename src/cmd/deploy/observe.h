@@ -8,7 +8,7 @@
 struct deploy_ops deploy_reading_ops(struct deploy_run *run);
 
 /*
- * Replaces the contents of `round` with the description of the cluster that the user wants, without computing a plan.
+ * Clears `round`, and fills it with the existing cluster and the objects that the user wants. Does not compute a plan.
  * If `is_new` is true, existing objects are ignored, and no connection to a cluster is needed.
  */
 int deploy_read_wanted(struct deploy_run *run, bool is_new, struct deploy_round *round, struct err *err)

@@ -6,7 +6,7 @@
 #include "consul/deploy/files.h"
 #include "util/file.h"
 
-/* A values file may be twice as large as the stored values, because it can contain comments. */
+/* The file can be twice as large as the limit for the stored values, because the file can contain comments. */
 #define VALUES_FILE_MAX (2 * VALUES_TEXT_MAX)
 
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
@@ -400,8 +400,8 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	 */
 	ret_options->wait |= !option_was_given(context->words, "wait");
 	/*
-	 * --values conflicts with -f and with the options in `alone`. In those cases, skip reading the file, so that
-	 * the user gets the error about the conflict.
+	 * --values cannot be combined with -f or with the options in the array `alone`. If the user has combined them,
+	 * do not read the values file, so that an error in the file does not hide the usage error.
 	 */
 	if (ret_options->values_path && ret_options->files.count == 0 &&
 	    !first_given(context, alone, ARRAY_SIZE(alone))) {

@@ -8,8 +8,8 @@
 int deploy_print_objects(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Keeps the objects that --secrets selects. "only" selects the objects that must stay out of Git: Secrets, PVCs and
- * objects that hold the CA certificate. "none" selects all other objects.
+ * Removes all objects except those that --secrets selects. --secrets=only selects the objects that must stay out of
+ * Git: Secrets, PVCs and objects that hold the CA certificate. --secrets=none selects all other objects.
  */
 void deploy_keep_part(struct deploy_objects *objects, enum deploy_secrets_part part);
 

@@ -27,8 +27,8 @@ int deploy_pursue(void *context, const struct goal *goal, struct err *err)
 	};
 
 	/*
-	 * A dry run skips the checks of whether new pods can start, because it has not applied the new template. The
-	 * deploy plan has already checked that template.
+	 * A dry run does not check whether new pods can start, because it has not applied the new pod template. That
+	 * template was already checked when the deploy was planned.
 	 */
 	change.goal.unchecked = change.dry_run || run->options->skip_preflight;
 	run->cluster->has_failing_store |= goal->sealed_only;

@@ -14,8 +14,8 @@ int deploy_replace_pods(void *context, const struct deploy_round *round, struct 
 	__attribute__((warn_unused_result));
 
 /*
- * Runs the procedure from cmd/common/change.h for the goal, without asking for confirmation. With --dry-run, only
- * prints the steps.
+ * Changes the cluster until it reaches the goal, by calling change_run (cmd/common/change.h). Does not ask for
+ * confirmation. With --dry-run, only prints the steps.
  */
 int deploy_pursue(void *context, const struct goal *goal, struct err *err) __attribute__((warn_unused_result));
 

@@ -21,20 +21,22 @@ struct deploy_run {
 	struct deploy_history history;
 	int exit_code;
 
-	struct strv said;      /* The keys of the messages already printed; see deploy_is_news. */
+	struct strv said;      /* The keys that identify already printed messages; see deploy_is_news. */
 	struct strv agreed;    /* The questions that the user has confirmed. */
-	struct strv validated; /* Images and settings that Consul has accepted, or could not check. */
+	struct strv validated; /* Images and settings that Consul accepted, or whose validation could not run. */
 	struct strv unchecked; /* Warnings about skipped checks that are not among the plan's warnings. */
-	struct strv written;   /* The objects that some stage writes. They are never reported as unchanged. */
+	struct strv written;   /* The objects that any stage writes. They are never reported as unchanged. */
 	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
 	size_t created, unchanged; /* The counts of objects for the next summary line on a terminal. */
-	bool is_predicted;        /* Whether a diff has untested changes, because the API server forbade a dry run. */
+	bool is_predicted;        /* Part of the diff was predicted locally, because RBAC forbade a dry run. */
 	bool has_applied;         /* Whether objects were applied. Later applies do not list unchanged objects. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
 	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
-	bool has_new_ca;          /* Whether the clients' CA had expired, or had a different key than the servers' CA. */
-	bool overwrites_schedule; /* Whether to overwrite others' edits when applying the snapshot schedule. */
+	/* The CA in the ConfigMap NAME-ca had expired, or its key was not the servers' CA key. */
+	bool has_new_ca;
+	/* Whether applying the snapshot schedule overwrites changes by other users or tools. */
+	bool overwrites_schedule;
 	char *asked_secret;       /* If this run created a cert-manager Certificate, the name of its Secret. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */

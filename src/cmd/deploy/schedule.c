@@ -86,8 +86,9 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 {
 	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
 	/*
-	 * `usual` holds the default values. A setting that has its default value is left out of wanted->unsaid. The
-	 * current StorageClass counts as the default, because Kubernetes fills it in when a PVC specifies none.
+	 * wanted->unsaid lists the current settings that the values file omits, unless they have their default value.
+	 * `usual` holds those defaults. The current StorageClass counts as a default, because Kubernetes fills it in
+	 * when a PVC specifies none.
 	 */
 	_cleanup_json_ cJSON *usual = json_object(
 	    "schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "maxHolds",

@@ -5,8 +5,8 @@
 #include "run.h"
 
 /*
- * Renders the schedule's objects into round->wanted.schedule. If the cluster is assumed to be new, the existing
- * schedule is not read.
+ * Renders the objects of the snapshot schedule into round->wanted.schedule. If deploy assumes a new cluster (see
+ * deploy_assume_new), the function does not read an existing schedule from Kubernetes.
  */
 int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 

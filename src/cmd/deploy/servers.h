@@ -1,4 +1,4 @@
-/* This module waits for the servers of a run, and sets up their ACLs. */
+/* This module waits for the servers during a deploy, and sets up their ACLs. */
 #ifndef CMD_DEPLOY_SERVERS_H
 #define CMD_DEPLOY_SERVERS_H
 

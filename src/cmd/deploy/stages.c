@@ -82,8 +82,8 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 }
 
 /*
- * Takes the Lease if the cluster exists or is being recreated. Until the StatefulSet exists again, the Lease is
- * optional, so a user who recreates a cluster does not need permission to use Leases.
+ * Takes the Lease if the cluster exists or is being recreated. While the StatefulSet does not exist, the Lease is
+ * optional, so that a user can recreate a cluster without permission to use Leases.
  */
 static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
 {

@@ -7,8 +7,9 @@
 #define SAVE_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 
 /*
- * Returns the arguments of a command that deploys the image, as a new string. The result is normally "upgrade IMAGE".
- * If the user passed --rollback, -f or a number of servers, it is the corresponding form of `upgrade` or `deploy`.
+ * Returns the plugin arguments that deploy `image`, as a new string. The result is normally "upgrade IMAGE". It is
+ * "upgrade --rollback" if the user passed --rollback, "deploy -f FILE" if the user passed -f, and "deploy --image
+ * IMAGE" if the user specified a number of servers.
  */
 static char *image_arguments(const struct deploy_options *options, const char *image)
 {

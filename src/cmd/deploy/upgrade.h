@@ -1,4 +1,7 @@
-/* This module prints messages and saves the snapshot when a run changes the Consul version. */
+/*
+ * This module handles a deploy that changes the Consul version. It prints the messages about the upgrade, and saves a
+ * snapshot of Consul's data.
+ */
 #ifndef CMD_DEPLOY_UPGRADE_H
 #define CMD_DEPLOY_UPGRADE_H
 
@@ -8,8 +11,8 @@
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err);
 
 /*
- * Prints a warning if the upgrade would be refused. Runs that only show the change use this function instead of
- * failing.
+ * Prints a warning if the upgrade would be refused. Runs that change nothing, such as a dry run, call this function
+ * instead of failing.
  */
 void deploy_warn_of_image(const struct deploy_run *run, const struct upgrade *upgrade);
 

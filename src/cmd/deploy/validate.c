@@ -27,8 +27,8 @@ static const char *image_of(const struct apply_object *set)
 }
 
 /*
- * Returns a key for the StatefulSet's image and settings, as a new string. The run stores the key so that it does not
- * validate the same combination again in the next round.
+ * Returns a new string that identifies the StatefulSet, its image and its Consul settings. run->validated stores these
+ * strings, so that later rounds of the deploy do not validate the same combination again.
  */
 static char *key_of(const struct apply_object *set)
 {

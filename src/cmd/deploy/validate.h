@@ -1,15 +1,19 @@
-/* This module has Consul validate new settings and images before the servers use them (consul/deploy/validate.h). */
+/*
+ * This module runs Consul to validate new settings and images before the servers use them (consul/deploy/validate.h).
+ */
 #ifndef CMD_DEPLOY_VALIDATE_H
 #define CMD_DEPLOY_VALIDATE_H
 
 #include "run.h"
 
 /*
- * Has Consul validate the image and settings of the StatefulSet `set`, which is an element of `objects`. The check runs
- * in a temporary pod if `in_pod` is true, and otherwise in a running server. `live` is the StatefulSet that the servers
- * currently run, or NULL. Fails with ERR_REFUSED and Consul's message if the settings or the image are rejected. If the
- * check in the pod cannot run, the function only warns. Nothing is checked with --skip-preflight or --rollback, or if
- * the run has already validated the same image and settings. A dry run starts no pod.
+ * Runs Consul to validate the image and settings of the StatefulSet `set`, which is an element of `objects`. The check
+ * runs in a temporary pod if `in_pod` is true, and otherwise in a running server. `live` is the StatefulSet that the
+ * servers currently run, or NULL.
+ *
+ * Fails with ERR_REFUSED and Consul's message if the settings or the image are rejected. If the check in the pod cannot
+ * run, the function only warns. Nothing is checked with --skip-preflight or --rollback, or if the run has already
+ * validated the same image and settings. A dry run starts no pod.
  */
 int deploy_validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set, const cJSON *live,
 		    bool in_pod, struct err *err) __attribute__((warn_unused_result));

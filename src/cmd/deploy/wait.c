@@ -315,8 +315,8 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 	note_progress(wait, observation);
 	wait->stuck_since_ms = since(wait->stuck_since_ms, progress->stuck);
 	/*
-	 * After a leader has been seen, the verdict UNKNOWN (no server responds) restarts the SETTLE_MS period, even if
-	 * the rollout looks done.
+	 * When the rollout is done, deploy waits up to SETTLE_MS for the verdict HEALTHY. That period starts again if
+	 * no server responds (the verdict UNKNOWN) although an earlier observation showed a leader.
 	 */
 	wait->answered |= observation->assessment.leader_name != NULL;
 	wait->done_since_ms = since(wait->done_since_ms, progress->done && !(is_unknown && wait->answered));

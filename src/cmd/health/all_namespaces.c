@@ -10,8 +10,8 @@
 #include "util/table.h"
 
 /*
- * All clusters are queried in parallel, and SILENT_MS limits the wait for unresponsive servers. EACH_MS is added for
- * each cluster, because many clusters take longer to read.
+ * All clusters are queried in parallel, with one shared timeout. The timeout is SILENT_MS, which allows for servers
+ * that do not respond, plus EACH_MS for each cluster, because more clusters take longer to read.
  */
 #define SILENT_MS ((int64_t)5 * 1000)
 #define EACH_MS   ((int64_t)50)

@@ -36,7 +36,7 @@ struct survey {
 struct reap_run {
 	struct change_run base;
 	const struct reap_options *options;
-	struct survey plan; /* The entries that the user confirms. Their outcomes are recorded here. */
+	struct survey plan; /* The entries shown to the user for confirmation. Also records their outcomes. */
 	struct err refusal; /* The error for the first entry that could not be removed. */
 	size_t planned, done;
 	int64_t told_ms;
@@ -179,8 +179,9 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 }
 
 /*
- * Prints the plan. If the user must confirm it and standard output is redirected or is JSON, the plan goes to standard
- * error.
+ * Prints the plan to standard output. If standard output is redirected and the user will be asked to confirm, prints
+ * the plan to standard error instead. With JSON output, the plan is printed only if the user will be asked, and always
+ * to standard error.
  */
 static void print_plan(const struct reap_run *run, const struct strv *notes)
 {

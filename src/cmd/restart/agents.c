@@ -167,8 +167,8 @@ int restart_agents(const struct cmd_context *context, const struct restart_agent
 /* ------------------------------------------------------------------------- agents named without --agents */
 
 /*
- * Returns the arguments of the command that restarts the agents that `name` refers to, as a new string. Returns NULL if
- * `name` refers to no agent in this workload.
+ * Returns the arguments of a `restart --agents` command for `name`, as a new string. `name` can be the name of the
+ * workload, of one of its pods, or of such a pod's node. Returns NULL for any other name.
  */
 static char *words_for(const struct inventory_workload *workload, const char *name)
 {

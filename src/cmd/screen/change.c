@@ -103,7 +103,10 @@ static size_t action_width(const struct steps *steps, const struct term *term)
 	return term->width > taken + ACTION_MIN ? term->width - taken : ACTION_MIN;
 }
 
-/* Adds the rows for one step. If the step's text is wrapped, only the first row has the numbers. */
+/*
+ * Adds the table rows for one step. A long text wraps onto several rows. Only the first row shows the step number and
+ * the quorum figures.
+ */
 static void add_step(struct table *table, const struct step *step, size_t number, const struct term *term, size_t width)
 {
 	_cleanup_free_ char *text = term_visible(term, step->text);

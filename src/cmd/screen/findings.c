@@ -251,8 +251,9 @@ static bool shows_any(const struct findings_screen *screen)
 }
 
 /*
- * Adds the root cause of each finding for which is_due returns true, most severe first. Returns the first finding on
- * the screen: `first` if an earlier call has added one, and otherwise the first one that this call adds (or NULL).
+ * Adds to the screen the root cause of each finding for which is_due returns true, most severe first. Returns the
+ * topmost finding on the screen, or NULL if there is none yet. `first` is the result of the previous call, or NULL in
+ * the first call.
  */
 static const struct finding *add_roots(struct findings_screen *screen, bool (*is_due)(const struct finding *finding),
                                        const struct finding *first)

@@ -42,9 +42,10 @@ static bool is_wanted(const struct fetch_options *options, int64_t saved_at, con
 }
 
 /*
- * Earlier releases named a file after the time at which its download finished, and the listing of a remote contains
- * only file names. If no listed snapshot has the time that the user specified, this function reads the actual time from
- * the files whose names have a slightly later time.
+ * Finds the actual times of remote snapshots if no listed snapshot has the time that the user specified (saved_at). The
+ * listing of a remote contains only file names, and the time in a name can be too late: earlier releases used the time
+ * at which the download finished. This function therefore reads the actual time from each file whose name has a time up
+ * to JOB_S seconds after saved_at.
  */
 static int read_nearby_times(const struct cmd_context *context, int64_t saved_at, struct places *places,
                              struct err *err)
@@ -64,9 +65,9 @@ static int read_nearby_times(const struct cmd_context *context, int64_t saved_at
 }
 
 /*
- * Returns the newest matching snapshot, or NULL with err set. Refuses if the matches in the remote come from several
- * schedules, because the newest snapshot may then belong to another cluster, or to the empty cluster that replaced a
- * lost one.
+ * Returns the newest matching snapshot, or NULL with err set. Refuses to choose if the matching snapshots in the remote
+ * storage come from several schedules. The newest snapshot could then belong to another cluster, or to an empty cluster
+ * that replaced the lost cluster.
  */
 static const struct stored_snapshot *choose(const struct fetch_options *options, int64_t saved_at,
                                             const struct places *places, struct err *err)
@@ -103,8 +104,9 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 }
 
 /*
- * Fails if the jobs have detected a data loss and hold snapshots because of it. The user must then select a snapshot,
- * because they most likely need one from before the loss, and the default is the newest one.
+ * Fails if the snapshot jobs have detected a possible data loss, and therefore protect older snapshots from deletion
+ * ("hold" them). The user must then select a snapshot explicitly. The default is the newest snapshot, but the user most
+ * likely needs one from before the loss.
  */
 static int check_no_loss(const struct fetch_options *options, const struct places *places,
                          const struct stored_snapshot *newest, struct err *err)

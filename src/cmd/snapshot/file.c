@@ -21,7 +21,7 @@ struct reading {
 	struct snapshot_file *file;
 	struct snapshot_check *check;
 	int fd;
-	bool is_again; /* Whether the file was already verified. If so, errors most likely come from file->visitor. */
+	bool is_again; /* The file was already verified, so an error is not reported as a damaged snapshot. */
 };
 
 static int fail(const struct reading *reading, const char *what, struct err *err)

@@ -31,9 +31,9 @@ static int read_object(const struct places *places, enum kube_resource resource,
 }
 
 /*
- * Builds the template of a temporary pod for cases in which no schedule provides one. The pod reads the remote `from`,
- * or the PVC if `from` is NULL. A pod that reads the PVC takes its settings from the StatefulSet, because the files in
- * the PVC belong to the user that the servers run as.
+ * Builds the template for a temporary pod that reads snapshots, for use when there is no snapshot schedule to take it
+ * from. The pod reads the remote storage `from`, or the snapshot PVC if `from` is NULL. A pod that reads the PVC takes
+ * its settings from the StatefulSet, because the files in the PVC belong to the user that the servers run as.
  */
 static int make_template(const struct snapshot_remote *from, struct places *places, struct err *err)
 {
@@ -178,7 +178,10 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);
-	/* The PVC is read last, because `fetch` prefers the PVC and can then reuse the pod. */
+	/*
+	 * Only one temporary pod exists at a time, and the last one keeps running. The PVC is read last, so that
+	 * `fetch`, which prefers the PVC, can reuse that pod.
+	 */
 	for (int is_remote = 1; is_remote >= 0; is_remote--) {
 		if (list_place(context, ret, is_remote, err) == 0)
 			continue;

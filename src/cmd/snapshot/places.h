@@ -30,7 +30,7 @@ struct places {
 	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */
 	bool pod_reads_remote;
 	struct stored_list list;
-	bool is_partial; /* Whether one of two locations was unreadable. A warning was printed. */
+	bool is_partial; /* True if only one of the PVC and the remote storage could be read. A warning was printed. */
 };
 
 /*
@@ -41,14 +41,17 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 	__attribute__((warn_unused_result));
 void places_release(struct places *places);
 
-/* Makes sure that places->pod is a pod that can read the remote (if is_remote is true) or the PVC. */
+/*
+ * Opens a temporary pod in places->pod that can read the remote storage if is_remote is true, and the PVC otherwise. A
+ * pod that is already open is reused if it reads the same location, and is closed otherwise.
+ */
 int places_open(const struct cmd_context *context, struct places *places, bool is_remote, struct err *err)
 	__attribute__((warn_unused_result));
 void places_close(struct places *places);
 
 /*
- * Replaces the saved_at of a snapshot in the remote with the time recorded inside the file. This may reorder
- * places->list.
+ * Reads the time that is recorded inside the snapshot file `name` in remote storage, and stores it as that snapshot's
+ * saved_at. This can change the order of places->list.
  */
 int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
 	__attribute__((warn_unused_result));

@@ -29,7 +29,8 @@
 #include "util/table.h"
 
 /*
- * Limits the wait for the cluster to become healthy again. Readiness probes must pass, and servers must register again.
+ * After a restore, the command waits at most this long for the cluster to become healthy. The wait is needed because
+ * the readiness probes must pass and the servers must register again.
  */
 #define HEALTHY_MS  ((int64_t)60 * 1000)
 #define INTERVAL_MS ((int64_t)1000)

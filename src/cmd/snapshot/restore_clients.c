@@ -18,8 +18,9 @@ void restore_clients_release(struct restore_clients *clients)
 /* --------------------------------------------------------------------------------------------- reading */
 
 /*
- * Marks the current login tokens that are missing from the snapshot as lost, and adds the tokens that exist only in the
- * snapshot.
+ * Predicts how the restore changes the login tokens in clients->logins. A current token that is missing from the
+ * snapshot is marked as lost, unless clients->keeps_logins is set. A token that exists only in the snapshot is added to
+ * the list.
  */
 static void predict_logins(struct restore_clients *clients)
 {
@@ -131,8 +132,8 @@ static bool holds_former_certificate(const struct inventory_workload *workload, 
 }
 
 /*
- * Returns true if the workload's Secret will get a different token. `client app` and `client prometheus` replace a
- * token that Consul does not recognize, whereas the other commands recreate the same token.
+ * Returns true if the workload's Secret will get a different token. If Consul does not recognize a client's token,
+ * `client app` and `client prometheus` issue a new token. The other `client` commands recreate the same token.
  */
 static bool gets_new_token(const struct inventory_workload *workload, const void *context)
 {

@@ -246,7 +246,7 @@ static int run_steps(struct keys_run *run, struct err *err)
 
 	if (read_file(run, err) < 0 || connect_open(context, &run->cluster, err) < 0 || find_server(run, err) < 0)
 		return -1;
-	/* Without a token, Consul hides keys without reporting that it does, so all keys would appear to be missing. */
+	/* Without a token, Consul silently omits the keys that ACLs protect, so all keys would appear to be missing. */
 	if (!access_token(&run->cluster->access) && !run->keys.caller.server->view.self_known) {
 		err_set(err, ERR_FORBIDDEN, "cannot compare the keys: the servers refuse requests without a token");
 		return err_hint(err, "pass a token that has key:write on the whole prefix: --token-file FILE");

@@ -182,8 +182,9 @@ static const struct apply_object *cron_job_of(const struct apply_list *list)
 }
 
 /*
- * Runs the checks that come before the first change. One check tries out the job in a test pod. A values file may be
- * deployed repeatedly, so for a schedule from such a file, that test runs only when the job's pod template changes.
+ * Runs the checks that must pass before the first change. One check runs the job in a test pod. If the schedule comes
+ * from a values file, that test runs only when the job's pod template changes, because the same file is often deployed
+ * many times.
  */
 static int check(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
@@ -193,8 +194,8 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	struct kube_client *client = run->cluster->client;
 
 	/*
-	 * Refuse to take over an object that the plugin did not create. The exception is the PVC if `deploy` created
-	 * the servers, because users may create that PVC themselves to choose the volume.
+	 * Refuse to take over an object that the plugin did not create. There is one exception: if `deploy` created the
+	 * servers, an existing snapshot PVC is accepted. Users can create that PVC themselves to choose the volume.
 	 */
 	ARRAY_FOR_EACH (object, list->items, list->count)
 		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
@@ -244,8 +245,8 @@ static int move_hand_edits(const struct schedule_run *run, const struct apply_ob
 }
 
 /*
- * Deletes the copy of the schedule that `uninstall` kept. A failure is only a warning, because the copy is ignored
- * while the CronJob exists.
+ * Deletes the ConfigMap in which `uninstall` saved a copy of the schedule. A failure causes only a warning, because the
+ * plugin ignores the copy while the CronJob exists.
  */
 static void delete_copy(const struct schedule_run *run)
 {

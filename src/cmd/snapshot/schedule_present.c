@@ -295,9 +295,11 @@ static int measure(const struct cmd_context *context, struct consul_cluster *clu
 }
 
 /*
- * Counts the cluster's current data. `--release` records these counts so that the next job can compare its snapshot
- * with them, because the restored data may not be in any stored snapshot yet. Prints whether the next job will notice
- * if the data is lost again, and sets *ret_is_known if the data could be counted. Fails only when interrupted.
+ * Counts the keys, service instances and ACL tokens that the cluster has now, and sets *ret_is_known if that succeeds.
+ * Tells the user whether the next snapshot job would detect another data loss. Fails only when interrupted.
+ *
+ * `--release` records these counts, and the next job compares its snapshot with them. The stored snapshots are not
+ * enough for this comparison, because the user may have restored data since the last snapshot was saved.
  */
 static int read_present_data(const struct cmd_context *context, const struct places *places,
                              struct snapshot_info *ret_info, bool *ret_is_known, struct err *err)
@@ -333,12 +335,12 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 }
 
 /*
- * Implements --release. After a data loss, the jobs hold (do not delete) the snapshots from before the loss. This
- * function allows the jobs to delete those snapshots again.
+ * Implements --release. After a data loss, the snapshot jobs hold the earlier snapshots, which means that they do not
+ * delete them. This function allows the jobs to delete those snapshots again.
  *
- * The release covers only the snapshots up to the newest one that was shown, so a later data loss causes a new hold. It
- * also covers the snapshots that would be held if the --max-holds limit had not been reached. Otherwise, the next job
- * would start to hold those.
+ * The release applies only up to the newest snapshot that was shown to the user, so a later data loss causes a new
+ * hold. Some snapshots are not held only because the --max-holds limit was reached. These are released too, because the
+ * next job would otherwise start to hold them.
  */
 int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {

@@ -123,9 +123,10 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	_cleanup_buf_ struct buf table = BUF_TEXT;
 	const bool lacks = is_counted && add_counts(context, saved, restored, &table);
 	/*
-	 * The temporary server removes the snapshot's nodes, because it cannot reach them. This can explain missing
-	 * services, but not missing tokens. It can explain missing keys only if the snapshot has sessions, because
-	 * removing a node deletes only keys that a session holds.
+	 * The temporary server cannot reach the nodes in the snapshot, so it removes them from the catalog. Removing a
+	 * node deletes its services, and can delete keys that its sessions hold. It never deletes tokens. The removal
+	 * therefore explains missing data only if no token is missing, and if either no key is missing or the snapshot
+	 * has sessions.
 	 */
 	const bool is_explained =
 	    rehearsal->has_removed_nodes && restored->counts[SNAPSHOT_TOKENS] >= saved->counts[SNAPSHOT_TOKENS] &&

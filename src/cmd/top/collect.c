@@ -20,7 +20,10 @@
 #define SAMPLE_OVERHEAD_MS ((int64_t)2000)
 #define SAMPLE_SHORTEST_MS ((int64_t)500)
 
-/* `top` requests the catalog's list of health checks only if the checks take fewer bytes than this in the snapshot. */
+/*
+ * `top` requests the catalog's list of health checks only if the checks are smaller than this many bytes in total.
+ * Their size is measured in the snapshot.
+ */
 #define LISTED_CHECKS_MAX ((uint64_t)4 * 1024 * 1024)
 
 struct collection {
@@ -112,7 +115,10 @@ static int measure_servers(struct collection *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- the snapshot */
 
-/* Discards what an earlier, failed attempt has counted. */
+/*
+ * Prepares an attempt to read a snapshot, and returns the target that receives the data. Discards the counts of any
+ * earlier, failed attempt.
+ */
 static struct snapshot_target start_reading(struct collection *run)
 {
 	struct top_report *report = run->report;

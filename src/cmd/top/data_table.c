@@ -10,7 +10,7 @@
 enum {
 	BAR_WIDTH = 8,
 	COLUMN_GAP = 3,
-	PREFIX_ROWS = 6, /* the number of key prefixes to aim for without -o wide */
+	PREFIX_ROWS = 6, /* the preferred number of rows for key prefixes; -o wide has no limit */
 };
 
 struct data_table {
@@ -82,7 +82,7 @@ static bool has_changed(const struct measure *measure)
 
 /*
  * Returns whether `measure` gets a separate row. With -o wide, any change is enough. Otherwise, the size must have
- * changed by at least 1% of data->whole.
+ * changed by at least 1% of data->whole, which is the growth that a full-length bar represents.
  */
 static bool is_noticeable(const struct data_table *data, const struct measure *measure)
 {
@@ -135,7 +135,10 @@ static char *detail_label(int kind, const char *name)
 	return xstrdup(name);
 }
 
-/* Returns whether the first entry of a ranked tally has a name, and is larger than the second entry. */
+/*
+ * Returns whether the first entry of a tally sorted by tally_rank has a name, and is the only entry with the highest
+ * growth (measure_growth).
+ */
 static bool has_clear_winner(const struct tally *tally)
 {
 	const struct tally_entry *entries = tally->entries;
@@ -145,8 +148,9 @@ static bool has_clear_winner(const struct tally *tally)
 }
 
 /*
- * Adds the row for a kind of data, followed by rows for its largest items. Except for the keys, a small kind gets only
- * one row, whose label names the largest item if there is a clear winner: "KIND (top: NAME)".
+ * Adds the row for a kind of data, such as services, followed by rows for its largest items. A kind that is too small
+ * for details (see is_noticeable) gets only one row. If one of its items is larger than all others, the label names
+ * that item: "KIND (top: NAME)". The row for the keys is always followed by rows for the key prefixes.
  */
 static void add_kind(const struct data_table *data, int kind)
 {
@@ -214,8 +218,8 @@ static void add_kinds(const struct data_table *data)
 			continue;
 		}
 		/*
-		 * Existing keys are shown even if their total is unchanged, because one prefix may have grown while
-		 * another has shrunk.
+		 * If there are any KV keys, they are shown even if their total size is unchanged, because one prefix
+		 * may have grown while another has shrunk.
 		 */
 		if (has_changed(measure) || (*kind == SNAPSHOT_KEYS && measure->now.count > 0))
 			add_kind(data, *kind);

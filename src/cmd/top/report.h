@@ -17,7 +17,7 @@ struct top_report {
 	int64_t now_s;
 
 	struct cluster_state state;  /* empty if files are analyzed */
-	struct raft_volumes volumes; /* one item for each server */
+	struct raft_volumes volumes; /* the Raft files and disk usage of each server */
 
 	enum top_source source;
 	char *source_name; /* the name of the file or server that the snapshot came from */
@@ -25,7 +25,7 @@ struct top_report {
 	char *old_name; /* the name of the first file (normally the older one) if two files are compared, or NULL */
 	struct snapshot_info old_info;
 	struct space space;
-	const char *risk; /* why a new snapshot, although needed, was judged unsafe to take; a string constant, or NULL */
+	const char *risk; /* why it was unsafe to take the needed snapshot; a string constant, or NULL */
 
 	bool is_outdated; /* a new snapshot was needed, but was not taken */
 
@@ -36,7 +36,7 @@ struct top_report {
 };
 
 struct top_request {
-	bool wants_fresh;  /* take a new snapshot even if that is not known to be safe */
+	bool wants_fresh;  /* take a new snapshot even if that is not known to be safe (see source_risk) */
 	int64_t sample_ms; /* how long to watch for writes; 0 skips that step */
 };
 

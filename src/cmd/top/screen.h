@@ -16,7 +16,7 @@ struct top_screen {
 	struct buf *out;
 };
 
-/* Each of these functions appends one table, with the lines that belong to it, to screen->out. */
+/* Each of these functions appends one table to screen->out, together with any heading and notes. */
 void top_add_servers(const struct top_screen *screen);
 void top_add_data(const struct top_screen *screen);
 void top_add_writes(const struct top_screen *screen);

@@ -1,4 +1,4 @@
-/* Formats the table of `top` that shows how full each server is. */
+/* Formats the table of `top` that shows each server's memory and disk usage. */
 #include "screen.h"
 
 #include <inttypes.h>

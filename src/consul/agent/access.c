@@ -66,8 +66,8 @@ int access_find_token(struct access *access, struct kube_client *client, const c
 	else
 		take_secret(access, name, owner->token_key ? owner->token_key : "token", call->json);
 	/*
-	 * The Helm chart's ACL job creates the Secret only after the servers have a leader, so the next call looks for
-	 * it again.
+	 * The Helm chart's ACL job creates the Secret only after the servers have a leader. If the Secret does not
+	 * exist yet, let the next call look for it again.
 	 */
 	if (owner->token_secret && access->err.kind == ERR_NOT_FOUND)
 		access->looked = false;

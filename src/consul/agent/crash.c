@@ -119,8 +119,9 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 }
 
 /*
- * Returns whether the script sent the signal. The exit code alone cannot tell, because the script may be killed
- * together with its container. The function therefore looks for the word SAID in the script's output.
+ * Returns whether the script sent the signal that crashes the server. The exit code alone does not show this, because
+ * the script may be killed together with its container. The function therefore checks whether the script has printed
+ * the marker text that the macro SAID defines.
  */
 static bool has_crashed(const struct pod_command *command)
 {

@@ -16,7 +16,10 @@
 /* Describes one operation: its HTTP API request, its CLI command, and the ACL permission that it requires. */
 struct operation_row {
 	const char *what; /* The verb that follows "refuses to" in errors, such as "force-leave". */
-	/* What an empty argument means, for errors: "another server". NULL if the argument is required. */
+	/*
+	 * The text that error messages show for an empty argument, such as "another server". NULL if an empty argument
+	 * is not allowed.
+	 */
 	const char *any_server;
 	const char *right; /* The required ACL permission. */
 
@@ -29,8 +32,9 @@ struct operation_row {
 	const char *flag;       /* The prefix of the CLI argument ("-id=" or ""), or NULL if there is no argument. */
 
 	/*
-	 * If set, the argument is not part of the URL. Instead, this function edits the settings that a GET request
-	 * returned, and the result is sent back with ?cas.
+	 * If this function is set, the operation is a read-modify-write, and the argument is not part of the URL. A GET
+	 * request reads the current settings, and this function applies the argument to them. The result is written
+	 * back with check-and-set (?cas).
 	 */
 	int (*edit)(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
 	            struct err *err);
@@ -466,9 +470,9 @@ static bool was_not_started(const struct err *cause)
 }
 
 /*
- * Handles a command that did not exit normally. The command did not start if the connection upgrade was refused
- * (ERR_FORBIDDEN, ERR_NOT_FOUND), or if the runtime could not start it. After a timeout, the error's cause shows
- * whether the command started.
+ * Handles a command that did not exit normally, and determines whether the command was started at all. It was not
+ * started if the API server rejected the exec request (ERR_FORBIDDEN, ERR_UNAUTHORIZED, ERR_NOT_FOUND), or if the
+ * container runtime could not start it. After a timeout, ERR_CAUSE_NOT_STARTED shows that it was not started.
  */
 static int take_exec_error(struct attempt *attempt, struct err *cause)
 {

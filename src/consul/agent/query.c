@@ -142,7 +142,7 @@ bool query_is_refused(const struct agent_view *view)
 	return view->self_err.cause == ERR_CAUSE_ACL;
 }
 
-/* ----------------------------------------------------------- all servers at the same time, each once */
+/* ----------------------------------------------------------- querying all servers once, in parallel */
 
 /*
  * The servers are queried in parallel. A query normally has until the deadline, but it is abandoned earlier if the
@@ -161,8 +161,9 @@ bool query_is_refused(const struct agent_view *view)
  */
 
 /*
- * Time is counted in ticks of the event loop rather than by the clock. If the plugin was suspended for a while, it
- * therefore reads the responses that have arrived before it gives up on a server.
+ * The waits below are counted in timer ticks of this length, and not by the clock. No ticks occur while the plugin is
+ * suspended. After it resumes, the plugin therefore reads the responses that have arrived before it gives up on a
+ * server.
  */
 #define TICK_MS ((int64_t)100)
 
@@ -172,9 +173,9 @@ enum {
 	 * node has recovered.
 	 */
 	LOST_TICKS = 5,
-	ALL_LOST_TICKS = 30, /* Replaces LOST_TICKS if no server has responded, because Kubernetes may be wrong. */
+	ALL_LOST_TICKS = 30, /* Used instead of LOST_TICKS until a server responds, because NotReady may be wrong. */
 	FAILED_TICKS = 15,   /* The wait for a server that most other servers report as failed. */
-	OLD_TICKS = 20,      /* If no query finishes for this long, servers that have responded are queried again. */
+	OLD_TICKS = 20,      /* After this long without a new response, repeat the finished queries. */
 	/* Each wait above is extended to at least SLOW_TIMES times the slowest response time. */
 	SLOW_TIMES = 4,
 	ROOM_TICKS = 10,
@@ -223,7 +224,10 @@ struct rounds {
 	struct loop_timer *timer;
 };
 
-/* Restores a server's first response if the repeated query timed out, because the server may just be slow. */
+/*
+ * If a server was queried again and that query timed out, keeps the server's first response instead. The timeout may
+ * mean only that the server is slow.
+ */
 static void take_old_back(struct query_run *run)
 {
 	struct agent_view *view = run->target->view;
@@ -399,7 +403,10 @@ static size_t count_answers(const struct round *round)
 	return count;
 }
 
-/* Returns whether a majority of the servers have responded, and all of them report this server as failed or left. */
+/*
+ * Returns true if more than half of the servers have returned a member list, and every returned list shows this server
+ * as failed or left.
+ */
 static bool is_failed_for_most(const struct query_run *run)
 {
 	const struct round *round = run->round;
@@ -439,7 +446,10 @@ static void stop(struct query_run *run)
 	agent_view_release(&run->tunnel_view);
 }
 
-/* Stops waiting for the server. Its partial responses are discarded, because they predate its failure. */
+/*
+ * Stops waiting for the server. Any responses received so far are discarded, because the server has probably failed
+ * since it sent them.
+ */
 static void give_up(struct query_run *run, const char *why)
 {
 	struct agent_view *view = run->target->view;
@@ -466,8 +476,9 @@ static void start_again(struct query_run *run)
 }
 
 /*
- * Returns whether the responses so far may be outdated: no query has finished for OLD_TICKS, and a server has still not
- * responded to its first query.
+ * Returns whether the responses received so far might be outdated because of the wait for a slow server. That is the
+ * case if a server has not responded to its first query, and no query has finished for OLD_TICKS. The caller then
+ * repeats the queries to the servers that did respond.
  */
 static bool are_answers_old(const struct round *round)
 {
@@ -553,8 +564,8 @@ static void end_round(struct round *round, const struct err *interrupted)
 }
 
 /*
- * Works like query_groups, but does not retry with other tokens. Each server is queried only with the token that its
- * group has after find_token.
+ * Works like query_groups, but does not retry with other tokens. Each server is queried only with the token in its
+ * group's `access`. If the group has a find_token callback, the callback runs first to provide that token.
  */
 static int query_all(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 {
@@ -587,9 +598,11 @@ bool query_token_is_unknown(const struct agent_view *view)
 
 /*
  * Replaces `view` with `second`, the result of a retry with the recovery token or without a token. Keeps `view` if the
- * server did not respond to the retry. The recovery token cannot read the Raft configuration, so the peers may come
- * from the `self` query instead. In that case, peers_err is set to the first attempt's error, so that it reports the
- * unknown token.
+ * server did not respond to the retry.
+ *
+ * The recovery token cannot read the Raft configuration, so the retry may have taken the peers from the `self` query
+ * instead. In that case, peers_err receives the error of the first attempt, which states that the server does not know
+ * the original token.
  */
 static void take_second(struct agent_view *view, struct agent_view *second)
 {
@@ -609,8 +622,8 @@ static void take_second(struct agent_view *view, struct agent_view *second)
 }
 
 /*
- * Repeats the queries to the servers that do not know the group's token. Uses `token` instead, or no token if it is
- * NULL.
+ * Queries again those servers that did not recognize the ACL token in group->access. The new queries use `token`, or no
+ * token if `token` is NULL.
  */
 static int ask_again(struct kube_client *client, const struct query_group *group, const char *token, struct err *err)
 {
@@ -638,10 +651,13 @@ static int ask_again(struct kube_client *client, const struct query_group *group
 }
 
 /*
- * Retries the servers that do not know the Secret's token, first with the recovery token and then without a token.
- * `deploy` creates the Secret before Consul knows the token (consul/security/acl.h), and Consul refuses every request
- * with an unknown token, even if ACLs allow requests without a token. A server that has had no leader since it started
- * knows only its recovery token, which allows all queries except the one for the Raft configuration.
+ * Repeats the queries to the servers that do not recognize the ACL token from the Secret. It tries the recovery token
+ * first, and then no token.
+ *
+ * The token can be unknown because `deploy` creates the Secret before it creates the token in Consul
+ * (consul/security/acl.h). Also, a server that has had no leader since it started recognizes only its recovery token.
+ * That token allows all queries except the one for the Raft configuration. Sending no token can help because Consul
+ * rejects an unknown token even if the ACLs allow requests without a token.
  */
 static int ask_doubtful(struct kube_client *client, const struct query_group *group, struct err *err)
 {

@@ -35,9 +35,10 @@ struct json_items {
 };
 
 /*
- * Compares two spans up to the length of the shorter one, so that bsearch can find the object with which a longer text
- * starts. The match is unique, because no JSON object is a prefix of another. A text that ends in the middle of an
- * object also matches, so the caller must check the length.
+ * Compares two spans up to the length of the shorter one. This lets bsearch take the unparsed rest of a response as its
+ * key, and find the cached JSON object at the start of that text. The match is unique, because no JSON object is a
+ * prefix of another. A text that ends in the middle of a cached object also matches, so the caller must check the
+ * length.
  */
 static int compare_spans(const void *a, const void *b)
 {
@@ -121,7 +122,7 @@ bool json_items_match(const struct json_items *items, const char *text, size_t l
 	return skip(&rest, ']') && (rest.length == 0 || (rest.length == 1 && *rest.text == '\n'));
 }
 
-/* ------------------------------------------ the latest list that was decoded replaces the one before */
+/* ------------------------------------------ caching the most recently decoded member and peer lists */
 
 void query_cache_release(struct query_cache *cache)
 {

@@ -16,13 +16,17 @@
 #include "util/str.h"
 
 /*
- * The script uses curl or wget if the image has one of them, because each start of the CLI costs about 40 ms of CPU
- * time in the server's container. If neither exists, or if the request fails, the script uses the CLI. Like the CLI,
- * the script takes the address and token from the container's environment. Alternatively, it reads the token from the
- * first line of stdin. A token from stdin never appears in argv: curl reads it from stdin, the CLI reads it from its
- * environment, and wget is not used because it can do neither. HTTPS requests use the CLI unless certificate
- * verification is disabled. wget runs without a timeout, because some builds of busybox crash on that option. Each
- * response ends with the line "BOUNDARY NAME json|text STATUS".
+ * This script queries the agent from inside its container. Each response ends with the line "BOUNDARY NAME json|text
+ * STATUS".
+ *
+ * The script prefers curl or wget, because each start of the consul CLI costs about 40 ms of CPU time in the server's
+ * container. It uses the CLI if the image has neither tool, or if the request fails. It also uses the CLI for HTTPS,
+ * unless certificate verification is disabled. wget runs without a timeout, because some builds of busybox crash on
+ * that option.
+ *
+ * Like the CLI, the script takes the address and token from the container's environment. If $1 is "token", it reads the
+ * token from the first line of stdin instead. Such a token never appears in a command line: curl reads it from stdin,
+ * and the CLI reads it from its environment. wget can do neither, so it is not used in that case.
  */
 static const char script_head[] =
     "b=$0 k=$1\n"
@@ -67,8 +71,9 @@ struct query_exec {
 	const struct query_target *target;
 	int64_t deadline_ms;
 	char *boundary;
-	struct buf input;        /* The token as one line, or empty if there is no token. */
-	struct strv environment; /* Variables that the container omits or sets incorrectly for the consul command. */
+	struct buf input; /* The token as one line, or empty if there is no token. */
+	/* NAME=VALUE settings for the consul CLI that the container omits or sets incorrectly. */
+	struct strv environment;
 	struct strv argv;
 	struct kube_exec exec;                           /* The exec session of the script. */
 	struct question_exec questions[QUERY_QUESTIONS]; /* One exec session for each query, if there is no shell. */

@@ -25,7 +25,7 @@ struct question_call {
 	struct query_tunnel *query;
 	const struct query_question *question; /* NULL if the query was not sent. */
 	struct kube_tunnel_call call;
-	bool answered; /* Also true if the query was abandoned. */
+	bool answered; /* The query has finished or was abandoned. */
 };
 
 struct query_tunnel {
@@ -142,8 +142,9 @@ static void ask_more(struct query_tunnel *query)
 /* ---------------------------------------------------------------------------------------------- ending */
 
 /*
- * Returns whether only one of the server's two ports worked: either the plain HTTP port (for the queries) or the HTTPS
- * port (for the handshake). The queries must then be repeated over HTTPS, so that the result reflects what clients see.
+ * Returns whether the queries must be repeated over HTTPS. As a shortcut, the queries to a server with both ports use
+ * plain HTTP, and the HTTPS port gets only a TLS handshake. If only one of the two ports worked, the result might
+ * differ from what HTTPS clients see. Returns false after the deadline.
  */
 static bool has_shortcut_failed(const struct query_tunnel *query)
 {
@@ -239,7 +240,10 @@ static void on_handshake(void *context, struct kube_tunnel_call *call)
 	struct agent_view *view = query->target->view;
 
 	if (query->beside && call == &query->handshake)
-		/* `beside` fetches the certificate instead, from the HTTPS port that the server has reported. */
+		/*
+		 * Ignore this handshake, because the server has reported a different HTTPS port. The second tunnel,
+		 * `beside`, fetches the certificate from that port.
+		 */
 		return;
 	take_certificate(view, call->certificate);
 	view->certificate_beside = view->certificate.known;

@@ -52,7 +52,10 @@ static const struct service_view *find_service(const struct cluster_state *state
 
 /* ----------------------------------------------------------------------------------------------- TLS */
 
-/* Returns the path of the file relative to the mount's volume, or NULL if the file is not in that volume. */
+/*
+ * Returns the path of the file relative to the mount's volume. Returns NULL if the file is outside the mount, or in a
+ * subdirectory of the mount.
+ */
 static const char *path_in(const struct kube_mount *mount, const char *file)
 {
 	size_t length = strlen(mount->path) - str_ends_with(mount->path, "/");

@@ -36,9 +36,9 @@ static bool is_harmless(const char *key, const char *value)
 }
 
 /*
- * Returns the setting's value at the start of `text` as a new string. An unquoted value ends at a colon, as in rclone.
- * The exception is a URL, which is returned whole, so that the caller also checks the part after "://" for secrets.
- * That part would be visible in the CronJob.
+ * Returns the setting's value at the start of `text` as a new string. An unquoted value ends at a comma or a colon, as
+ * in rclone. However, a URL does not end at a colon, so that the caller also checks the part after "://" for secrets. A
+ * secret in that part would be visible in the CronJob.
  */
 static char *value_at(const char *text)
 {

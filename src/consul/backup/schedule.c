@@ -237,8 +237,9 @@ static const char *first_of(const char *given, const char *present, const char *
 }
 
 /*
- * Merges the request with the current settings and the defaults. If the schedule was created by an earlier release, a
- * values file that does not set `verify` leaves the test restore disabled.
+ * Merges the request with the current settings and the defaults. A schedule from an earlier release of the plugin
+ * performs no test restores. Updating such a schedule from the command line enables them by default, but a values file
+ * enables them only if it sets `verify`.
  */
 static int merge(const struct schedule_request *request, const struct schedule_settings *present,
                  struct schedule_settings *settings, struct err *err)
@@ -278,9 +279,9 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 }
 
 /*
- * Omits storageClassName from the PVC if Kubernetes filled in the default class. That field has no field manager, and
- * must not get one: Flux would take the field over from the plugin, try to remove it, and fail at every reconciliation
- * because the field is immutable.
+ * Omits storageClassName from the PVC to apply if Kubernetes filled in the default class. The field then has no field
+ * manager, and applying it would make the plugin its manager. Flux would later take the field over from the plugin and
+ * try to remove it. Because the field is immutable, every Flux reconciliation would fail.
  */
 static void omit_default_class(struct apply_object *claim)
 {
@@ -354,7 +355,10 @@ char *schedule_kept_text(const struct schedule_settings *settings)
 	return buf_detach(&text);
 }
 
-/* Returns the number of seconds that `runs` runs of the CronJob span, or 0 if that is unknown. */
+/*
+ * Returns how many seconds the CronJob's schedule takes for `runs` runs, or 0 if that is unknown. For example, 24 runs
+ * of an hourly schedule take one day.
+ */
 static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 {
 	const char *text = json_string_at(cron_job, "spec.schedule");
@@ -371,9 +375,9 @@ static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 }
 
 /*
- * Returns true if `count` daily, weekly or monthly snapshots can replace the last `runs` snapshots, which span span_s
- * seconds. The periodic snapshots must reach back at least as far. Weekly or monthly snapshots must also be at least as
- * frequent as the runs.
+ * Returns true if keeping `count` daily, weekly or monthly snapshots is an adequate substitute for keeping the
+ * snapshots of the last `runs` jobs. Those jobs span span_s seconds, and the `count` periods must span at least as
+ * long. For weekly or monthly snapshots, the period must also be no longer than the average time between two jobs.
  */
 static bool covers(enum keep_period period, int64_t count, int64_t span_s, int64_t runs)
 {

@@ -36,7 +36,7 @@ static void cut_numbers(char *text, int64_t *numbers)
 }
 
 /*
- * Parses a snapshot's file name, starting at its end, and returns false if the name is invalid. A valid name contains
+ * Parses a snapshot's file name from right to left, and returns false if the name is invalid. A valid name contains
  * only the characters of Kubernetes names and timestamps, so it is safe to use as a local file name.
  */
 static bool read_name(const char *name, struct stored_snapshot *ret)

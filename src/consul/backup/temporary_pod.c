@@ -160,7 +160,10 @@ static int wait_for_pod(struct temporary_pod *pod, struct err *err)
 	return -1;
 }
 
-/* Nothing needs to be done here. If the connection breaks, the pod exits, and the command that runs in it fails. */
+/*
+ * This callback runs when the `hold` exec, which keeps the temporary pod alive, has ended. It does not need to report
+ * an error. The pod exits when that exec ends, so any other command in the pod fails and reports its own error.
+ */
 static void on_hold_ended(void *context, struct kube_exec *exec)
 {
 	(void)context;

@@ -27,7 +27,10 @@ static char *documents(const cJSON *objects)
 	return buf_detach(&out);
 }
 
-/* The refusal is truncated because Pod Security lists every rule that a pod violates. */
+/*
+ * This limits the length of the API server's reason for rejecting a pod. The reason can be long, because Pod Security
+ * lists every rule that the pod violates.
+ */
 enum { REFUSAL_SHOWN_BYTES = 100 };
 
 static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kube_pod_test *ret_test, struct err *err)
@@ -42,8 +45,8 @@ static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kub
 }
 
 /*
- * Adds the volumes that preserve registrations to daemon_set. If the agents cannot use these volumes, sets *ret_reason
- * to a new string that explains why. Otherwise, *ret_reason is unchanged.
+ * Adds volumes to daemon_set in which the agents keep their service registrations across pod restarts. If the agents
+ * cannot use these volumes, sets *ret_reason to a new string that explains why. Otherwise, *ret_reason is unchanged.
  */
 static int try_to_keep(struct kube_batch *batch, const struct manifest_settings *settings, enum agent_choice keep,
                        cJSON *daemon_set, char **ret_reason, struct err *err)
@@ -59,8 +62,8 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	if (try_pod(batch, daemon_set, &test, err) < 0)
 		return -1;
 	/*
-	 * A quota error is ignored. The API server checks quotas last, so the pod has passed all other checks, and
-	 * quotas do not limit these volumes.
+	 * A quota error does not count as a rejection of the hostPath volume, because quotas do not limit such volumes.
+	 * The API server checks quotas last, so the pod has passed all other checks.
 	 */
 	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
 		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
@@ -76,8 +79,9 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 }
 
 /*
- * Decides whether the agents get the volumes that preserve registrations. By default, existing agents keep their
- * current volumes, because changing the volumes would itself erase the registrations.
+ * Decides whether the client agents get the volumes that preserve their service registrations when a pod is replaced.
+ * By default, an existing DaemonSet keeps its current volumes. Changing the volumes would replace the pods, which would
+ * erase the registrations.
  */
 static int choose_volumes(struct kube_batch *batch, const struct manifest_settings *settings, enum agent_choice keep,
                           const struct kube_call *live, cJSON *daemon_set, char **ret_reason, struct err *err)
@@ -99,8 +103,8 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 
 /*
  * Decides whether the agents get the label app=consul, which exempts them from the injector's webhook. New agents get
- * it if the servers have it and come from `deploy` or the Helm chart. Existing agents keep their labels, because a
- * change would restart them.
+ * the label if the servers have it, and if `deploy` or the Helm chart created the servers. Existing agents keep their
+ * current labels, because changing a label would restart them.
  */
 static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *daemon_set)
 {
@@ -112,8 +116,9 @@ static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *
 /* ------------------------------------------------------------------------------------------- host port */
 
 /*
- * Fails with ERR_REFUSED if the namespace rejects the pod because of its host port. If the pod is rejected for the same
- * reason without the port, the caller reports that problem.
+ * Tests the pod with and without its host port, and fails with ERR_REFUSED if the namespace rejects the pod because of
+ * the port. If both pods are rejected for the same reason, the port is not the cause. The function then succeeds, and
+ * the caller reports the rejection.
  */
 static int check_host_port(struct kube_batch *batch, const cJSON *without, const cJSON *with,
                            const struct progress *progress, struct err *err)
@@ -205,9 +210,10 @@ static bool is_part_of(const cJSON *printed, const cJSON *live)
 }
 
 /*
- * Explains how the agents are restarted if the manifest changes their pod template. The manifest has no updateStrategy.
- * The default, RollingUpdate, is the only strategy that `kubectl rollout` supports, and a user who has chosen OnDelete
- * keeps it when the manifest is applied.
+ * If the manifest changes the agents' pod template, tells the user how the agents will be restarted.
+ *
+ * The manifest does not set updateStrategy, so applying it preserves a user's choice of OnDelete. Otherwise the
+ * DaemonSet uses the default, RollingUpdate, which is the only strategy that `kubectl rollout` supports.
  */
 static void tell_rollout(struct command_target target, const cJSON *live, const cJSON *daemon_set,
                          const struct progress *progress)

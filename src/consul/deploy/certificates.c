@@ -67,9 +67,10 @@ static bool ends_soon(const char *pem, int64_t now_s)
 }
 
 /*
- * Returns how many seconds before its expiry the agents' certificate is due for renewal. With an external issuer, this
- * is at most a third of the CA's lifetime. The issuer renews a short-lived CA only during the last third of its
- * lifetime. Renewing the certificate before that would gain nothing, because a certificate cannot outlive its CA.
+ * Returns how many seconds before its expiry the agents' certificate is due for renewal. With an external issuer, the
+ * result is at most a third of the CA's lifetime, because the issuer renews a short-lived CA only during the last third
+ * of that lifetime. A certificate cannot outlive its CA, so renewing the certificate before the CA is renewed would not
+ * extend its validity.
  */
 static int64_t agents_window_s(const struct deploy_existing *existing)
 {
@@ -224,8 +225,9 @@ static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy
 }
 
 /*
- * Plans the settings for an external issuer, and adds the related warnings. Enabling automatic certificate reloading
- * restarts all servers, so an existing cluster gets it only if its values name a Secret or an issuer.
+ * Plans the settings for a server certificate that another tool issues, and adds the related warnings. Enabling
+ * automatic certificate reloading restarts all servers. An existing cluster therefore gets that setting only if its
+ * values specify certificateSecret or certificateIssuer.
  */
 static void plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
                         struct deploy_wanted *wanted)

@@ -118,8 +118,8 @@ bool deploy_changes_addresses(const struct deploy_existing *existing, const stru
 }
 
 /*
- * Returns whether this deploy replaces the servers itself, so that it can apply the objects again afterwards, without
- * the servers' old ports.
+ * Returns whether this deploy replaces the server pods itself. If so, it can apply the objects a second time after the
+ * rollout, to remove the ports that only the old pods used.
  */
 static bool finishes_changeover(const struct deploy_existing *existing, const struct deploy_wanted *wanted)
 {

@@ -1,6 +1,6 @@
 /*
- * This file determines the settings that have a command-line option, both their current values and their values after
- * the request.
+ * This file handles the cluster settings that have a command-line option. It reads their current values from the
+ * cluster, and computes the values that they will have after the deploy.
  */
 #include "consul/manifest/values.h"
 #include "consul/model/user.h"
@@ -29,8 +29,9 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 		present.acl_policy = acls == MANIFEST_ACLS_DENY ? ACL_POLICY_DENY : ACL_POLICY_ALLOW;
 	present.mesh = tristate_of(manifest_mesh_of(config));
 	/*
-	 * If the configuration comes from the ConfigMap of an earlier release, a telemetry setting in it was added by
-	 * the user, and does not mean that the cluster was deployed with --metrics.
+	 * Earlier releases stored the configuration in a ConfigMap instead of the pod template's annotations. A
+	 * telemetry setting in that ConfigMap was added by the user, so it does not mean that the cluster was deployed
+	 * with --metrics.
 	 */
 	present.metrics = tristate_of(existing->annotated && json_at(config, "telemetry.prometheus_retention_time"));
 	present.storage_size = json_string_at(claim, "spec.resources.requests.storage");
@@ -42,9 +43,9 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 }
 
 /*
- * A stopped cluster must first start with its old settings if the request needs running servers. A snapshot,
- * --via-versions and a change of the names in the certificate all need them. For the last of these, the old values must
- * also be kept, because only they show which names to remove.
+ * Three kinds of request need running servers: saving a snapshot, --via-versions, and changing the names in the server
+ * certificate. For these requests, a stopped cluster must first start with its old settings. Changing the names also
+ * needs the old values, because only the old values show which names to remove from the certificate.
  */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {

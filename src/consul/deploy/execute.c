@@ -4,7 +4,11 @@
 #include "consul/run/poller.h"
 #include "parts.h"
 
-/* The plugin waits this long for a leader before it lets Kubernetes replace the servers. */
+/*
+ * The plugin replaces servers one at a time only if the cluster has or had a leader. It waits this long for a sign of a
+ * leader. After that, it leaves the replacement of the pods to Kubernetes, unless deploy_can_roll refuses the change,
+ * for example because a running server does not respond.
+ */
 #define LEADER_GRACE_MS ((int64_t)10 * 1000)
 #define INTERVAL_MS     ((int64_t)1000)
 
@@ -136,8 +140,9 @@ static int finish_volumes(const struct deploy_ops *ops, const struct deploy_roun
 /* ------------------------------------------------------------------------------------------------ objects */
 
 /*
- * Sets *ret_rolls to true if the plugin can replace the servers one at a time. If it cannot, the check is repeated for
- * up to LEADER_GRACE_MS, so that a brief outage is not enough to let Kubernetes replace running servers.
+ * Sets *ret_rolls to true if the plugin can replace the servers one at a time (see deploy_can_roll). If the function
+ * succeeds and *ret_rolls is false, the caller lets Kubernetes replace the pods without the plugin's safety checks. A
+ * brief outage must not cause that, so a negative result is checked again for up to LEADER_GRACE_MS.
  */
 static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, struct err *err)
 {
@@ -198,8 +203,9 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 /* ------------------------------------------------------------------------------------------------- stages */
 
 /*
- * Records in the history that the stage has started. Fails if a stage that must not repeat has already run, because the
- * deploy would otherwise plan and run that stage forever.
+ * Records in the history that the stage has started. Fails if this deploy has already deleted the StatefulSet or run an
+ * intermediate STAGE_OBJECTS, and is about to repeat that same stage. The first attempt then had no lasting effect, and
+ * the deploy would otherwise repeat the stage forever.
  */
 static int note_start(struct executor *executor, const struct deploy_stage *stage, struct err *err)
 {
@@ -240,7 +246,10 @@ static int run_stage(struct executor *executor, struct deploy_stage *stage, stru
 		return ops->pursue(ops->context, &scale, err) < 0 ? -1 : ops->record(ops->context, false, err);
 	if (stage->kind == STAGE_WAIT)
 		return ops->wait(ops->context, round, stage, err);
-	/* The record ConfigMap is required here, because the next plan recreates the deleted StatefulSet from it. */
+	/*
+	 * Saving the record ConfigMap must succeed before the StatefulSet is deleted, because the next plan recreates
+	 * the StatefulSet from that record.
+	 */
 	if (stage->kind == STAGE_DELETE_SET && ops->record(ops->context, true, err) < 0)
 		return -1;
 	return ops->perform(ops->context, round, stage, err);

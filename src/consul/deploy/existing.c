@@ -328,8 +328,8 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
 	/*
-	 * Users of earlier releases may have created the ConfigMap NAME-ca themselves, or may have a Role that does not
-	 * grant access to it. Neither case is an error: deploy just does not write that ConfigMap.
+	 * The user may have created a ConfigMap named NAME-ca, or may have a Role for an earlier plugin release that
+	 * does not grant access to that ConfigMap. Neither case is an error. deploy then does not write the ConfigMap.
 	 */
 	if (calls[READ_PUBLISHED].err.kind == ERR_FORBIDDEN)
 		existing->unpublished = "permission denied (verb \"get\")";
@@ -368,7 +368,7 @@ int deploy_read_existing(struct kube_client *client, const struct deploy_request
 	return ret->set ? read_named_tls(&source, request, ret, err) : 0;
 }
 
-/* ------------------------------------------------------------------------------ the objects of the stages */
+/* --------------------------------------------------------------------- the objects that deploy can apply */
 
 /* Renders every object that any stage may apply. Only their kinds and names matter. */
 static cJSON *render_candidates(const struct deploy_request *request, const struct deploy_existing *existing)
@@ -390,7 +390,10 @@ static cJSON *render_candidates(const struct deploy_request *request, const stru
 	return manifest_render(&settings);
 }
 
-/* Moves each rendered object that is not already in known to list. Takes ownership of rendered. */
+/*
+ * Moves the objects in the array `rendered` to `list`, except for those that are already in `known`. Takes ownership of
+ * `rendered`.
+ */
 static void add_unknown(cJSON *rendered, const struct apply_list *known, struct apply_list *list)
 {
 	_cleanup_json_ cJSON *array = rendered;
@@ -404,8 +407,9 @@ static void add_unknown(cJSON *rendered, const struct apply_list *known, struct 
 }
 
 /*
- * Fills existing->objects, and determines their API paths. API discovery is skipped for objects that the new values no
- * longer need. One of those may be a Certificate, for which discovery would fail if cert-manager has been uninstalled.
+ * Fills existing->objects, and determines their API paths. Objects that only the previous values needed get their paths
+ * without API discovery. Such an object can be a Certificate, and discovery would fail for it if cert-manager has been
+ * uninstalled.
  */
 static int locate_objects(const struct deploy_source *source, const struct deploy_request *request,
                           struct deploy_existing *existing, struct err *err)

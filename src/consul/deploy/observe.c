@@ -22,8 +22,8 @@ void deploy_round_release(struct deploy_round *round)
 }
 
 /*
- * Fills observed->servers with the PVCs of a cluster whose StatefulSet was deleted, as an observation of a live cluster
- * would.
+ * Stores the PVCs of a cluster whose StatefulSet was deleted in observed->servers. The PVCs are stored in the same form
+ * as when a running cluster is observed.
  */
 static int take_former_claims(const struct deploy_request *request, struct deploy_observed *observed, struct err *err)
 {
@@ -70,9 +70,9 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	/* A deleted StatefulSet is recreated with the new PVC template, so no separate stage is needed. */
 	volumes->template_changes &= is_live;
 	/*
-	 * The cleanup after an interrupted volume replacement needs confirmation. It is skipped if the user cannot
-	 * confirm, so that a script that repeats its deploy does not fail at the prompt. `health` reports what is left
-	 * to clean up.
+	 * The cleanup after an interrupted volume replacement needs the user's confirmation. Skip the cleanup if no
+	 * confirmation is possible, so that a script that runs the same deploy again does not fail at the prompt.
+	 * `health` reports what is left to clean up.
 	 */
 	volumes->has_former_id &= request->can_confirm;
 	volumes->has_registrations &= request->can_confirm;
@@ -132,8 +132,8 @@ static int observe_servers(const struct deploy_ops *ops, const struct deploy_his
 	if (changes_volumes && observe_volumes(ops, request, observed, err) < 0)
 		return -1;
 	/*
-	 * Once this deploy has changed the cluster, ops->inspect is skipped, because each stage checks its own steps
-	 * before it performs them.
+	 * ops->inspect checks in advance whether new pods can start, and reads the registered services. It is skipped
+	 * once this deploy has changed the cluster, because each stage checks its own steps before it performs them.
 	 */
 	if (request->only_renders || deploy_has_changed(history))
 		return 0;

@@ -11,8 +11,8 @@
 #include "util/json.h"
 
 /*
- * This StatefulSet annotation stores --cluster-domain, for a certificate that is created later. It is absent for the
- * default domain.
+ * This StatefulSet annotation stores the value of --cluster-domain, so that a later run can put the domain in the DNS
+ * names of a new certificate. The annotation is absent for the default domain.
  */
 #define DEPLOY_ANNOTATION_DOMAIN MANIFEST_ANNOTATION_PREFIX "cluster-domain"
 
@@ -42,8 +42,9 @@ int deploy_read_former(const struct deploy_source *source, const struct deploy_r
 		       struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Handles existing data that has no record ConfigMap. Completes wanted->request from the Secrets and PVCs, and adds the
- * settings that may be lost to wanted->losses.
+ * Handles a deploy that might reuse the data of an earlier cluster whose record ConfigMap is missing. Infers settings
+ * that wanted->request omits from the remaining Secrets and PVCs. Adds the earlier settings that might be lost to
+ * wanted->losses.
  */
 int deploy_complete_request(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 	__attribute__((warn_unused_result));
@@ -62,8 +63,8 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing);
 
 /*
- * Returns whether a cluster whose StatefulSet was deleted must start with its earlier settings before the request can
- * change it.
+ * Applies to a cluster whose StatefulSet was deleted. Returns whether deploy must first recreate the StatefulSet with
+ * its earlier settings, and make the requested changes only afterward.
  */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing);
 
@@ -87,8 +88,8 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 /* --------------------------------------------------------------------------------------- user_changes.c */
 
 /*
- * Sets the values and the Consul settings in wanted->settings. Values that were removed from the values file are added
- * to wanted->losses.
+ * Applies the requested values file and Consul configuration to wanted->settings. If the cluster's stored values
+ * contain an entry that the new file omits, that entry is reported in wanted->losses.
  */
 void deploy_take_values(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
@@ -98,8 +99,11 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 
 /*
  * Renders the objects, and preserves the fields that users and other tools have set in them (consul/manifest/merge.h).
- * Adds the overwritten fields to `losses`, and the differing fields that are preserved to `kept`. If Consul has renamed
- * a setting, the servers keep its older name until their pod template changes for another reason.
+ * Such a field is added to `losses` if it is overwritten. It is added to `kept` if it is preserved and differs from the
+ * rendered value.
+ *
+ * If Consul has renamed a setting, the configuration keeps the old name, so that the new name alone does not restart
+ * the servers. The new name is used once the pod template changes for another reason.
  */
 void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
 		   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses, struct strv *kept);
@@ -145,9 +149,9 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 /* ------------------------------------------------------------------------------ secrets.c, certificates.c */
 
 /*
- * Generates the missing keys that settings requires, and points settings->secrets to them. Fails with ERR_FORBIDDEN if
- * the user lacks permission to read a TLS or ACL Secret that the cluster is about to start using, because that Secret
- * may already exist.
+ * Generates the keys, certificates and tokens that `settings` requires and that do not exist yet. Stores them in ret,
+ * and points settings->secrets to them. Fails with ERR_FORBIDDEN if the cluster is about to start using a TLS or ACL
+ * Secret that the user is not allowed to read. That Secret may already exist, and its contents must not be overwritten.
  */
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
 			struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
@@ -157,7 +161,10 @@ void deploy_secrets_release(struct deploy_secrets *secrets);
 /* Sets wanted->renewal, and the settings and warnings that depend on an external issuer. */
 void deploy_want_certificates(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
-/* Checks that servers can use an existing TLS Secret that no running server uses yet. */
+/*
+ * Checks that the servers would be able to use a TLS Secret that already exists. This check is for a Secret that no
+ * running server uses yet.
+ */
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
 			     const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 
@@ -174,13 +181,16 @@ int deploy_read_for_clients(struct kube_client *client, const struct deploy_requ
 	__attribute__((warn_unused_result));
 
 /*
- * Stores the CA that signs the client agents' certificate in keys. This is the user's CA if one was specified, and
- * otherwise the CA in the Secret NAME-ca. keys borrows from request and existing.
+ * Finds the CA that signs the client agents' certificate, and stores the CA in `keys`. This is the user's CA if one was
+ * specified, and otherwise the CA in the Secret NAME-ca. `keys` borrows from `request` and `existing`.
  */
 int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
 				 struct client_credentials_request *keys, struct err *err) __attribute__((warn_unused_result));
 
-/* Checks that the servers trust the user's CA, when another tool issues the servers' own certificate. */
+/*
+ * Checks that the servers trust the CA that the user has passed for signing the client agents' certificate. Use this
+ * function if another tool issues the servers' own certificate.
+ */
 int deploy_check_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
 				  struct err *err) __attribute__((warn_unused_result));
 

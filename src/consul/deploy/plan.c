@@ -131,8 +131,8 @@ static void plan_certificate(struct stage_planner *planner)
 	stage_writes(planner, stage, "secret", "-tls");
 	stage->needs = renewal->is_due ? NEED_CERTIFICATE : 0u;
 	/*
-	 * Later stages cannot be predicted if the certificate has expired, because the prediction does not know that
-	 * this stage renews it.
+	 * The planner predicts later stages from the observed servers, and does not simulate this renewal. If the
+	 * certificate has expired, the prediction would treat it as still expired, so prediction is disabled.
 	 */
 	planner->can_predict &= renewal->stored_ends_s > planner->request->now_s;
 }
@@ -153,9 +153,9 @@ static void refuse_size(struct stage_planner *planner, const struct deploy_stage
 }
 
 /*
- * Adds a note for each PVC that a new server reuses with its old size or class. The volume stages change only the PVCs
- * of existing servers. Changing a reused PVC after the scaling would need a second confirmation, so that change is left
- * to the next deploy.
+ * Adds a note for each leftover PVC that a new server reuses although the PVC has the old size or StorageClass. This
+ * deploy does not change such a PVC, because the volume stages handle only the PVCs of existing servers. Changing the
+ * PVC after the scaling would need a second confirmation, so the next deploy changes it.
  */
 static void note_kept_claims(const struct deploy_observed *observed, const struct strv *added,
                              struct deploy_stage *stage)
@@ -315,8 +315,8 @@ static void check_waiting(struct stage_planner *planner)
 }
 
 /*
- * Returns whether the stage changes the cluster. Saving a snapshot is not a change, and neither is updating the record
- * ConfigMap, which only copies the StatefulSet.
+ * Returns whether the stage changes the cluster. Saving a snapshot does not count as a change. Updating the record
+ * ConfigMap does not count either, because that ConfigMap holds only a copy of the StatefulSet.
  */
 static bool differs(const struct deploy_stage *stage)
 {

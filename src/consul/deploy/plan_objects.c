@@ -66,7 +66,10 @@ static bool writes_record(const struct stage_planner *planner, const struct appl
 	return !record_is_current(renewed ? renewed : planner->existing->record, result);
 }
 
-/* Lists the objects that the stage changes, compared with the objects of the previous stage. */
+/*
+ * Adds the objects that the stage creates, changes or deletes to stage->writes. An object is compared with its version
+ * in the previous stage, or with the live object if there is no such version.
+ */
 static void list_writes(struct stage_planner *planner, struct deploy_stage *stage)
 {
 	const struct deploy_wanted *wanted = planner->wanted;
@@ -109,8 +112,9 @@ static struct deploy_step final_step(const struct deploy_wanted *wanted)
 /* ------------------------------------------------------------------------------------- a former cluster */
 
 /*
- * Plans the recreation of a deleted StatefulSet. Stopped servers all start at the same time, so they need no gradual
- * rollout, and can usually start directly with the settings that the request asks for.
+ * Adds a stage that recreates a deleted StatefulSet, if a separate stage is needed. If the servers have no pods, they
+ * all start at the same time. They then need no gradual rollout, and can usually start with the requested settings
+ * right away.
  */
 int plan_recreation(struct stage_planner *planner, struct err *err)
 {
@@ -205,8 +209,8 @@ static int check_acl_version(const struct stage_planner *planner, struct err *er
 }
 
 /*
- * Returns whether the rollout that is planned next changes the servers' addresses. Only the first rollout of a plan
- * can, because it applies all settings that need no gradual change.
+ * Returns whether the next rollout to be planned changes the servers' addresses. Only the first rollout of a plan can
+ * change them. That rollout applies all settings at once, except those that must change in steps, such as the TLS mode.
  */
 static bool changes_addresses(const struct stage_planner *planner)
 {
@@ -370,8 +374,8 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		bool is_final;
 
 		/*
-		 * An interrupted rollout is finished first, because all servers must be in the same mode before any
-		 * server moves to the next mode.
+		 * If a rollout was interrupted, the first step finishes it without changing the TLS mode or the ACL
+		 * mode. All servers must have the same modes before any server moves to the next mode.
 		 */
 		if (!keeps_modes) {
 			next.tls = manifest_next_tls(next.tls, last.tls);

@@ -30,8 +30,8 @@ static bool refuses_in_advance(const struct stage_planner *planner, const struct
 	if (last->rule == RULE_DATA || last->rule == RULE_COMES_BACK)
 		return true;
 	/*
-	 * --skip-preflight lets the objects be applied even if the servers cannot be restarted yet. It has no such
-	 * effect on a stage that replaces PVCs.
+	 * With --skip-preflight, the objects are applied even if the servers cannot be restarted yet. The option does
+	 * not override a refusal in a stage that replaces PVCs.
 	 */
 	if (is_lenient || (planner->request->unchecked && !goal->old_claims))
 		return false;
@@ -96,8 +96,8 @@ int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err
 	assess(state, &assessment);
 	*ret_can = assessment.leader_name != NULL;
 	/*
-	 * After a restart, the commit index is 0 until there is a leader, so entries in the Raft log also show that
-	 * there has been a leader.
+	 * A server with a commit index above 0 has had a leader. The last log index is checked too, because a restart
+	 * resets the commit index to 0 until there is a leader again.
 	 */
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		*ret_can |= server->view.self_known &&

@@ -157,8 +157,8 @@ void plan_volume_stages(struct stage_planner *planner)
 	else
 		strv_add_all(&stage->restarts, &volumes->sealed);
 	/*
-	 * Later stages cannot be predicted if a volume is or was full, because the prediction does not know that an
-	 * expansion repairs the server.
+	 * Disable the prediction of later stages if a server's volume is full, or if its write-ahead log has failed
+	 * after the volume was full. The prediction does not simulate that expanding the volume repairs the server.
 	 */
 	ARRAY_FOR_EACH (server, state->servers, volumes->replaced.count == 0 ? state->server_count : 0)
 		planner->can_predict &= !condition_is_full(state, server) && !condition_is_sealed(state, server);

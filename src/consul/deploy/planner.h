@@ -16,7 +16,7 @@ struct stage_planner {
 	/* The following members describe the cluster after the stages that have been planned so far. */
 	struct deploy_step step;
 	struct apply_list objects; /* Borrowed from the last stage with objects. Empty if there is no such stage. */
-	bool can_predict;          /* observed->servers is a reliable basis for predictions. */
+	bool can_predict;          /* Whether later stages can be predicted from observed->servers. */
 	bool has_restarted;
 };
 
@@ -28,22 +28,25 @@ struct deploy_stage *stage_add(struct stage_planner *planner, enum deploy_stage_
 void stage_writes(const struct stage_planner *planner, struct deploy_stage *stage, const char *kind, const char *suffix);
 
 /*
- * Adds the record ConfigMap to stage->writes, unless the user lacks permission to read it or it belongs to another
- * tool.
+ * Adds the record ConfigMap to stage->writes. Does nothing if the user has no permission to read that ConfigMap, or if
+ * the ConfigMap belongs to another tool.
  */
 void stage_writes_record(const struct stage_planner *planner, struct deploy_stage *stage);
 
 /*
- * Stores reason as the plan's refusal, unless the plan already has a refusal that is at least as permanent. Always
- * empties reason.
+ * Stores `reason` as the plan's refusal. If the plan already has a refusal, it is replaced only if the new obstacle is
+ * less likely to go away by itself (see enum deploy_obstacle). `reason` is always empty afterward.
  */
 void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stage, enum deploy_obstacle obstacle,
 		  struct err *reason);
 
 /*
- * Simulates the steps toward the goal on the predicted state, and adds the resulting restarts, writes, losses and
- * refusal to the stage. `is_lenient` is true for a stage that repairs or finishes a rollout. The simulation refuses
- * such a stage only if the stage endangers the data or if a pod cannot start.
+ * Simulates the steps toward the goal, starting from the state that the earlier stages are predicted to leave. Adds the
+ * resulting restarts, writes and losses to the stage. If a step would be refused, refuses_in_advance decides whether
+ * the stage is refused. Does nothing if planner->can_predict is false.
+ *
+ * Set `is_lenient` for a stage that repairs or finishes a rollout. The simulation refuses such a stage only if it
+ * endangers the data, or if a pod could not start.
  */
 void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, const struct goal *goal, bool is_lenient);
 
@@ -57,8 +60,8 @@ void stage_restarts_too(struct deploy_stage *stage, const char *server);
 bool stage_may_query(const struct cluster_state *state);
 
 /*
- * Adds STAGE_EXPAND, STAGE_DELETE_SET with its STAGE_RECREATE, and STAGE_VOLUMES, as far as they are needed
- * (plan_volumes.c).
+ * Adds the stages that are needed to change the volumes: STAGE_EXPAND, STAGE_DELETE_SET followed by STAGE_RECREATE, and
+ * STAGE_VOLUMES. Defined in plan_volumes.c.
  */
 void plan_volume_stages(struct stage_planner *planner);
 

@@ -14,8 +14,8 @@ static cJSON *copy_at(const cJSON *object, const char *path)
 }
 
 /*
- * Returns the managedFields for the record. They distinguish explicitly set fields from Kubernetes' defaults
- * (consul/manifest/merge.h).
+ * Returns the StatefulSet's managedFields in the form that is saved in the record ConfigMap. They show which fields
+ * were set explicitly, and which are Kubernetes defaults (consul/manifest/merge.h).
  */
 static cJSON *managers_of(const cJSON *set)
 {

@@ -1,4 +1,6 @@
-/* This file reconstructs a cluster whose StatefulSet was deleted from the objects that remain. */
+/*
+ * This file handles a cluster whose StatefulSet was deleted. It uses the remaining objects to reconstruct the cluster.
+ */
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
@@ -103,8 +105,8 @@ static bool has_old_pods(const struct left *left, const char *name)
 /* --------------------------------------------------------------------------- the former StatefulSet */
 
 /*
- * Returns a default StatefulSet for a cluster that has no record. The caller then fills in the pod template from a
- * revision or a pod.
+ * Returns a default StatefulSet for a cluster whose settings are not recorded in a ConfigMap. The caller then fills in
+ * the pod template from a ControllerRevision or a pod.
  */
 static cJSON *plain_set(const struct deploy_request *request, const struct deploy_data *data)
 {
@@ -123,9 +125,9 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 }
 
 /*
- * Restores the StatefulSet's metadata from a ControllerRevision, which has the annotations but not the labels. The
- * labels are taken from the values stored in an annotation, because deploy would otherwise conclude that a user has
- * removed them.
+ * Restores the StatefulSet's metadata from a ControllerRevision. The revision has the annotations but not the labels,
+ * so the labels are restored from the values that deploy stored in an annotation. Without the labels, deploy would
+ * conclude that a user had removed them.
  */
 static void take_metadata(cJSON *metadata, const cJSON *revision)
 {
@@ -140,8 +142,8 @@ static void take_metadata(cJSON *metadata, const cJSON *revision)
 }
 
 /*
- * Copies the pod template from the revision, because other tools may have changed the template after the record was
- * written.
+ * Replaces the pod template of `set` with the template from the ControllerRevision. The revision is more reliable than
+ * the record ConfigMap, because another tool may have changed the template after the record was written.
  */
 static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 {
@@ -152,8 +154,9 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 	if (!is_recorded)
 		take_metadata(metadata, revision);
 	/*
-	 * If the revision's template differs from the one in `set`, it is unknown who set which field. All fields are
-	 * then marked as explicitly set, so that the deploy keeps them.
+	 * If the revision's pod template differs from the one in `set`, it is unknown which field manager set which
+	 * field. Replace managedFields with one entry that owns all fields. The deploy then treats the fields as
+	 * explicitly set, and keeps them.
 	 */
 	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
 		json_set(metadata, "managedFields",
@@ -178,7 +181,10 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 		         cJSON_Duplicate(json_get(json_at(pod, "metadata.annotations"), keys[i]), true));
 	if (image)
 		manifest_set_image(set, image);
-	/* Without a record, the pod's volumes are copied too, because they contain the name of the license Secret. */
+	/*
+	 * If the record ConfigMap has no saved StatefulSet, also copy the pod's volumes, because they contain the name
+	 * of the license Secret.
+	 */
 	if (!is_recorded)
 		json_set(json_member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
 }
@@ -197,8 +203,9 @@ static int64_t former_replicas(const cJSON *set, const struct left *left, const 
 	if (pods <= 0)
 		return claims > 0 ? claims : MANIFEST_REPLICAS;
 	/*
-	 * A cluster normally has an odd number of servers. If the number of pods is even, the last pod may just have
-	 * been deleted to get a new volume. That pod is counted if the PVCs or bootstrap_expect indicate more servers.
+	 * A cluster normally has an odd number of servers. An even number of pods can mean that the pod with the
+	 * highest ordinal was just deleted to get a new volume. In that case, add one replica if the PVCs or
+	 * bootstrap_expect indicate more servers than there are pods.
 	 */
 	return pods + (pods % 2 == 0 && (claims > pods || json_int_at(existing->shared, "bootstrap_expect", 0) > pods));
 }
@@ -253,8 +260,9 @@ static bool names_acls(const struct deploy_request *request)
 }
 
 /*
- * Refuses to start without ACLs if the ACL Secret exists. An earlier release of the plugin may have enabled ACLs after
- * the record was written.
+ * Refuses to restart a stopped cluster without ACLs if the ACL Secret exists, unless the user has passed an ACL option.
+ * The saved settings can be out of date: an earlier release of the plugin might have enabled ACLs without updating the
+ * record ConfigMap.
  */
 static int check_acls(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
@@ -318,7 +326,10 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	    words);
 }
 
-/* Refuses the request if a setting that the data depends on, or that protects the data, is unknown. */
+/*
+ * Refuses to recreate the cluster if its Consul version, its datacenter, or whether it used ACLs is unknown. The
+ * existing data depends on the first two settings, and the ACLs protect that data.
+ */
 static int check_given(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	const struct {

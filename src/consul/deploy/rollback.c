@@ -50,8 +50,8 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 	struct manifest_settings *settings = &wanted->settings;
 	_cleanup_json_ cJSON *values_then = NULL;
 	/*
-	 * deploy_render lists the settings that it overwrites in `losses`. They are not reported, because the user has
-	 * asked for exactly the earlier template.
+	 * deploy_render lists the settings that it overwrites in `losses`. This list is discarded, because the user has
+	 * asked to restore the earlier template exactly as it was.
 	 */
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 	struct apply_object *set;
@@ -84,8 +84,9 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 }
 
 /*
- * Reads the revision to roll back to into existing->earlier. An interrupted rollback resumes with the revision named in
- * the StatefulSet's annotation, because the previous revision is by then the template that is being rolled back.
+ * Reads the target revision of the rollback into existing->earlier. Normally, the target is the previous revision.
+ * After an interrupted rollback, however, the previous revision is the template that the user wants to undo. The
+ * rollback then resumes with the revision that is named in the StatefulSet's annotation.
  */
 int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
 {
@@ -109,8 +110,9 @@ int deploy_read_earlier(const struct deploy_source *source, struct deploy_existi
 }
 
 /*
- * Builds the patch that replaces the pod template. The controller updates the status at any time, so only a change to
- * the spec is treated as a conflict.
+ * Builds the patch that replaces the pod template. The patch must fail with a conflict if the spec has changed, but not
+ * if the controller has only updated the status. It therefore uses the live resourceVersion if the generation is
+ * unchanged, and the earlier resourceVersion otherwise.
  */
 static int replace_template(void *context, const cJSON *live, cJSON **ret_body, struct err *err)
 {
@@ -128,10 +130,13 @@ static int replace_template(void *context, const cJSON *live, cJSON **ret_body, 
 }
 
 /*
- * An apply removes only the fields that deploy had set. Fields that other tools have added since (kubectl rollout
- * restart, kubectl set env) would remain, so the template would match neither the current revision nor the earlier one.
- * Therefore, this function replaces the template, as `kubectl rollout undo` does. The patch only removes fields,
- * because the apply has already taken over all other fields.
+ * Completes a rollback by replacing the whole pod template, as `kubectl rollout undo` does. Call it after applying the
+ * earlier template.
+ *
+ * The apply alone is not enough, because it removes only the fields that deploy had set. Fields that were added by
+ * other tools (kubectl rollout restart, kubectl set env) would remain, so the template would match neither the current
+ * revision nor the earlier one. The patch only removes these extra fields, because the apply has already set all other
+ * fields.
  */
 int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 {

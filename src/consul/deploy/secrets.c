@@ -87,9 +87,10 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 }
 
 /*
- * Handles a missing TLS Secret. Fails if the values specify the Secret by name, because the user must then create it. A
- * Secret that an issuer writes later is exempt. The check is skipped if existing->is_blind is set, because the Secret
- * may then exist without having been read.
+ * Handles a missing TLS Secret. Fails if the values specify the Secret by name, because the user must then create it.
+ * Succeeds if the values specify only an issuer, because cert-manager creates the Secret later. Also succeeds if
+ * existing->is_blind is set, because the plugin has then assumed a new cluster without checking whether the Secret
+ * exists.
  */
 static int check_absent(const struct deploy_existing *existing, const struct manifest_settings *settings,
                         struct err *err)
@@ -111,7 +112,7 @@ static int make_certificates(const struct deploy_request *request, const struct 
 
 	if (existing->set && !existing->tls.known && !existing->mounted.name &&
 	    manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
-		return 0; /* The servers already use the Secret. */
+		return 0; /* The servers already use the TLS Secret, so permission to read it is not required. */
 	if (must_be_readable(request, &existing->tls, tls_name, "", err) < 0 ||
 	    must_be_readable(request, &existing->authority, request->name, "-ca", err) < 0)
 		return -1;

@@ -14,13 +14,16 @@ struct running {
 	struct upgrade_version newest;
 	size_t count; /* The number of servers that report a version. */
 	bool any;     /* At least one server is running, even if it reports no version. */
-	/* A server's image whose tag names a different release line than the server reports (borrowed), or NULL. */
+	/*
+	 * The image of a server whose reported version does not match the image's tag, ignoring the patch number. NULL
+	 * if there is no such server. The string is borrowed.
+	 */
 	const char *other_tag;
 	char *other_version; /* The version that the server with the image other_tag reports. */
 	bool edition_untold; /* A server runs Enterprise, but its image name does not show that. */
 	bool has_mesh;
 	const struct proxies *proxies;    /* NULL if the proxies were not read. */
-	const struct agent_view *members; /* A server's responses, including its member list, or NULL. */
+	const struct agent_view *members; /* The view of a server whose member list is known, or NULL. */
 };
 
 void upgrade_release(struct upgrade *upgrade)
@@ -94,8 +97,8 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 			continue;
 		add_version(&version, running);
 		/*
-		 * Only a version that the server itself reports is compared, because a member list may still show the
-		 * server of the previous pod.
+		 * Compare the version with the image tag only if the server itself reported that version. A version
+		 * from a member list might still be that of the server's previous pod.
 		 */
 		if (server->view.self_known)
 			compare_with_tag(server, &version, new_image, running);
@@ -103,9 +106,10 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 }
 
 /*
- * Lowers running->oldest to the version of a stopped server, provided that its pod still has the image of that version.
- * A stopped server with a newer version is ignored: it may be failing because of that version, and counting it would
- * prevent the rollback that repairs it.
+ * Includes the stopped servers in running->oldest. A stopped server counts only if its last known version is older than
+ * running->oldest, and its image tag has the same major and minor version. A stopped server with a newer version is
+ * ignored, because that version may be the reason why the server fails. Counting it would prevent the rollback that
+ * repairs the server.
  */
 static void add_stopped_versions(const struct assessment *assessment, struct running *running)
 {
@@ -276,7 +280,10 @@ static void note_agents(const struct running *running, const struct upgrade_vers
 		strv_addf(&upgrade->notes, "client agents run Consul %s: upgrade them after the servers", list);
 }
 
-/* Extends the refusal of an upgrade that would be allowed if the service mesh had no proxies. */
+/*
+ * Adds the service mesh's proxies as the reason to an existing refusal. Call this if the upgrade would be allowed
+ * without the proxies.
+ */
 static void refuse_for_proxies(struct upgrade *upgrade)
 {
 	replace_string(&upgrade->refusal, xasprintf("%s while the service mesh has proxies", upgrade->refusal));
@@ -291,7 +298,10 @@ static void judge(const struct running *running, const char *image, struct upgra
 	struct upgrade_path path, shortest;
 
 	if (running->count == 0 || running->other_tag || !upgrade_image_version(image, &target)) {
-		/* Without a running server there is nothing to upgrade. */
+		/*
+		 * The versions cannot be compared. Warn only if a server is running, because otherwise nothing is
+		 * upgraded.
+		 */
 		if (running->any)
 			upgrade->warning = untold_warning(image, running);
 		if (has_proxies(running))

@@ -17,16 +17,17 @@ struct line {
 };
 
 /*
- * This table lists the release lines, oldest first. When an upgrade passes through a line, it uses the patch release
- * from the table, which must exist as an image. Consul's source has later tags (1.15.11, 1.16.7, 1.17.4) that were
+ * This table lists Consul's release lines (such as 1.15.x), oldest first. When an upgrade passes through a line, it
+ * uses the patch release in `fix`, or in `enterprise_fix` for Enterprise. An image must exist for that patch release.
+ * Some later tags in Consul's Git repository (1.15.11, 1.16.7, 1.17.4) cannot be used for `fix`, because they were
  * released only for Enterprise.
  */
 static const struct {
 	struct line line;
 	int64_t fix;
 	int64_t enterprise_fix;
-	struct line to;           /* The newest line that can follow directly, or 0 for any later line. */
-	struct line long_term_to; /* The next long-term support line, which only Enterprise can reach directly, or 0. */
+	struct line to;           /* The newest release line that one upgrade can reach, or 0 for no limit. */
+	struct line long_term_to; /* The next long-term support line, or 0. Enterprise can skip ahead to it. */
 } lines[] = {
 	{ { 1, 8 }, 19, 19, { 1, 10 }, { 0 } },     { { 1, 9 }, 17, 17, { 1, 10 }, { 0 } },
 	{ { 1, 10 }, 12, 12, { 1, 12 }, { 0 } },    { { 1, 11 }, 11, 11, { 1, 13 }, { 0 } },
@@ -49,7 +50,7 @@ static const struct upgrade_version bridge = { 1, 21, 7, true };
 static const struct {
 	struct line line;
 	int64_t first, last;
-	bool on_arrival; /* The problem affects only upgrades from an earlier line. */
+	bool on_arrival; /* The problem affects only upgrades from an earlier release line. */
 	const char *why;
 } bad[] = {
 	{ { 1, 10 },
@@ -134,7 +135,10 @@ static struct upgrade_version newest_of(struct line line, bool enterprise)
 		                         enterprise ? lines[row].enterprise_fix : lines[row].fix, enterprise };
 }
 
-/* Returns the next version to deploy on the upgrade path to target, which must be in a later release line than from. */
+/*
+ * Returns the next version to deploy on the upgrade path from `from` to `target`. `target` must be in a later release
+ * line than `from`.
+ */
 static struct upgrade_version step_from(const struct upgrade_version *from, const struct upgrade_version *target,
                                         bool every_line)
 {
@@ -165,7 +169,10 @@ static void find_steps(const struct upgrade_version *oldest, const struct upgrad
 		struct upgrade_version next =
 		    upgrade_version_same_line(&at, target) ? *target : step_from(&at, target, every_line);
 
-		/* Servers that already run a newer line are not downgraded to match the other servers. */
+		/*
+		 * If some servers already run a newer release line (major and minor version) than this step, use their
+		 * version, so that no server is downgraded.
+		 */
 		if (compare_lines(line_of(&next), line_of(newest)) < 0)
 			next = *newest;
 		assert(path->count < UPGRADE_STEPS_MAX);
@@ -289,7 +296,10 @@ bool upgrade_image_version(const char *image, struct upgrade_version *ret_versio
 	return true;
 }
 
-/* Returns the repository that has this version, as a new string. Docker's own image "consul" ends with Consul 1.15. */
+/*
+ * Returns the image repository that provides this version, as a new string. The Docker official image "consul" has no
+ * versions after 1.15, so "hashicorp/consul" is used for later versions.
+ */
 static char *repository_for(const char *image, const struct upgrade_version *version)
 {
 	static const char *const discontinued[] = { "consul", "library/consul", "docker.io/consul",

@@ -90,7 +90,7 @@ void deploy_take_values(const struct deploy_existing *existing, struct deploy_wa
 	}
 }
 
-/* ----------------------------------------------------------------------------- the cluster as it is */
+/* ------------------------------------------------------------------------------- the existing cluster */
 
 /*
  * Returns whether the pods mount MANIFEST_AGENT_FILE_1_11. That file holds the servers' ACL tokens under the setting
@@ -166,9 +166,11 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 /* ---------------------------------------------------------------------------------------- merging */
 
 /*
- * Replaces *json with a version that includes the fields that users have set in `live`. merge->before is taken from
- * `present`, the objects as a deploy without options would render them. merge->plain is taken from `plain`, the wanted
- * objects rendered without the values file.
+ * Replaces *json with a version that includes the fields that users have set in `live`.
+ *
+ * `present` lists the objects as a deploy without options would render them, and the matching object becomes
+ * merge->before. `plain` lists the wanted objects, rendered without the values file, and the matching object becomes
+ * merge->plain.
  */
 static void merge_object(struct merge *merge, const cJSON *present, const cJSON *plain, const char *resource,
                          cJSON **json, const cJSON *live)

@@ -24,7 +24,10 @@
 
 #define CHECK_CONTAINER "check"
 #define CHECK_DIRECTORY "/consul/check"
-/* The pod stops by itself after this time if the plugin cannot delete it. */
+/*
+ * This is the pod's activeDeadlineSeconds. Kubernetes stops the pod after this time, even if the plugin fails to delete
+ * it.
+ */
 #define LIFE_SECONDS 600
 #define WORDS_SHOWN  ((size_t)400)
 /*
@@ -229,7 +232,8 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
 static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
 	/*
-	 * These fields are copied explicitly, because a values file has no keys for them, but other tools can set them.
+	 * These fields are copied explicitly from the servers' pod spec. A values file cannot set them, but other tools
+	 * can.
 	 */
 	static const char *const kept[] = { "schedulerName", "os", "enableServiceLinks" };
 	const cJSON *of_servers = json_at(options->set, "spec.template.spec");
@@ -265,8 +269,9 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 /* ------------------------------------------------------------------------------------------- result */
 
 /*
- * Consul prints "failed to parse FILE: 1 error occurred:", followed by one line starting with "*" for each error. Only
- * the errors are kept, because the file is a temporary file of the check.
+ * Extracts the error messages from Consul's output, as a new string. Consul prints "failed to parse FILE: 1 error
+ * occurred:", followed by one line starting with "*" for each error. The first line is dropped, because FILE is only a
+ * temporary file and its name would not help the user.
  */
 char *validate_message(const char *text)
 {
@@ -319,8 +324,9 @@ static const char *missing_shell(const cJSON *pod, const char *message)
 }
 
 /*
- * Returns whether the pod only runs `consul version`. The plugin then does not know how the servers start Consul, so a
- * failure of that command does not prove that the image is unusable.
+ * Returns whether the pod runs `consul version` instead of `consul validate`, as it does for servers that deploy did
+ * not create. The plugin does not know how such servers start Consul, so a failure of the command does not prove that
+ * the image is unusable.
  */
 static bool only_starts(const cJSON *pod)
 {
@@ -390,7 +396,7 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 	kube_pod_release(&decoded);
 }
 
-/* ------------------------------------------------------------------------- asking a server, or a pod */
+/* ------------------------------------------------------------- validating in a server or in a test pod */
 
 #define POLL_INTERVAL_MS 200
 #define POLL_TIMEOUT_MS  ((int64_t)10 * 1000)
@@ -400,8 +406,10 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 /* --------------------------------------------------------------------------------------- in a server */
 
 /*
- * The script writes two files, because Consul merges separate files by different rules than the parts of one file.
- * Standard input contains the first file as one line, followed by $2 bytes of the second file, whose name is $1.
+ * The script validates the generated configuration and the user's settings as two separate files. Combining them into
+ * one file could change the result, because Consul uses different rules to merge separate files. The first line of
+ * standard input is the generated configuration. The next $2 bytes are the user's settings, which are written to a file
+ * named $1.
  */
 static const char validate_script[] = POD_SCRIPT_TO_ITS_END(
     "d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT && IFS= read -r server &&\n"
@@ -433,8 +441,8 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
 /* ------------------------------------------------------------------------------------------ in a pod */
 
 /*
- * Deletes the finished pods of earlier checks that the plugin could not delete. If the pods cannot be listed, they are
- * left in place.
+ * Deletes the terminated pods that earlier validations left behind. If the pods cannot be listed, they are left in
+ * place.
  */
 static int delete_old(struct kube_client *client, const char *collection, const char *set_name, struct err *err)
 {
@@ -457,8 +465,9 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 }
 
 /*
- * Creates the pod, and stores the API server's error in ret_refusal. Retries for a while if the ServiceAccount is
- * missing, because a new namespace does not have one yet.
+ * Creates the pod. If the request fails, stores its error in ret_refusal and still returns 0. Retries for up to
+ * GRACE_MS while the ServiceAccount is missing, because Kubernetes needs a moment to create the default ServiceAccount
+ * in a new namespace.
  */
 static int create(struct kube_client *client, const char *collection, const char *body, struct err *ret_refusal,
                   struct err *err)

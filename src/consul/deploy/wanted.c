@@ -80,7 +80,10 @@ static void add_domain(cJSON *set, const char *domain)
 		json_set(json_member(metadata, "annotations"), DEPLOY_ANNOTATION_DOMAIN, json_string(domain));
 }
 
-/* Removes the object with the kind and name of like from the array, and returns it. Returns NULL if there is none. */
+/*
+ * Finds the object in `rendered` that has the same kind and name as `like`, removes it from the array, and returns it.
+ * Returns NULL if there is none.
+ */
 static cJSON *take_rendered(cJSON *rendered, const struct apply_object *like)
 {
 	cJSON *json;
@@ -176,8 +179,8 @@ bool deploy_object_changes(const struct apply_object *object)
 }
 
 /*
- * Returns whether the StatefulSet may have outdated pods that Kubernetes will not replace by itself, because an earlier
- * deploy was interrupted or a partition is set.
+ * Returns whether the StatefulSet may have outdated pods that Kubernetes will not replace by itself. This is the case
+ * if the update strategy is OnDelete, as after an interrupted deploy, or if a partition holds back an update.
  */
 static bool keeps_old_pods(const cJSON *live)
 {
@@ -203,8 +206,8 @@ bool deploy_would_restart(const struct deploy_objects *objects, const struct dep
 /* ------------------------------------------------------------------------------------------ warnings */
 
 /*
- * Describes the update strategy settings that prevent all servers from being updated one at a time, for example
- * "maxUnavailable 2 and partition 1". Returns a new string, or NULL if there are no such settings.
+ * Describes the update strategy settings that replace several servers at once or leave some servers outdated, for
+ * example "maxUnavailable 2 and partition 1". Returns a new string, or NULL if there are no such settings.
  */
 static char *foreign_strategy(const struct kube_statefulset *set)
 {
@@ -251,8 +254,9 @@ static void warn_of_tls(const struct deploy_existing *existing, struct deploy_wa
 /* -------------------------------------------------------------------------------------- the cluster */
 
 /*
- * Plans the certificates and creates the missing Secrets. When TLS is being disabled, the servers still need their
- * certificate until the last step.
+ * Plans the certificates and generates the missing Secrets. If TLS is being disabled, the function uses the current TLS
+ * mode instead of the requested mode. Disabling TLS takes several steps, and the servers need their certificate until
+ * the last step.
  */
 static int prepare_secrets(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 {

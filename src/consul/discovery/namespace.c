@@ -16,9 +16,9 @@ static struct command_target target_of(const struct search *search)
 }
 
 /*
- * Fails if the namespace does not exist, according to `call`, the request for the Namespace object. The check always
- * passes if `list` contains a StatefulSet, which proves that the namespace exists, or if the user may not read
- * namespaces.
+ * Fails if the namespace does not exist. `call` is the request for the Namespace object. The check always passes if
+ * `list` contains a StatefulSet, which proves that the namespace exists. It also passes if the user has no permission
+ * to read namespaces.
  */
 static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
 {

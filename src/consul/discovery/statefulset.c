@@ -29,7 +29,7 @@ bool discover_runs_servers(const struct kube_statefulset *set, const cJSON *conf
 /* This struct holds the names of the StatefulSets in a namespace, grouped by the kind of agent that they run. */
 struct candidates {
 	struct strv servers;
-	struct strv agents; /* Consul agents that may be servers */
+	struct strv agents; /* StatefulSets that run Consul, but whose role (server or client) is unknown */
 	struct strv clients;
 	struct strv all;
 	struct strv missing; /* ConfigMaps that may have more configuration */

@@ -65,7 +65,7 @@ static int list_sets(const struct workload_input *input, struct sets *ret, struc
 struct found {
 	struct workload *items;
 	size_t count;
-	bool has_sets; /* StatefulSets run servers as well */
+	bool has_sets; /* True if at least one StatefulSet in the namespace runs servers. */
 	/*
 	 * The name of a server pod that deploy did not create and that belongs to no StatefulSet, Deployment or
 	 * DaemonSet, or NULL.

@@ -38,7 +38,7 @@ void drill_release(struct drill *drill)
 	*drill = (struct drill)DRILL_INIT;
 }
 
-/* ---------------------------------------------------------------------------------- as all servers see it */
+/* ------------------------------------------------------------- whether all servers agree on a server's status */
 
 /* Returns the address that the server advertises, which may differ from the address of its pod. */
 static const char *address_of(const struct server_status *status)
@@ -78,7 +78,7 @@ static bool is_voter_for_all(const struct cluster_state *state, const struct ser
 	return address != NULL;
 }
 
-/* -------------------------------------------------------------------------------------- which server may be crashed */
+/* ------------------------------------------------------------------------------- choosing the server to crash */
 
 static bool refuse_target(struct planner *planner, const char *pod)
 {
@@ -178,8 +178,8 @@ static bool forbids(struct planner *planner, const char *pod, const char **ret_p
 }
 
 /*
- * Turns a decision to wait for another change into a temporary refusal, because no server may be crashed during a
- * change.
+ * Turns the planner's decision to wait into a temporary refusal. The drill must not crash a server while another change
+ * is in progress.
  */
 static void refuse_to_wait(struct planner *planner)
 {
@@ -242,7 +242,7 @@ struct drill_facts {
 	const struct server_status *status;
 	struct assessment assessment;
 	bool shows[DRILL_MARKS];
-	bool unseen[DRILL_MARKS]; /* The event must have happened before this observation. */
+	bool unseen[DRILL_MARKS]; /* The event is inferred from its effects, so it might have happened earlier. */
 };
 
 static bool has_happened(const struct drill_facts *facts, enum drill_mark_kind kind)
@@ -304,8 +304,9 @@ static bool leads_now(const struct drill_facts *facts)
 }
 
 /*
- * Detects the loss of the old leader and the election of a new leader. A server whose term has not increased since the
- * crash still follows the old leader. The new leader is recorded only when all other servers respond and report it.
+ * Detects the loss of the old leader and the election of a new leader. If a server reports a leader but its Raft term
+ * has not increased since the crash, it is still following the old leader. The new leader is recorded only when all
+ * servers except the crashed one respond and report the same leader.
  */
 static void see_leader(struct drill_facts *facts)
 {

@@ -14,8 +14,8 @@ struct drill_run {
 	const struct drill_options *options;
 	struct poller poller;
 	struct cluster_state state; /* The most recent observation. */
-	int64_t begun_ms;           /* The time when the current loop started. */
-	const char *pod;            /* The server that may be crashed, or NULL. Borrowed from state. */
+	int64_t begun_ms;           /* The time at which the current call of poller_run started. */
+	const char *pod;            /* The server that is chosen for the crash, or NULL. Borrowed from state. */
 	struct drill *drill;
 	int64_t crashed_ms;
 	struct err doubt; /* Set if it is unknown whether the crash request succeeded. */
@@ -53,7 +53,7 @@ static int run_poller(struct drill_run *run, poller_act_fn *act, int64_t interva
 
 /* ----------------------------------------------------------------------------------------- before the crash */
 
-/* This poller_act_fn finishes the loop when a server may be crashed. */
+/* This poller_act_fn chooses the server to crash. It ends the polling loop once drill_check allows the crash. */
 static int choose(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;
@@ -141,8 +141,8 @@ static void notify(const struct drill_run *run, unsigned marks)
 }
 
 /*
- * Returns the deadline of the loop. If the crash is in doubt, the loop gives up after DRILL_DOUBT_MS and assumes that
- * no crash happened.
+ * Returns the deadline of the polling loop. If it is unknown whether the crash request took effect (drill->in_doubt),
+ * the loop ends at most DRILL_DOUBT_MS after the request, and assumes that no crash happened.
  */
 static int64_t deadline_of(const struct drill_run *run)
 {

@@ -14,7 +14,7 @@
 #include "util/str.h"
 
 #define KV_PATH "/v1/kv/"
-/* A lane is not used for this long after its tunnel has failed. */
+/* After a tunnel has failed, its lane (struct lane) sends no requests for this long. */
 #define REST_MS ((int64_t)1000)
 /*
  * These limits apply to the final lookup and deletion of the keys. RETRY_MS is the delay between two attempts. ORDER_MS
@@ -196,7 +196,7 @@ static void on_done(void *context, struct kube_tunnel_call *call)
 
 /* ---------------------------------------------------------------------------------------- requests */
 
-/* Returns the next available lane, or NULL if there is none. */
+/* Returns the next lane that can take a request, or NULL if every lane is busy or is pausing after a failed request. */
 static struct lane *next_lane(const struct kv_probe *probe, struct stream *stream)
 {
 	int64_t now = clock_monotonic_ms();
@@ -479,7 +479,10 @@ static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_re
 	return 0;
 }
 
-/* Deletes the keys, and clears result->left if that succeeds. Fails only if it is interrupted. */
+/*
+ * Deletes the probe's keys. On success, clears result->left, which is the prefix of the keys that remain in Consul.
+ * Fails only if it is interrupted.
+ */
 static int clean_up(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	_cleanup_err_ struct err why = ERR_INIT;

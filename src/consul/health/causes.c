@@ -5,8 +5,8 @@
 #include "util/mem.h"
 
 /*
- * Returns whether the cluster has no known voters. Only in that case can a missing server cause the finding no-leader.
- * When the voters are known, too few live voters are reported as quorum-lost instead.
+ * Returns whether the cluster has no known voters. Only then is a missing server treated as the cause of the finding
+ * "no-leader". If the voters are known and too few of them are alive, the finding "quorum-lost" is reported instead.
  */
 static bool lacks_servers(const struct diagnosis *diagnosis)
 {
@@ -97,7 +97,8 @@ static bool is_one_of(const struct finding *finding, const struct kinds *kinds)
 
 /*
  * Returns whether two findings concern a common server. A finding that lists no servers concerns all servers. Always
- * returns true if `a` is pods-waiting, because those pods wait for a different server.
+ * returns true if `a` is FINDING_PODS_WAITING, because that finding lists the servers whose pods are not created yet,
+ * and its cause is a different server that is not ready.
  */
 static bool share_server(const struct finding *a, const struct finding *b)
 {

@@ -33,8 +33,8 @@ static size_t count_alive(const struct machines *machines, const struct agent_vi
 char *clients_summary(const struct inventory *inventory, const struct agent_view *members)
 {
 	/*
-	 * Applications have no label, and so are omitted from the summary, because their readiness says nothing about
-	 * Consul.
+	 * The summary omits components that have no entry in this table. Applications have no entry, because their
+	 * readiness says nothing about Consul.
 	 */
 	static const char *const labels[COMPONENTS] = {
 		[COMPONENT_AGENT] = "agents",     [COMPONENT_INJECTOR] = "injector",

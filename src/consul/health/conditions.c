@@ -12,8 +12,8 @@
 /* A volume with less free space than this is treated as full, because one large write would not fit. */
 #define FULL_BYTES ((uint64_t)256 * 1024)
 /*
- * A "disk full" error in the log counts as current for this long. While the disk is full, the error recurs sooner,
- * because the leader retries a failed write every ten seconds.
+ * A "disk full" error in the log counts as current for this long. If the disk is still full, the error is logged again
+ * within this time, because the leader retries a failed write every ten seconds.
  */
 #define FULL_SAID_S ((int64_t)25)
 
@@ -190,8 +190,8 @@ double server_memory_per_request(const struct server *server)
 }
 
 /*
- * The usage must be at least 1.5 times the request, and at least 64 MiB above it. Even a server without data needs some
- * tens of MiB, so a smaller excess over a tiny request does not show that the data has grown.
+ * Returns whether the server's memory usage is at least 1.5 times its request, and at least 64 MiB above it. The second
+ * condition is needed because even a server without data uses tens of MiB, which can far exceed a tiny request.
  */
 bool server_exceeds_memory_request(const struct server *server)
 {

@@ -48,7 +48,8 @@ struct opinions {
 	const char *address; /* The first leader address that a server reported. */
 	/* The time since the most recent contact of any server with the leader, or -1 if unknown. */
 	int64_t contact_ms;
-	bool self_told; /* Whether a server reported the leader in its own state, and not only in the peer set. */
+	/* True if a leader address came from an agent's own state, and not just from a Raft peer list. */
+	bool self_told;
 };
 
 /*
@@ -87,9 +88,9 @@ static void add_opinion(struct diagnosis *diagnosis, const struct agent_view *vi
 }
 
 /*
- * Returns the server whose pod has the leader's address. If the servers advertise other addresses, returns the server
- * that reports itself as the leader at that address, or whose peer entry has that address. Returns NULL if there is no
- * such server.
+ * Returns the server that has the leader's address, or NULL if there is none. The pod IPs are compared first. A server
+ * can advertise an address other than its pod IP, so the function then looks for a server that reports itself as the
+ * leader at `address`, and finally for a server whose Raft peer entry has `address`.
  */
 static struct server_info *server_of_leader(const struct diagnosis *diagnosis, const char *address)
 {
@@ -109,8 +110,9 @@ static struct server_info *server_of_leader(const struct diagnosis *diagnosis, c
 }
 
 /*
- * Returns whether the reported leader confirms that it is the leader. If it does not respond, or is not one of the
- * observed pods, a follower's recent contact with it is accepted instead.
+ * Returns whether the server that the others report as the leader confirms that role. If that server does not respond,
+ * or is not one of the observed pods, it is enough that a follower has heard from it recently. Returns false if the
+ * server is known not to be running.
  */
 static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct opinions *opinions)
 {
@@ -168,9 +170,10 @@ static bool has_peers(const struct agent_view *view)
  */
 
 /*
- * Returns whether the member matches the server. Pass 0 compares the address of an alive or leaving member, pass 1 the
- * node ID, and pass 2 the name. The address of a failed or departed member is compared only in the last pass, because
- * another server may have reused that address.
+ * Returns whether the member matches the server in the given pass. Pass 0 compares the address, but only for an alive
+ * or leaving member. Pass 1 compares the node ID, and pass 2 the name. Pass 3 compares the address for a member in any
+ * status, unless the member is named like a pod of the cluster. That pass comes last because another server may have
+ * reused the address of a failed or departed member.
  */
 static bool member_matches(const struct diagnosis *diagnosis, const struct member *member, const struct server *server,
                            int pass)
@@ -266,9 +269,9 @@ static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
 }
 
 /*
- * Matches the remaining peers by elimination. Each server that is not running, and has no member or peer entry, is
- * paired with an unmatched peer that has no name. This is needed when only one server has come back after an outage.
- * That server's Raft log is then the only source of the peers.
+ * Matches the remaining Raft peers to servers by elimination. Each stopped server that has no member or peer entry is
+ * paired with an unmatched peer that has no name. This is needed when only one server is running again after an outage.
+ * The other servers are then known only from that server's Raft log, which does not record their names.
  */
 static void join_anonymous_peers(struct diagnosis *diagnosis)
 {
@@ -357,10 +360,10 @@ static void find_reserves(struct diagnosis *diagnosis)
 }
 
 /*
- * Reduces the failure tolerance by one for each live voter that autopilot considers unhealthy. A voter counts only if
- * autopilot's field StableSince is at least UNHEALTHY_S ago. Despite its name, that field is not the time of the last
- * change in health. In raft-autopilot 0.1.6 (state.go), it is the time at which the current leader first saw the
- * server.
+ * Reduces the failure tolerance by one for each live voter that autopilot considers unhealthy. Autopilot can report
+ * servers as unhealthy just after an election, so a voter is skipped until its StableSince time is at least UNHEALTHY_S
+ * old. Despite its name, StableSince is the time at which the current leader first saw the server, not the time of the
+ * last change in health (raft-autopilot 0.1.6, state.go).
  */
 static void infer_from_autopilot(struct diagnosis *diagnosis)
 {
@@ -380,7 +383,7 @@ static void infer_from_autopilot(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------ the assessment */
 
-/* Returns whether so many voters know of no leader that the remaining voters are not a majority. */
+/* Returns true if the voters that report no leader are so many that the other voters cannot form a majority. */
 static bool is_outvoted(const struct diagnosis *diagnosis)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;

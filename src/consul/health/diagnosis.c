@@ -216,8 +216,9 @@ bool diagnosis_works(const struct diagnosis *diagnosis)
 }
 
 /*
- * Returns whether the server follows the agreed leader and is still catching up. A new server replays the leader's log
- * from the beginning, so it briefly reports peers that were all replaced long ago.
+ * Returns whether the server follows the leader that all servers agree on, and is still catching up. Such a server must
+ * not be mistaken for a server of another cluster. A new server replays the leader's log from the beginning, so it can
+ * briefly report only peers that were replaced long ago.
  */
 static bool follows_leader(const struct diagnosis *diagnosis, const struct self *self)
 {

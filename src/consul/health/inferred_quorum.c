@@ -1,7 +1,7 @@
 /*
- * This file infers the quorum from what the servers report about servers that could not be queried. The result is good
- * enough for the verdict of `health`. The planner, which decides on changes to the cluster, must instead treat a server
- * that does not respond as dead.
+ * This file infers the quorum when some servers could not be queried. It uses what the other servers report about them.
+ * The result is good enough for the verdict of `health`. The planner, which decides on changes to the cluster, must not
+ * rely on it, and treats a server that does not respond as dead.
  */
 #include "consul/health/diagnosis.h"
 
@@ -73,9 +73,9 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 		if (!member || !is_vouched_for(diagnosis, peer, member))
 			continue;
 		/*
-		 * A member that is named like a pod of the cluster's workloads, but matches no server, may have been
-		 * removed by a scale-down. Gossip and autopilot are slow to notice such a removal, so the member may be
-		 * gone although they report it as healthy.
+		 * This member matches no observed server. If it is named like a pod of the cluster's workloads, a
+		 * scale-down may have removed it. Gossip and autopilot are slow to notice a removal, so their report
+		 * that the member is healthy is not reliable.
 		 */
 		if (cluster_state_set_of_name(diagnosis->state, member->name))
 			doubtful++;
@@ -151,8 +151,8 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 	quorum.quorum = quorum.voters / 2 + 1;
 	set_live_voters(&quorum, live_voters);
 	/*
-	 * A leader exists, so it has a quorum. If fewer live voters than that were counted, some voters must be outside
-	 * the observed pods. The count is then incomplete, so the quorum figures stay unknown.
+	 * A leader exists, so a quorum of voters must be alive. If fewer live voters were counted, some voters must run
+	 * outside the observed pods. The count is then incomplete, so assessment->quorum is left unknown.
 	 */
 	if (live_voters >= quorum.quorum)
 		assessment->quorum = quorum;

@@ -15,7 +15,7 @@
 
 enum {
 	LABEL_MAX = 63,      /* the maximum length of a DNS label */
-	NAME_MAX_BYTES = 52, /* so that a suffix such as "-gossip", or a pod's "-NAME-HASH", still fits in a label */
+	NAME_MAX_BYTES = 52, /* leaves room for "-gossip" or a pod's revision hash within 63 characters */
 	SUBDOMAIN_MAX = 253,
 	REPLICAS_WISE_MAX = 7,
 	STORAGE_SMALLEST = 1 << 20, /* in bytes; a smaller size means that the unit was forgotten */

@@ -123,7 +123,8 @@ static cJSON *agent_ports(const struct manifest_settings *settings, const char *
 }
 
 /*
- * Returns a Service that routes each pod to the agent on its own node, which registers and checks the pod's services.
+ * Returns a Service that routes a pod's requests to the client agent on the same node. The pod needs that agent,
+ * because the agent registers the pod's services and runs their health checks.
  */
 static cJSON *agent_service(const struct manifest_settings *settings)
 {
@@ -316,9 +317,9 @@ void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)
 /* --------------------------------------------------------------------------------------- machines */
 
 /*
- * Without bind_addr, an agent refuses to start on a machine that has several private addresses. With
- * rejoin_after_leave, a restarted agent also tries to join the members that it last knew, in case the servers have
- * moved to other nodes.
+ * bind_addr is set because an agent otherwise refuses to start on a machine that has several private addresses.
+ * rejoin_after_leave is set so that a restarted agent also tries to join the members that it last knew. This helps if
+ * the servers have moved to other nodes.
  */
 cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
 		       const struct clients_tls_files *tls)
@@ -341,7 +342,10 @@ cJSON *clients_machine(const struct manifest_settings *settings, const char *nam
 	return config;
 }
 
-/* The agent uses the default token for DNS queries and for the services in its configuration. */
+/*
+ * The token is also set as the agent's "default" token, which the agent uses for DNS queries and for the services in
+ * its configuration.
+ */
 cJSON *clients_machine_secrets(const char *gossip_key, const char *token)
 {
 	return json_object(

@@ -37,8 +37,9 @@ static cJSON *token_secret(const struct schedule_settings *settings)
 }
 
 /*
- * Two jobs never run at the same time, because most PVCs can be mounted on only one node. The policy is "Replace" so
- * that a job that is kept running by a sidecar does not block the next job.
+ * Returns the CronJob that saves snapshots. Two jobs must not run at the same time, because most PVCs can be mounted on
+ * only one node. The concurrencyPolicy is "Replace" rather than "Forbid", because a sidecar can keep a finished job
+ * running, which would block the next job.
  */
 static cJSON *cron_job(const struct schedule_settings *settings)
 {

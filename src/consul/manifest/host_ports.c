@@ -106,10 +106,12 @@ cJSON *host_ports_advertise_flag(const struct host_ports *ports)
 /* ------------------------------------------------------------------------------------------ client agents */
 
 /*
- * The join addresses include the servers' gossip port, because an agent would otherwise assume that the servers use the
- * same gossip port as itself. A second address has Consul's default port, so that the agent can still restart after
- * nodeAddresses is disabled. ports.server is set to the servers' RPC port, because an agent with auto_encrypt requests
- * its certificate at that port.
+ * Sets the servers' host ports in a client agent's configuration, if nodeAddresses is enabled.
+ *
+ * The first join address includes the servers' gossip port, because the agent would otherwise assume that the servers
+ * use the agent's own gossip port. The second join address has Consul's default gossip port, so that the agent can
+ * still join after nodeAddresses is disabled. ports.server is set to the servers' RPC port, because an agent with
+ * auto_encrypt requests its certificate at that port.
  */
 void host_ports_configure_agent(const cJSON *values, cJSON *config)
 {
@@ -125,9 +127,11 @@ void host_ports_configure_agent(const cJSON *values, cJSON *config)
 }
 
 /*
- * Returns an idle container that only declares the UDP host port, which then applies to the whole pod. Client-side
- * `kubectl apply` merges a container's ports by number alone. If one container had both protocols, updating an existing
- * DaemonSet would silently drop the UDP port.
+ * Returns an idle container whose only purpose is to declare the UDP host port for gossip. The agent can use that port,
+ * because all containers of a pod share one network namespace.
+ *
+ * A separate container is needed because client-side `kubectl apply` merges a container's ports by number alone. If one
+ * container declared the same number for TCP and UDP, updating an existing DaemonSet would silently drop the UDP port.
  */
 static cJSON *udp_port_container(const struct host_ports *ports, const cJSON *agent)
 {

@@ -14,12 +14,12 @@
 #define SHOWN_BYTES 60
 
 /*
- * This struct holds one field in every version of the object. A pointer is NULL if that version does not have the
- * field.
+ * This struct holds the value of one field in each version of the object: before, wanted, plain and live (see
+ * consul/manifest/merge.h). A value is NULL if that version does not have the field.
  */
 struct field {
 	const struct field *above;
-	const char *name; /* NULL for a list item; for the object itself, its resource name or NULL */
+	const char *name; /* The field's key. NULL for a list item. For the root, the resource name or NULL. */
 	const cJSON *key; /* for a list item: the value of its merge key */
 	bool in_template;
 	const cJSON *before, *wanted, *plain, *live;
@@ -105,8 +105,8 @@ static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 }
 
 /*
- * Copies the item's name into part, and returns part. A field manager can own a field of a list item without owning the
- * item's name.
+ * Copies the "name" field of the list item into `part`, and returns `part`. `part` holds the fields of the item that a
+ * field manager owns. These fields do not always include the name, which is needed to identify the item.
  */
 static cJSON *with_name(cJSON *part, const cJSON *item)
 {
@@ -258,7 +258,10 @@ static bool is_met(const struct field *field)
 	return apply_is_part(field->wanted, field->live);
 }
 
-/* Returns true if the field still has the value that deploy rendered for it (the version "before"). */
+/*
+ * Returns true if the live field still has the value that deploy renders from the cluster's current settings
+ * (field->before).
+ */
 static bool is_as_made(const struct field *field)
 {
 	struct field made = *field;
@@ -313,8 +316,9 @@ static void lose(struct merge *merge, const struct field *field)
 }
 
 /*
- * Returns true if value is the Kubernetes default for the field. This check is needed because a tool that creates an
- * object without server-side apply also owns the defaults that Kubernetes adds.
+ * Returns true if value is the Kubernetes default for the field. managedFields does not always distinguish a default
+ * from a value that a user chose. If a tool creates an object without server-side apply, Kubernetes also lists that
+ * tool as the owner of the defaults.
  */
 static bool is_default(const char *name, const cJSON *value)
 {
@@ -362,8 +366,8 @@ static bool is_bookkeeping(const char *name)
 }
 
 /*
- * Removes defaults and bookkeeping fields, which no user has chosen, from an added value. Returns true if anything
- * remains.
+ * Reduces an added field's value to the parts that a user chose, by removing default values and bookkeeping fields (see
+ * is_bookkeeping). Returns true if anything remains.
  */
 static bool keep_choices(const char *name, cJSON *value)
 {
@@ -417,8 +421,8 @@ static bool is_own(const struct field *field)
 }
 
 /*
- * Merges the Consul configuration, which is JSON in an annotation of the pod template, setting by setting. Returns NULL
- * if the field is not such an annotation.
+ * Merges the Consul configuration one setting at a time. The configuration is stored as JSON text in an annotation of
+ * the pod template. Returns NULL if the field is not such an annotation.
  */
 static cJSON *merge_text(struct merge *merge, const struct field *field)
 {
@@ -436,15 +440,19 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 		return NULL;
 	inner.before = before;
 	inner.wanted = wanted;
-	inner.plain = wanted; /* Ignore `plain`: values_config merges the Consul settings from the values file. */
+	/*
+	 * Setting `plain` to `wanted` disables the special handling of values that the values file specifies (see
+	 * is_requested). It is not needed here, because values_config merges the Consul settings from that file.
+	 */
+	inner.plain = wanted;
 	inner.live = live;
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
 	if (is_equal(merged, live))
 		return copy(field->live);
 	/*
-	 * For Kubernetes, the annotation is a single field, so even an added setting conflicts with the annotation's
-	 * other field managers.
+	 * Kubernetes treats the whole annotation as one field. Even adding a setting therefore conflicts with any other
+	 * field manager that owns the annotation.
 	 */
 	merge->takes_over |= field->others || field->created;
 	text = json_text(merged);
@@ -461,8 +469,9 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 		return NULL;
 	}
 	/*
-	 * If another field manager owns an equivalent value, send that value exactly as it is. Server-side apply would
-	 * otherwise report a conflict even between "0.5" and "500m", or because of default values in a list.
+	 * If another field manager owns the field and the live value is equivalent to the wanted value, send the live
+	 * value unchanged. Server-side apply reports a conflict for any difference, such as "0.5" instead of "500m", or
+	 * default values that were added to a list.
 	 */
 	if (is_met(field))
 		return copy(field->others ? field->live : field->wanted);
@@ -476,16 +485,22 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 	if (text)
 		return text;
 	merge->takes_over |= field->others || field->created;
-	/* If another manager also owns the value, changing it is a conflict, even if deploy rendered that value. */
+	/*
+	 * Report the overwritten value as a loss if it differs from what deploy rendered earlier, or if another field
+	 * manager also owns the field.
+	 */
 	if (field->others || !is_as_made(field))
 		lose(merge, field);
 	return copy(field->wanted);
 }
 
 /*
- * Returns the wanted value of a field that deploy controls. A GitOps tool that syncs the rendered objects also owns
- * such fields, so if a string value changes, the apply must be forced. A change to the update strategy, which is an
- * object, does not force the apply here. Only a rollout takes that field over from another field manager.
+ * Returns the wanted value of a field that deploy controls. A GitOps tool that syncs the rendered objects can be a
+ * field manager of the same field. If another manager owns a string field and its value changes, this function sets
+ * merge->takes_over, which forces the apply.
+ *
+ * updateStrategy is an object and not a string, so changing it does not force the apply here. Only a rollout takes that
+ * field over from another field manager.
  */
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
@@ -538,9 +553,10 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 		return keep_addition(merge, field);
 	if (!field->live) {
 		/*
-		 * The field is missing from the live object. If someone has removed it, it stays removed unless the
-		 * user requested a change to it. The ports of a Service are always added again, because a later version
-		 * may need more ports.
+		 * The field is missing from the live object, for example because a user removed it. It stays missing
+		 * unless this deploy requests a change to it. The exception is a list item outside the pod template,
+		 * such as a port of a Service. Such an item is always added again, because a later version may need
+		 * more ports.
 		 */
 		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 
@@ -548,7 +564,10 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 			keep(merge, field, NULL);
 		return stays_away ? NULL : copy(field->wanted);
 	}
-	/* Remove a list item completely, because an item with only the fields that others added would be invalid. */
+	/*
+	 * Remove an unwanted list item completely, including the fields that other managers added. An item with only
+	 * those fields would be invalid.
+	 */
 	if (field->key && !field->wanted) {
 		if (field->ours && !field->others && !is_as_made(field))
 			lose(merge, field);
@@ -580,8 +599,8 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
 static cJSON *predict(const struct field *field);
 
 /*
- * Predicts the result of an apply for an object, or for a list if the argument `list` is not NULL. The members keep
- * their live order.
+ * Predicts the value that a JSON object has after an apply. If `list` is not NULL, the field is a JSON array instead,
+ * and `list` describes its items. Existing members or items keep their order from the live object.
  */
 static cJSON *predict_parts(const struct field *field, const struct list *list)
 {

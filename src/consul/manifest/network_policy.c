@@ -71,9 +71,10 @@ static cJSON *to_anywhere(unsigned int traffic)
 }
 
 /*
- * Returns a rule that allows any peer on the host ports, or NULL if there are no host ports. Selectors cannot match
- * this traffic, because it is sent to a node's address, and may arrive from the address of a node or of an external
- * machine. Outgoing gossip must also reach the external machines, which use Consul's default port.
+ * Returns a NetworkPolicy rule that allows all traffic on the host ports, or NULL if there are no host ports. The rule
+ * has no selectors, because selectors cannot match this traffic. The traffic is sent to a node's address, and can come
+ * from a node or from a machine outside Kubernetes. An egress rule also allows Consul's default gossip port 8301, which
+ * those machines use.
  */
 static cJSON *through_host_ports(const struct manifest_settings *settings, bool is_egress)
 {
@@ -110,8 +111,8 @@ static cJSON *add_rules(cJSON *rules, const cJSON *more)
 }
 
 /*
- * Returns the egress rules that servers and agents share. A health check can use any port of a client, so by default
- * all ports are allowed. Existing clusters depend on that default.
+ * Returns the egress rules that servers and agents share. By default, the rules allow connections to all ports of the
+ * clients, because a health check can use any port. Existing clusters depend on that default.
  */
 static cJSON *shared_egress(const cJSON *value)
 {

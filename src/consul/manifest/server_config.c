@@ -18,8 +18,9 @@
 #include "util/str.h"
 
 /*
- * Returns true if the port "grpc" is open. Before 1.14, Consul has only this gRPC port, which uses TLS if the HTTP API
- * uses TLS.
+ * Returns true if the servers open the port named "grpc", which the service mesh uses. With TLS fully enabled, the
+ * plugin configures Consul 1.14 and later to open only the separate TLS port for gRPC. Earlier versions have only the
+ * port "grpc", which uses TLS if the HTTP API does.
  */
 bool manifest_has_grpc(const struct manifest_settings *settings)
 {
@@ -176,7 +177,7 @@ enum manifest_names manifest_names_of_image(const char *image)
 	return minor >= 11 ? MANIFEST_NAMES_1_11 : MANIFEST_NAMES_OLDEST;
 }
 
-/* Consul Enterprise needs a license to start from version 1.LICENSE_MINOR onward. */
+/* This is the first minor version of Consul Enterprise 1.x that needs a license to start. */
 enum { LICENSE_MINOR = 10 };
 
 bool manifest_needs_license(const char *image)

@@ -179,8 +179,9 @@ static cJSON *upload_container(const struct schedule_settings *settings)
 }
 
 /*
- * Returns a volume with one key of a Secret. The file mode is restricted only if the pod has an fsGroup, because
- * otherwise the pod's user is not in the file's group.
+ * Returns a volume with one key of a Secret. If the pod has an fsGroup, only the file's owner and group may read the
+ * file. Without an fsGroup, the file keeps the default mode, because the pod's user is not in the file's group and
+ * could not read it otherwise.
  */
 static cJSON *secret_volume(const struct schedule_settings *settings, const char *name, const char *secret, const char *key)
 {
@@ -197,8 +198,9 @@ static cJSON *secret_volume(const struct schedule_settings *settings, const char
 }
 
 /*
- * The volume for the remote storage's Secret is marked as optional, although the Secret is required. A missing Secret
- * then causes an error from envFrom, which appears in the pod's status, instead of a mount failure, which does not.
+ * The volume for the remote storage's Secret is marked as optional, although the Secret is required. The reason is that
+ * a failed mount does not appear in the pod's status. With an optional volume, a missing Secret makes envFrom fail
+ * instead, and the pod's status shows that error.
  */
 static cJSON *volumes(const struct schedule_settings *settings, const char *remote_secret)
 {
@@ -346,9 +348,10 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
 
 	/*
-	 * A temporary pod that lists snapshots must protect the same snapshots from deletion as the schedule's jobs do.
-	 * Jobs from earlier releases lack SCHEDULE_MAX_HOLDS_VARIABLE and have no limit on holds. If the variable is
-	 * missing, the temporary pod therefore gets SCHEDULE_HOLDS_UNLIMITED.
+	 * A temporary pod that lists snapshots must agree with the schedule's jobs on which snapshots are held
+	 * (protected from deletion). Jobs from earlier plugin releases have no variable SCHEDULE_MAX_HOLDS_VARIABLE,
+	 * and do not limit the number of holds. If the variable is missing, it is therefore set to
+	 * SCHEDULE_HOLDS_UNLIMITED.
 	 */
 	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));

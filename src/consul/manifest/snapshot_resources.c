@@ -6,8 +6,9 @@
 #include "util/json.h"
 
 /*
- * A job derives its resources from the servers' resources. `request` caps the request that the job copies from the
- * servers. `limit` is the job's limit if a quota requires one and the servers have no limit to copy.
+ * A snapshot job derives its CPU and memory resources from those of the servers. `request` is the most that the job
+ * normally requests. `limit` is used if a ResourceQuota requires a limit and the servers have none. If the servers
+ * request more than `limit`, their request becomes the job's limit.
  */
 static const struct resource {
 	const char *name, *request, *limit;
@@ -40,10 +41,10 @@ static bool is_demanded(const cJSON *quotas, const cJSON *ranges, bool as_limit,
 }
 
 /*
- * Returns the amount of a resource that a job requests. Normally this is the servers' request, capped at
- * resource->request. If a LimitRange sets `min` or `maxLimitRequestRatio`, the cap is not applied, because a lower
- * amount than the servers' might be rejected. If the servers have no request, their limit is used in its place, as
- * Kubernetes does.
+ * Returns the request of a snapshot job for one resource. Normally, this is the servers' request, but no more than
+ * resource->request. If a LimitRange sets `min` or `maxLimitRequestRatio`, the servers' request is returned unchanged,
+ * because the LimitRange might reject a lower one. If the servers have only a limit, that limit counts as their
+ * request, as it does in Kubernetes.
  */
 static const char *request_for(const struct resource *resource, const char *of_servers, const char *limit,
                                const cJSON *ranges)

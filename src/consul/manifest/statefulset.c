@@ -20,18 +20,23 @@
 #define PROBE_BEGINNING_NODE "address=$" HOST_PORTS_ADDRESS_VARIABLE ":"
 
 /*
- * A server is ready if it is the leader, or if it can reach a leader that lists the server's current address as a
- * voter. A Raft entry for the same node with an earlier address is not sufficient, and the node name is not used
- * because it may be unknown. As a result, rollouts and node drains wait until the server votes, and clients are not
- * sent to an isolated server. A leader is a voter whichever address Raft has stored for it, because a leader does not
- * correct its own address while there are fewer than three peers (tested on 1.8.7; see Consul's joinConsulServer). If
- * there is no leader, the script sends no further requests, because Consul would block them and log an error. The
- * script uses plain HTTP on the loopback address.
+ * This is the script of the readiness probe. A server is ready if it is the leader, or if it can reach a leader that
+ * lists the server's current address as a voter. As a result, rollouts and node drains wait until the server is a
+ * voter, and clients are not sent to an isolated server.
  *
- * The official images contain curl. In other images, the script uses BusyBox wget, without -T because that option
- * crashes Debian's static build. wget accepts a header only on its command line, so a request with a token is sent
- * using nc and the shell builtin printf. Consul rejects a token that it does not know yet, even if no token is
- * required, so the script then retries without a token.
+ * The script looks for the server's address, because the node name may be unknown. A Raft entry that still has the
+ * server's previous address does not count. The leader is ready even if its own Raft entry has an old address, because
+ * a leader does not correct that address while there are fewer than three peers (tested on 1.8.7; see Consul's
+ * joinConsulServer). If there is no leader, the script sends no further requests, because Consul would block them and
+ * log an error.
+ *
+ * The script uses plain HTTP on the loopback address. It uses curl, which the official images contain, and otherwise
+ * BusyBox wget. It does not pass -T to wget, because that option crashes Debian's static build. wget accepts a header
+ * only on its command line, which would expose the token. Without curl, the script therefore sends the token with nc
+ * and the shell builtin printf.
+ *
+ * If the request with the token fails, the script retries without a token. Consul rejects a token that it does not know
+ * yet, even if the request needs no token.
  */
 static const char readiness_script[] =
     "api=http://127.0.0.1:8500/v1\n"
@@ -60,8 +65,8 @@ static const char readiness_script[] =
     "exit 1\n";
 
 /*
- * Returns the script of the readiness probe. settings->probe, the script from an earlier release of the plugin,
- * supports only the pod's address, so it is not used with host ports.
+ * Returns the script of the readiness probe. If settings->probe holds the script of an earlier plugin release, that
+ * script is kept, unless host ports are enabled. The earlier script works only with the pod's own address.
  */
 static cJSON *probe_script(const struct manifest_settings *settings)
 {
@@ -181,7 +186,8 @@ static cJSON *own_configuration(const struct manifest_settings *settings)
 }
 
 /*
- * This volume puts the configuration files and the secret keys in one directory, which Consul reads with -config-dir.
+ * This projected volume combines the configuration files from ConfigMaps and Secrets in one directory, which Consul
+ * reads with -config-dir.
  */
 static cJSON *config_volume(const struct manifest_settings *settings)
 {
@@ -355,8 +361,9 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 /* clang-format on */
 
 /*
- * The PVC templates are copied unchanged, including their status and defaults. Server-side apply treats that list as a
- * single value, so any difference would conflict with its original field manager.
+ * The PVC templates are copied exactly, including their status and default values. Server-side apply treats
+ * volumeClaimTemplates as a single value, so any difference would cause a conflict with the field manager that created
+ * the list.
  */
 void manifest_keep_immutable(cJSON *set, const cJSON *live)
 {
@@ -371,8 +378,8 @@ void manifest_keep_immutable(cJSON *set, const cJSON *live)
 }
 
 /*
- * Setting rollingUpdate to null removes the default value that Kubernetes has added, which is invalid together with
- * OnDelete.
+ * Kubernetes adds a default value for rollingUpdate, but rejects that field together with the strategy OnDelete. For
+ * OnDelete, the function therefore sets rollingUpdate to null, which removes the field.
  */
 void manifest_set_rolling(cJSON *set, bool rolling)
 {
@@ -476,14 +483,16 @@ static const char *probe_of(const cJSON *set)
 }
 
 /*
- * Returns the StatefulSet's probe script if an earlier release of the plugin generated it, and otherwise NULL. A script
- * that a user has edited matches no checksum, so it is preserved as the user's own setting.
+ * Returns the StatefulSet's probe script if an earlier release of the plugin generated it, and otherwise NULL. Such
+ * scripts are recognized by their checksums. A script that a user has edited is not recognized, so it is preserved as
+ * the user's own setting.
  */
 const char *manifest_earlier_probe(const cJSON *set)
 {
 	/*
-	 * These are the CRC-32 checksums of two earlier scripts: the standard script, and the script for the default
-	 * ACL policy "allow". Both scripts trusted the server's own list of peers.
+	 * These are the CRC-32 checksums of the two scripts that earlier releases generated: the standard script, and
+	 * the variant for clusters whose default ACL policy is "allow". Both scripts relied on the server's own list of
+	 * Raft peers instead of the leader's list.
 	 */
 	static const unsigned long released[] = { 0x44fb7f60, 0xf3cf704f };
 	const char *script = probe_of(set);

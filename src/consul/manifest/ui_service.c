@@ -13,7 +13,10 @@ enum { NODE_PORT_MIN = 30000, NODE_PORT_MAX = 32767 };
 
 enum { SHOWN_BYTES = 128 };
 
-/* This annotation is needed because ingress-nginx ignores the name and the appProtocol of a Service's port. */
+/*
+ * This annotation tells ingress-nginx which protocol the backend uses. ingress-nginx does not infer the protocol from
+ * the name or the appProtocol of the Service's port.
+ */
 #define NGINX_BACKEND_PROTOCOL "nginx.ingress.kubernetes.io/backend-protocol"
 
 static const struct values_field tls_fields[] = {
@@ -81,9 +84,9 @@ void ui_service_check(const cJSON *values, struct strv *problems)
 /* ------------------------------------------------------------------------------------------------- objects */
 
 /*
- * While TLS is being enabled or disabled, the servers pass through the modes of enum manifest_tls, and servers in two
- * adjacent modes run together. The Service uses HTTPS from MANIFEST_TLS_SPOKEN on, so that its port is always open in
- * both modes.
+ * Returns whether the Service uses the HTTPS port. While TLS is being enabled or disabled, the servers pass through the
+ * modes of enum manifest_tls, and servers in two adjacent modes run at the same time. The Service uses HTTPS in
+ * MANIFEST_TLS_SPOKEN and later modes, so that the port that it uses is open on all servers during each transition.
  */
 static bool uses_https(const struct manifest_settings *settings)
 {

@@ -222,7 +222,8 @@ static bool is_reserved(const char *path, struct refusals *refusals)
 
 /*
  * Returns true if the setting contains a secret, such as a token for a service, a check, a watch, Circonus or Vault.
- * Cloud auto-join ("provider=") is also rejected, because it needs the provider's credentials.
+ * Also returns true for cloud auto-join ("provider=") in retry_join_wan, because it needs the cloud provider's
+ * credentials.
  */
 static bool holds_secret(const char *path, const cJSON *item)
 {

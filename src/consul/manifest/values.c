@@ -153,8 +153,8 @@ static cJSON *check_settings(cJSON *value, const char *path, struct problems *pr
 }
 
 /*
- * Validates the value of an option. Returns value, or a new string item that the caller must put in its place. A flag
- * or a number may be in quotes.
+ * Validates the value of a key that corresponds to a command-line option. Returns `value`, or a new string item with
+ * which the caller must replace `value`. Booleans and numbers are also accepted as quoted strings, such as "true".
  */
 static cJSON *check_option(const struct option *option, cJSON *value, const char *path, struct problems *problems)
 {
@@ -358,8 +358,8 @@ static void check_secrets(const cJSON *values, struct strv *problems)
 }
 
 /*
- * Checks that the values do not conflict with entries that deploy sets. It renders a cluster with every feature
- * enabled, in order to find all entries that deploy might need.
+ * Checks that the user's values do not conflict with entries that deploy itself sets, such as volumes and labels. To
+ * find all of those entries, the function renders a StatefulSet with every feature enabled.
  */
 static void check_own(const cJSON *values, struct strv *problems)
 {
@@ -459,8 +459,8 @@ static int check_keys(cJSON *file, const struct values_options *options, const c
 }
 
 /*
- * Removes the keys that correspond to options from the file, and returns them as a new object, or NULL if there are
- * none.
+ * Removes the keys that correspond to command-line options from the parsed values file. Returns those keys and their
+ * values as a new object, or NULL if there are none.
  */
 static cJSON *take_keys(cJSON *file)
 {

@@ -97,9 +97,9 @@ static void add_to_servers(const cJSON *values, cJSON *set)
 }
 
 /*
- * Returns a new object with the entries that a pod should get, or NULL if there are none. Entries that the pod already
- * has (own) are skipped. Entries that request sidecar injection are also skipped, because a sidecar would prevent a job
- * from completing.
+ * Returns a new object with the `entries`, such as labels or annotations, to add to a pod. Returns NULL if there are
+ * none. Entries whose key is already in `own`, the pod's existing entries, are skipped. Entries that request sidecar
+ * injection are also skipped, because a sidecar would prevent a job from completing.
  */
 static cJSON *entries_to_add(const cJSON *entries, const cJSON *own)
 {
@@ -111,7 +111,9 @@ static cJSON *entries_to_add(const cJSON *entries, const cJSON *own)
 	return added->child ? TAKE(added) : NULL;
 }
 
-/* Applies one setting to `target`, which is a pod other than a server pod, or a container of such a pod. */
+/*
+ * Applies one setting to `target`, which is a pod or one of its containers. This function is not used for server pods.
+ */
 static void share(const struct setting *setting, bool is_inherited, const cJSON *value, cJSON *target)
 {
 	const enum setting_merge merge = is_inherited ? SETTING_REPLACE : setting->merge;

@@ -177,9 +177,9 @@ bool server_has_address(const struct server *server, const char *address)
 	if (parse_address_is(address, server->pod.ip))
 		return true;
 	/*
-	 * The node's address counts only if this server might advertise it. While the servers switch between pod
-	 * addresses and node addresses, one server may advertise its pod's address while another server on the same
-	 * node advertises the node's address.
+	 * Accept the node's address only if this server might advertise it, because the address could belong to another
+	 * server on the same node. That can happen while the cluster switches between advertising pod addresses and
+	 * node addresses.
 	 */
 	return parse_address_is(address, server->pod.host_ip) && !node_addresses_not_used_by(server->container);
 }

@@ -16,9 +16,9 @@
 #define UPPER  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 enum {
-	NAME_BYTES = 256, /* Only the end of a longer name is examined. */
-	NUMBER_MAX = 12,  /* The maximum length of a number, including its unit. */
-	PIN_MIN = 6,      /* This many digits without a unit may be a password. A port has at most five. */
+	NAME_BYTES = 256, /* Only the last 255 bytes of a setting's name are searched for keywords. */
+	NUMBER_MAX = 12,  /* A value with more characters, including its unit, is not treated as a number. */
+	PIN_MIN = 6,      /* Plain numbers with this many digits or more could be passwords. Ports have at most five. */
 	RANDOM_MIN = 20,
 };
 
@@ -84,7 +84,10 @@ static bool is_made_of(const char *text, const char *characters)
 	return text[strspn(text, characters)] == '\0';
 }
 
-/* Returns true for a number with an optional unit, such as "3", "-1", "1m30s" or "128Mi". */
+/*
+ * Returns true for a number with an optional unit, such as "3", "-1", "1m30s" or "128Mi". Returns false for PIN_MIN or
+ * more digits without a unit, because they could be a password.
+ */
 static bool is_number(const char *value)
 {
 	const char *digits = value + (*value == '-');
@@ -207,7 +210,7 @@ static bool word_is_random(const char *word, size_t length)
 	return (kinds & mixed) == mixed && 5 * changes >= 2 * length;
 }
 
-/* ---------------------- what the redactor remembers, and step two: each rule marks bytes of the text */
+/* ------------------------------------------------ the redactor's lists, and step two (see redact.h) */
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SPACES  " \t\r\n"
@@ -501,7 +504,7 @@ void redact_in_strings(struct redactor *redactor, cJSON *json)
 #define WORD LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "+/=_-"
 
 enum {
-	VALUE_MIN = 8,   /* A shorter value of unknown meaning is too common to be remembered as a secret. */
+	VALUE_MIN = 8,   /* The minimum length of a value that is treated as a secret because it looks like one. */
 	WORD_MIN = 12,   /* The minimum length of a word that remember_words treats as a secret. */
 	WORDS_MAX = 200, /* The maximum number of words remembered from one text. */
 	NESTING_MAX = 4, /* The maximum depth of configurations nested inside strings. */
@@ -528,8 +531,8 @@ static bool is_unusual(const char *word)
 }
 
 /*
- * Splits a hidden text into words, and remembers each word that could be a secret. Remembering the whole text is not
- * enough, because a log may quote only a part of it.
+ * Splits a text that was redacted into words, and records each word that could be a secret, so that it is also redacted
+ * elsewhere. Recording only the whole text is not enough, because a log may quote just a part of it.
  */
 static void remember_words(struct redactor *redactor, const char *text)
 {
@@ -658,8 +661,8 @@ static char *shown_word(struct redactor *redactor, const char *before, const cha
 }
 
 /*
- * Returns the redacted form of a word in a script, as a new string. This function handles the script up to the word
- * "agent". The words after that are passed directly to shown_word.
+ * Returns the redacted form of a word in a script, as a new string. shown_script calls this function for the words up
+ * to and including "agent", as in `consul agent`. For the agent's arguments, it calls shown_word, which hides less.
  */
 static char *shown_script_word(struct redactor *redactor, const char *before, const char *word)
 {
@@ -771,8 +774,8 @@ void redact_in_object(struct redactor *redactor, cJSON *object)
 }
 
 /*
- * Consul hides its own tokens in DebugConfig, but not the secrets that users put into checks, watches, headers and
- * metadata.
+ * Redacts the DebugConfig and Meta fields in a response from Consul. Consul hides its own tokens in DebugConfig, but
+ * not the secrets that users put into checks, watches, headers and metadata.
  */
 void redact_in_answer(struct redactor *redactor, cJSON *answer)
 {

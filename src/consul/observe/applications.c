@@ -96,7 +96,10 @@ static bool is_healthy(const cJSON *service, const cJSON *checks)
 	return true;
 }
 
-/* Stores the responses to the calls in `own`. Returns false if the catalog has no such node. */
+/*
+ * Decodes the lists of services, checks and sessions from `calls`, and stores them in `own`. Returns false if the
+ * services were requested from the catalog, and the catalog does not contain the agent's node.
+ */
 static bool take_lists(const struct agent_call calls[LISTS], struct registrations *own)
 {
 	_cleanup_json_ cJSON *services = answer_of(&calls[LIST_SERVICES], lists[LIST_SERVICES].what, &own->err);
@@ -129,8 +132,8 @@ static bool take_lists(const struct agent_call calls[LISTS], struct registration
 }
 
 /*
- * Returns a call that reads one list of a node from the catalog. paths owns the call's path. The read allows stale
- * data, so it works without a leader.
+ * Returns a call that reads one of a node's lists, such as its services, from the catalog. The call's path is added to
+ * `paths`, which owns it. The read allows stale data, so it works without a leader.
  */
 static struct agent_call catalog_call(const struct server *asked, const char *node, enum list list, struct strv *paths)
 {
@@ -155,8 +158,9 @@ static struct agent_call call_for(const struct server *server, const struct serv
 }
 
 /*
- * Stores the server to query in *ret_source, or NULL if there is none. If there is no such server, or if the token may
- * not read everything, records the reason in each result in `owners`.
+ * Sets *ret_source to the server to query, or to NULL if no server can be queried. If there is no such server, or if
+ * the ACL token lacks permission to read all services, nodes and sessions, copies the reason to the `err` field of each
+ * element of `owners`.
  */
 static int begin_reading(struct kube_client *client, const struct access *access, const struct cluster_state *state,
                          struct registrations *const *owners, size_t count, int64_t deadline_ms,

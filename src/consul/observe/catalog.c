@@ -209,8 +209,9 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 }
 
 /*
- * Returns whether an instance that catalog sync registered refers to a pod, but has an IP address that belongs to no
- * pod or node. The address may then be that of an Ingress.
+ * Returns true if the Ingresses must be listed to identify the address of a service instance. This is the case if
+ * catalog sync registered the instance for a pod, but the instance's IP address belongs to no pod or node. The address
+ * might then belong to an Ingress.
  */
 static bool needs_ingresses(const struct catalog *catalog, const struct pod_index *index)
 {

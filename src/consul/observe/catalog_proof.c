@@ -8,7 +8,10 @@
 /* This query limits the number of namespaces that are searched for hidden pods. */
 #define NAMESPACES_QUERY "limit=5000"
 
-/* Holds the state of the GET requests for the missing objects of one resource type. */
+/*
+ * Holds the state for looking up the pods or nodes that the catalog refers to, but that are missing from the API
+ * server's lists. Each object is requested with its own GET.
+ */
 struct lookup {
 	enum kube_resource resource;
 	struct catalog *catalog;
@@ -22,7 +25,8 @@ static void lookup_release(struct lookup *lookup)
 }
 
 /*
- * Records that the lists are filtered, and takes ownership of evidence. Only the first piece of evidence is reported.
+ * Records that the lists from the API server omit some objects, for example because a proxy filters them. `evidence` is
+ * a text that explains how this was detected, and the function frees it. Only the text from the first call is reported.
  */
 static void mark_filtered(struct catalog *catalog, struct pod_index *index, char *evidence)
 {
@@ -35,7 +39,10 @@ static void mark_filtered(struct catalog *catalog, struct pod_index *index, char
 	free(evidence);
 }
 
-/* Returns whether the request was refused. A timeout or a server error is not evidence of a filter. */
+/*
+ * Returns whether the API server refused the request. A refusal suggests that the lists are filtered, which means that
+ * they hide objects from this user. A timeout or a server error is no evidence of that.
+ */
 static bool is_refusal(const struct err *err)
 {
 	return err->kind == ERR_FORBIDDEN || err->kind == ERR_NOT_FOUND;
@@ -62,7 +69,10 @@ static const char *pod_of_agent(const struct catalog_node *node)
 	return node->pod ? node->pod : node->name;
 }
 
-/* An agent does not record its namespace, so its pod is looked up in the namespace of the servers. */
+/*
+ * Collects the pods that catalog entries refer to but that are missing from the index. A client agent does not record
+ * its namespace in Consul, so its pod is looked up in the namespace of the servers.
+ */
 static void find_missing_pods(struct lookup *lookup, const char *servers_namespace)
 {
 	const struct pod_index *index = lookup->index;
@@ -191,9 +201,9 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 /* ------------------------------------------------------------------------------------- counting pods */
 
 /*
- * Returns whether the response confirms that the namespace has exactly `listed` pods. If `listed` is 0, `call`
- * requested the namespace itself, which must not exist. Otherwise `call` requested a page with one pod, and the
- * response also gives the number of remaining pods.
+ * Returns whether the response to `call` confirms that the namespace has exactly `listed` pods. If `listed` is 0,
+ * `call` is a GET of the namespace, and only NotFound counts as confirmation. Otherwise, `call` lists the pods with
+ * limit=1, and the response's remainingItemCount gives the number of the other pods.
  */
 static bool confirms_count(const struct kube_call *call, const char *namespace_name, size_t listed)
 {
@@ -215,8 +225,9 @@ int catalog_count_pods(const struct catalog_request *request, struct catalog *ca
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	/*
-	 * A token whose pod is unknown is judged by comparing its age with the ages of the pods in its namespace. That
-	 * requires the time on Consul's clock (tokens_read_at), so without it there is no need to count the pods.
+	 * Some tokens record only a namespace, and no pod. To decide whether such a token is still in use, its age is
+	 * compared with the ages of the pods in that namespace. The comparison needs the time on Consul's clock
+	 * (tokens_read_at). If that time is unknown, the pods are not counted.
 	 */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->namespace_name && !entry->pod && catalog->tokens_read_at > 0)
@@ -246,8 +257,9 @@ int catalog_count_pods(const struct catalog_request *request, struct catalog *ca
 /* ---------------------------------------------------------------------------------------- hidden pods */
 
 /*
- * Finds the namespaces that have no listed pods. kube-system is always considered, because every cluster has it and the
- * list of namespaces may also be forbidden or filtered.
+ * Finds the namespaces that have no pods in the index. `list` is the list of namespaces, which can itself be forbidden
+ * or filtered. kube-system is therefore checked even if `list` lacks it, because every Kubernetes cluster has that
+ * namespace.
  */
 static void find_empty_namespaces(const struct pod_index *index, const cJSON *list, struct strv *ret_names)
 {

@@ -44,10 +44,10 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 }
 
 /*
- * The check uses the certificate from the TLS handshake with the HTTPS port, so it is skipped in two cases. It is
- * skipped if the file contains a chain, because the certificate from the handshake does not include the intermediates.
- * It is also skipped if RPC and HTTPS use different files, because the handshake then does not show the RPC
- * certificate.
+ * The function knows only the certificate that each server presented on its HTTPS port. It therefore does nothing in
+ * two cases. In the first case, the certificate file contains a chain. The presented certificate is stored without its
+ * intermediate CAs, so it could not be verified. In the second case, RPC and HTTPS use different files, so the
+ * presented certificate says nothing about RPC.
  */
 void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
                               const char *authorities_pem)
@@ -138,7 +138,10 @@ static struct kube_call *object_of(struct kube_batch *batch, const struct cluste
 	return call ? call : kube_batch_get(batch, TAKE(path));
 }
 
-/* Finds the sources of a file according to the pod template, which a server that starts now would use. */
+/*
+ * Finds the Secrets and ConfigMaps that can provide the file at `path`, and returns their number. The function uses the
+ * volumes of the pod template, because a newly created pod would mount those volumes.
+ */
 static size_t sources_of(const struct cluster_state *state, const cJSON *set, const char *path,
                          struct tls_source ret_sources[static TLS_SOURCES_MAX])
 {
@@ -158,8 +161,8 @@ static void request_file(struct kube_batch *batch, const struct cluster_state *s
 }
 
 /*
- * Returns the server that reports the most about its files. One server is enough, because all servers of a StatefulSet
- * mount the same objects.
+ * Returns the server whose TLS file paths are used. A server that has reported its own configuration is preferred. One
+ * server is enough, because all servers of a StatefulSet mount the same objects.
  */
 static const struct server *best_server(const struct cluster_state *state)
 {
@@ -207,8 +210,8 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 
 /*
  * Returns the call that reads the ConfigMap in which the CA is published for clients. Returns NULL unless `deploy`
- * created the servers with TLS. The ConfigMap is requested whether or not another tool renews the TLS Secret, because
- * reading the Secret first to find that out would add a round trip.
+ * created the servers with TLS. The ConfigMap is requested even if another tool renews the TLS Secret. Detecting that
+ * case would require reading the Secret first, which would add a round trip.
  */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {
@@ -301,8 +304,8 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
 }
 
 /*
- * Reads one of the RPC files. Fails only if all objects that could contain the file were read, and none of them
- * contains it.
+ * Reads one of the TLS files that the servers use for RPC: the certificate, the key or the CAs. Fails only if the file
+ * is known to be missing: all objects that could contain it were read, and none of them contains it.
  */
 static int read_for_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
                           enum rpc_file which, struct file *ret_file, struct err *err)
@@ -329,8 +332,8 @@ static const char *text_of(const struct file *file)
 
 /*
  * Returns the name that must be among the certificate's subject alternative names, or NULL if the name is not checked.
- * For a cluster that `deploy` did not create, the check requires Consul 1.10 or later, because older versions may also
- * accept the name in the certificate's subject.
+ * If `deploy` did not create the cluster, the name is checked only for Consul 1.10 or later. Older versions might also
+ * accept a certificate that has the name only in its subject.
  */
 static char *demanded_name(const struct self *self, bool is_ours)
 {
@@ -388,9 +391,10 @@ static int64_t authority_expires_s(const char *leaf, const char *bundle)
 }
 
 /*
- * Compares the CA that is published for clients in config_map with the servers' CA in bundle. Records whether the
- * published CA fails to verify leaf, or expires sooner than the servers' CA. The second case arises when the CA is
- * renewed with the same key: the old CA still verifies the new certificates, but only until it expires.
+ * Compares the CA that config_map publishes for clients with the servers' CA in `bundle`. Records whether the published
+ * CA fails to verify the server certificate `leaf`, or expires sooner than the servers' CA. The second case occurs
+ * after the CA was renewed with the same key: the old CA still verifies the new certificates, but only until it
+ * expires.
  */
 static void take_published(const cJSON *config_map, const char *leaf, const char *bundle, struct certificates *certs)
 {
@@ -409,8 +413,8 @@ static void take_published(const cJSON *config_map, const char *leaf, const char
 }
 
 /*
- * Checks for problems that can occur when another tool renews the RPC certificate. This includes cert-manager used with
- * a Helm chart.
+ * Checks for problems that can occur when another tool renews the RPC certificate. For example, cert-manager can renew
+ * the certificate of servers that a Helm chart installed.
  */
 static void take_renewal(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
 {
@@ -444,8 +448,8 @@ static bool all_present(const struct cluster_state *state, const char *path)
 }
 
 /*
- * Saves one of the servers' certificates, so that the clients' copies of the CA can be compared with it. The CAs are
- * saved only on the first call, which is for the RPC files.
+ * Adds one of the servers' certificates to `copies`, so that it can later be checked against the clients' copies of the
+ * CA. The first call, which is for the RPC certificate, also stores the servers' CA bundle.
  */
 static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, const struct file *authorities)
 {
@@ -481,8 +485,9 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 		has_all_leaves &= leaf.place || !pairs[i].leaf;
 	}
 	/*
-	 * If one of the servers' certificates could not be read, discard the others too. A client's copy of the CA may
-	 * be meant for just the missing certificate, and would wrongly appear to match none.
+	 * The clients' copies of the CA are later checked against these server certificates. If one certificate could
+	 * not be read, discard the others too. Otherwise, a copy that verifies only the missing certificate would
+	 * appear to be wrong.
 	 */
 	if (!has_all_leaves)
 		strv_release_secret(&state->inventory.ca.certificates);

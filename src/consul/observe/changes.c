@@ -73,8 +73,9 @@ static const cJSON *revision_before(const cJSON *items, const cJSON *newest, con
 }
 
 /*
- * Returns when the newest template was applied, or 0 if that is unknown. A template that is applied again reuses its
- * old revision, whose creation time then shows only the first use.
+ * Returns when the newest pod template was applied, or 0 if that is unknown. The time is the creation time of the
+ * template's ControllerRevision. If an earlier template is applied again, Kubernetes reuses its ControllerRevision,
+ * which keeps its original creation time. The result is then 0.
  */
 static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct kube_statefulset *set)
 {
@@ -114,9 +115,10 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 	change->made.at = applied_at(items, newest, &state->set);
 	change->first_at = first_change_at(items, change->from_number, &state->set);
 	/*
-	 * The latest managedFields entry may belong to another change. Its time shows the manager's last change to any
-	 * field, and a manager that only removes fields has no entry at all. The entry's manager is therefore reported
-	 * as the author only if its time matches the creation of the revision.
+	 * `writer` is the newest managedFields entry for the pod template, but its manager did not necessarily make
+	 * this change. An entry's time is that of the manager's last change to any field, and a manager that only
+	 * removes fields has no entry at all. The manager is therefore reported as the author only if the entry's time
+	 * matches the time when the revision was created.
 	 */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);

@@ -22,13 +22,19 @@
  */
 #define BRIEF_MS ((int64_t)3 * 1000)
 #define RENEW_MS ((int64_t)10 * 1000)
-/* This timeout applies to requests that may decide the verdict. An exec takes several seconds on a busy node. */
+/*
+ * This timeout applies to requests whose results can change the health verdict. It is long because an exec takes
+ * several seconds on a busy node.
+ */
 #define DIAGNOSTICS_MS ((int64_t)12 * 1000)
-/* This timeout applies to the investigation of a problem. A DNS lookup that gets no response takes 4 s of it. */
+/*
+ * This timeout applies to the investigation of a problem. It leaves room for a DNS lookup that gets no response, which
+ * takes 4 seconds.
+ */
 #define INVESTIGATION_MS ((int64_t)9 * 1000)
 /*
- * This timeout applies to querying a server that is at its connection limit through exec. It is long because the consul
- * command starts three times, in an overloaded container.
+ * This timeout applies when a server has reached its connection limit and is queried through exec. It is long because
+ * the query runs the consul command three times in an overloaded container.
  */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
 /*
@@ -137,8 +143,8 @@ static int read_usage(struct consul_cluster *cluster, struct cluster_state *stat
 }
 
 /*
- * Returns the deadline for reading the holders of CAs and tokens. It is shorter for `health --deep`, which needs time
- * for its other queries.
+ * Returns the deadline for finding the Secrets and pods that contain a CA or a token. The deadline is earlier for
+ * `health --deep`, which needs time for its other queries.
  */
 static int64_t holders_deadline(const struct consul_cluster *cluster, unsigned wants)
 {
@@ -213,8 +219,8 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 }
 
 /*
- * Returns whether the health findings may need the Helm release, either for its number of replicas or for the chart
- * version in a printed command. For most clusters they need neither, which saves a request.
+ * Returns whether the Helm release must be read for the health findings. A finding can need the release's number of
+ * replicas, or its chart version for a printed command. Most clusters need neither, so the request is usually skipped.
  */
 static bool needs_release(const struct cluster_state *state)
 {
@@ -309,7 +315,10 @@ static struct kube_lease *lease_new(const struct consul_cluster *cluster, const 
 int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
                  void *context, struct err *err)
 {
-	/* The credentials may have expired while the user read the plan. A sleep of 0 ms waits for the new login. */
+	/*
+	 * The credentials might have expired while the user read the plan. cluster_sleep is called with 0 ms because it
+	 * also waits until a new login has finished.
+	 */
 	if (cluster_sleep(cluster, 0, err) < 0)
 		return -1;
 	if (cluster->lease)

@@ -14,7 +14,7 @@
 #include "consul/observe/diagnostics.h"
 #include "util/mem.h"
 
-#define SERVERS_MAX ((size_t)9) /* Limited because each server tests all other servers in parallel. */
+#define SERVERS_MAX ((size_t)9) /* The maximum number of servers to test. Each tests all the others in parallel. */
 #define NAMES_MAX   ((size_t)9)
 /* The number of machines is limited because each test starts a process in the server's container. */
 #define MACHINES_MAX ((size_t)16)
@@ -27,11 +27,13 @@
 enum { EXIT_TIMEOUT = 124, EXIT_TERMINATED = 143, EXIT_NO_SUCH_NAME = 2, EXIT_NO_PROGRAM = 127 };
 
 /*
- * The script's arguments are triples of "connect" or "lookup", a host and a port. It prints "NUMBER EXIT_CODE WORDS"
- * for each triple, in any order. The tests leave no trace in Consul's log, because Consul logs nothing for a connection
- * that closes before the first byte. If getent is missing, the script resolves names with busybox's ping, because
- * busybox's nslookup ignores the search list. Alpine's nc has the option -z but prints no error message, so the script
- * runs it under `timeout`, whose exit code shows whether the connection timed out.
+ * This script tests connections and name lookups. Each test takes three arguments: "connect" or "lookup", a host and a
+ * port. For each test, the script prints "NUMBER EXIT_CODE MESSAGE", in any order. The tests leave no trace in Consul's
+ * log, because Consul logs nothing for a connection that closes before the first byte.
+ *
+ * If getent is missing, the script resolves names with busybox's ping, because busybox's nslookup ignores the DNS
+ * search list. Alpine's nc supports -z but prints no error message. The script therefore runs nc under `timeout`, whose
+ * exit code shows whether the connection timed out.
  */
 static const char script[] =
     "has() { command -v \"$1\" >/dev/null; }\n"

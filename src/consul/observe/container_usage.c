@@ -20,13 +20,18 @@
 #define NO_LIMIT ((uint64_t)1 << 60)
 
 /*
- * $1 is the data directory. The remaining arguments are files or directories with certificates. The script prints only
- * the certificates in them, because a file may also contain a private key.
+ * This script reports a container's resource usage and certificates. $1 is the data directory. The remaining arguments
+ * are files or directories with certificates. The script prints only the certificates in them, because a file may also
+ * contain a private key.
  *
- * The kernel can drop the file cache, so only the other memory is counted: anon and shmem with cgroup v2, and total_rss
- * and total_shmem with v1. If the container has ever been throttled, the CPU counters are read again after one second.
- * If it is being throttled now, they are also read after two seconds. For each port, the script prints the address with
- * the most established connections. Apart from df, sleep, cat and awk, the script uses only shell builtins.
+ * Memory usage excludes the file cache, because the kernel can free that cache. The script reads anon and shmem with
+ * cgroup v2, and total_rss and total_shmem with v1.
+ *
+ * If the container's CPU has ever been throttled, the script reads the CPU counters again after one second. If they
+ * show that it is being throttled now, the script measures for one more second.
+ *
+ * For each local port, the script prints the remote address with the most established connections. Apart from df,
+ * sleep, cat and awk, the script uses only shell builtins.
  */
 static const char script[] =
     "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }\n"

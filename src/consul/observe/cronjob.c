@@ -75,8 +75,9 @@ static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 }
 
 /*
- * The first line of a job's message is "held: COUNT REASON (saved TIME)" or "held: none (saved TIME)"
- * (consul/manifest/scripts/store.sh). Earlier releases wrote no time, and no such line unless snapshots were held.
+ * The first line of a snapshot job's termination message is "held: COUNT REASON (saved TIME)" or "held: none (saved
+ * TIME)" (see consul/manifest/scripts/store.sh). A held snapshot is one that is kept because of a suspected data loss.
+ * Jobs from earlier releases of the plugin omit the time, and write this line only if snapshots are held.
  */
 #define HELD  "held: "
 #define SAVED " (saved "
@@ -100,8 +101,8 @@ static const char *pod_warnings(const cJSON *pod)
 }
 
 /*
- * Returns the first line of the pod's message, without the HELD prefix and the time, or NULL if there is no such line.
- * The caller frees the string. *ret_saved_at receives the time, or 0 if the line has none.
+ * Parses the first line of the pod's termination message, "held: TEXT (saved TIME)". Returns TEXT, which the caller
+ * frees, or NULL if there is no such line. *ret_saved_at receives TIME, or 0 if the line has no time.
  */
 static char *pod_summary(const cJSON *pod, int64_t *ret_saved_at)
 {
@@ -146,8 +147,9 @@ int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *
 }
 
 /*
- * Records how many snapshots the job's pod reported as held (protected from automatic deletion after a suspected data
- * loss), and why. The report is obsolete if the user has since released the held snapshots, or if holds are disabled.
+ * Records how many snapshots the job's pod reported as held, and why. A held snapshot is protected from automatic
+ * deletion after a suspected data loss. The pod's report is ignored if the user has released the held snapshots since
+ * the pod was created, or if holds are disabled.
  */
 static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_state *schedule)
 {

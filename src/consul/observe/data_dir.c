@@ -20,9 +20,9 @@ enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
 
 /*
  * This script inspects the data directory, which is passed as $1. It uses shell builtins, and du if that is available.
- * An unreadable raft directory looks empty to a shell, and the script must not report that as a server without data.
- * The last segment of a write-ahead log is not counted, because it is allocated at its full size before the first entry
- * is written.
+ * The script fails if the raft directory is unreadable, because the directory would otherwise look empty, as on a
+ * server without data. The reported size excludes the last segment of a write-ahead log, because that segment is
+ * allocated at its full size before the first entry is written.
  */
 static const char inspect_script[] =
     "cd \"$1\" || exit 66\n"
@@ -189,9 +189,9 @@ static void start_log(struct inspection *inspection, bool previous)
 }
 
 /*
- * Parses the log. If the server is running but does not respond, only a recognized error is kept, and STARTUP_OTHER is
- * discarded. The log of a running server matters because STARTUP_TOO_OLD appears in it a minute before the server
- * exits.
+ * Reads the startup error from the log. For a server that is running but does not respond, an unrecognized error
+ * (STARTUP_OTHER) is discarded. The log of such a server is still worth reading, because Consul logs the error
+ * STARTUP_TOO_OLD a minute before it exits.
  */
 static void take_log(struct inspection *inspection, const char *text)
 {
@@ -227,8 +227,8 @@ static void on_log_done(void *context, struct kube_call *call)
 /* -------------------------------------------------------------------------------------------- all */
 
 /*
- * Sets *ret_command to the script that inspects the data directory if the container is running. Starts reading the log
- * if the agent does not respond or the container has exited.
+ * Starts the inspection of one server. If the container is running, sets *ret_command to the script that inspects the
+ * data directory. If the agent does not respond or the container has exited, starts reading the container's log.
  */
 static void start(struct inspection *inspection, struct pod_command *ret_command)
 {

@@ -1,4 +1,4 @@
-/* This file sends the follow-up queries to the agents. */
+/* This file sends the diagnostic queries that depend on the servers' first responses. */
 #include "consul/observe/diagnostics.h"
 
 #include <string.h>
@@ -87,8 +87,9 @@ static bool any_plane(const struct agent_view *view, bool (*has)(const struct er
 }
 
 /*
- * Sets at_connection_limit for each server. A closed HTTPS connection does not prove that the limit was reached. In
- * that case, a request is sent to the plain HTTP port, which shares the limit and reports it explicitly.
+ * Sets at_connection_limit for each server. On the HTTPS port, a server at its limit just closes the connection, which
+ * can also have other causes. After such a failure, the function therefore sends a request to the plain HTTP port. That
+ * port shares the limit, and reports it explicitly.
  */
 static int find_connection_limit(struct kube_client *client, const struct access *access, struct cluster_state *state,
                                  int64_t deadline_ms, struct err *err)
@@ -131,8 +132,9 @@ static void retry_by_exec(struct exec_retry *retry)
 
 	if (retry->view.self_known) {
 		/*
-		 * The retry from another client address succeeded. If Consul closed the first connection without a
-		 * response, this shows that the cause was the connection limit.
+		 * The retry succeeded, and it came from the pod's IP address instead of the loopback address. Consul
+		 * limits connections for each client address. If Consul closed the first connection without a response,
+		 * that limit was therefore the cause.
 		 */
 		at_connection_limit = at_connection_limit || !view->self_known;
 		agent_view_release(view);
@@ -298,8 +300,9 @@ bool diagnostics_is_behind(const struct cluster_state *state, const struct serve
 }
 
 /*
- * Polls the server until its log grows, or until until_ms. The servers respond at different moments, so even a healthy
- * server often appears to be behind. Its next response then shows more entries.
+ * Checks whether a server that appears to be behind still stores Raft entries. Polls the server until its Raft log
+ * grows, or until until_ms. A single observation is not enough: the servers respond at different moments, so even a
+ * healthy server often appears to be behind. The next response of a healthy server then shows more entries.
  */
 static int watch_store(struct kube_client *client, const struct access *access, struct server *server, int64_t until_ms,
                        int64_t deadline_ms, struct err *err)

@@ -70,8 +70,9 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	if (owner->kind == OWNER_HELM)
 		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
 	/*
-	 * The chart version is recorded only if Consul's chart was installed directly. The version is used in printed
-	 * `helm upgrade` commands, whose value names would be wrong for a subchart.
+	 * Record the chart version only if Consul's chart is the release's top-level chart. The version is used to
+	 * print `helm upgrade` commands. If Consul's chart is a subchart, the names of the Helm values in those
+	 * commands would be wrong.
 	 */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));

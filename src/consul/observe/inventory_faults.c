@@ -12,11 +12,14 @@
 #include "util/json.h"
 
 /*
- * At most this many workloads are investigated. The same limit applies to confirming the workloads that the webhook
- * rejected.
+ * This is the maximum number of workloads that are investigated. It also limits how many workloads are read to check
+ * whether they still lack the pods that the webhook rejected.
  */
 #define WORKLOADS_MAX ((size_t)8)
-/* The number of searches is limited because the API server scans all pods for each address. */
+/*
+ * At most this many IP addresses are looked up to find their pods, because the API server scans all pods for each
+ * address.
+ */
 #define SEARCHES_MAX ((size_t)8)
 
 #define JOB_LINES 100
@@ -65,8 +68,9 @@ static bool has_failed_client(const struct cluster_state *state)
 }
 
 /*
- * Returns whether the workload must be investigated. This includes agents whose pods are unknown, because a failed
- * member can be assessed only if the pods of all agents are known.
+ * Returns whether the workload must be investigated. This is the case if the workload is not ready. If a client agent
+ * has failed, it is also the case for each agent workload whose pods are unknown, because a failed member can be
+ * assessed only if the pods of all agents are known.
  */
 static bool needs_investigation(const struct cluster_state *state, const struct inventory_workload *workload)
 {
@@ -152,8 +156,9 @@ static struct kube_call *request_job_log(struct kube_batch *batch, const struct 
 /* --------------------------------------------------------------------------------------------- the webhook */
 
 /*
- * Requests the events about pods that the webhook rejected. There can be many events across all namespaces, so without
- * --deep, other namespaces are read only if the injector is not ready.
+ * Requests the events about pods that the injector's webhook rejected. Listing all namespaces can return many events,
+ * so normally only the servers' namespace is read. All namespaces are read with --deep, or if the injector is missing
+ * or has no ready pod.
  */
 static struct kube_call *request_rejections(struct kube_batch *batch, const struct cluster_state *state)
 {

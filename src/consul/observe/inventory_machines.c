@@ -1,4 +1,7 @@
-/* This file implements the part of consul/observe/inventory.h that reads the ConfigMap with the list of machines. */
+/*
+ * This file reads the ConfigMap NAME-machines, which lists the client machines outside Kubernetes. It implements a part
+ * of consul/observe/inventory.h.
+ */
 #include "consul/observe/inventory.h"
 
 #include "consul/model/tls/encryption.h"

@@ -85,9 +85,12 @@ static void on_call_done(void *context, struct kube_call *call)
 }
 
 /*
- * The Services are also checked for signs of a client, because a workload whose pods cannot be created does not show up
- * in the pod list, and the manifests that `client` prints always include a Service. Nothing is known about the clients
- * of servers that were not created by `deploy`, so the search always runs for those servers.
+ * If deploy created the servers, the search for clients is skipped unless there is a sign of a client, the servers
+ * might have a gRPC port, or run->is_thorough is set. For other servers the search always runs, because nothing is
+ * known about their clients.
+ *
+ * A Service also counts as a sign of a client. A workload whose pods cannot be created is missing from the pod list,
+ * but the manifests that `client` prints always include a Service.
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services)
 {
@@ -163,8 +166,9 @@ static void take_policies(struct kube_call *call, struct cluster_state *state)
 }
 
 /*
- * Records the lists that could not be read. If there is no sign of a client, a missing permission is not reported,
- * because the note would appear in every health check.
+ * Records in the inventory which Kubernetes objects could not be listed. If nothing suggests that the cluster has
+ * clients, failures to list DaemonSets and Deployments are recorded only if run->is_thorough is set. Otherwise, a user
+ * without these permissions would see the same note in every health check.
  */
 static void note_gaps(const struct inventory_run *run)
 {

@@ -1,6 +1,7 @@
 /*
- * inventory_run.h - implements step 1 of consul/observe/inventory.h. The requests run while the servers are queried, so
- * they add no round trip, unless a client is discovered only through the servers' responses.
+ * inventory_run.h - finds the client agents, the chart's workloads and the webhook (step 1 in
+ * consul/observe/inventory.h). The requests run while the servers are being queried, so they normally add no round
+ * trip. They add one only if the servers' responses are the first sign of a client.
  */
 #ifndef CONSUL_OBSERVE_INVENTORY_RUN_H
 #define CONSUL_OBSERVE_INVENTORY_RUN_H
@@ -8,7 +9,7 @@
 #include "consul/model/cluster_state.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first five members, and must not move the struct afterwards. */
+/* The caller sets the members from `batch` to `is_thorough`, and must not move the struct afterward. */
 struct inventory_run {
 	struct kube_batch batch;
 	struct cluster_state *state;

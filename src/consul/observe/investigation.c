@@ -1,6 +1,6 @@
 /*
- * This file investigates a problem with the servers. Its requests to Kubernetes run while the servers test their
- * connections.
+ * This file investigates a problem with the servers. It sends its requests to Kubernetes in parallel with the
+ * connection tests that run in the servers' containers.
  */
 #include "consul/observe/investigation.h"
 
@@ -201,7 +201,9 @@ static void start(struct investigation_run *run)
 	const char *namespace_name = state->namespace_name;
 
 	run->warnings = start_list(run, KUBE_EVENTS, "fieldSelector=type%3DWarning&limit=500");
-	/* If a PVC has no volume or provisioner, Kubernetes reports this in a Normal event, not in a Warning. */
+	/*
+	 * Kubernetes uses a Normal event, not a Warning, to report that a PVC is waiting for a volume or a provisioner.
+	 */
 	if (has_unbound_claim(state))
 		run->claim_events =
 		    start_list(run, KUBE_EVENTS,

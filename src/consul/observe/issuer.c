@@ -172,8 +172,8 @@ static void take_request(const cJSON *request, struct issuer_status *status)
 
 /*
  * Records the failure that the Certificate's status reports. Does nothing if a failed CertificateRequest was already
- * recorded, because the status repeats that request's reason. A status without a failure is ignored, because it only
- * reports that the Secret does not exist.
+ * recorded, because the status repeats that request's reason. Also does nothing if the status shows no failure, because
+ * the status then says only that the Secret does not exist yet.
  */
 static void take_certificate(const cJSON *certificate, struct issuer_status *status)
 {

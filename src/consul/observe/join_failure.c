@@ -20,8 +20,8 @@ static bool knows_leader(const struct server *server)
 /* ---------------------------------------------------------------------------------------- the Service */
 
 /*
- * Returns whether the servers' pods may lack DNS names because they are not ready: a server is running but not ready,
- * and no server knows a leader.
+ * Returns true if a server is running but not ready, and no server knows a leader. Missing DNS names might then be the
+ * cause, because by default a headless Service publishes only the names of ready pods.
  */
 static bool may_miss_names(const struct cluster_state *state)
 {

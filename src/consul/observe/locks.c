@@ -24,8 +24,9 @@ struct entry {
 	char *path;
 	size_t folder_length; /* The length of the prefix of `path` that is the parent folder's path. */
 	/*
-	 * The visiting order, lowest value first. The value is the product of the numbers of entries in all folders
-	 * above this entry, so that entries in small folders come first.
+	 * Entries with a lower value are visited first, which favors entries in small folders. The value is the product
+	 * of the sizes of all folders above this entry. For example, it is 3 * 10 for "a/b" if the root has 3 entries
+	 * and "a/" has 10.
 	 */
 	double crowd;
 	bool is_done;
@@ -253,7 +254,10 @@ static int read_keys(struct search *search, int64_t deadline_ms, struct err *err
 
 /* ------------------------------------------------------------------------------------------ the search */
 
-/* Checks that the token may read all keys, because Consul before 1.11 does not report that ACLs hide some keys. */
+/*
+ * Checks that the token has permission to read all keys. Before version 1.11, Consul omits the keys that ACLs deny
+ * without reporting that the result is incomplete.
+ */
 static int check_rights(struct search *search, int64_t deadline_ms, struct err *err)
 {
 	struct acl_right right = { "key", "", "read", false };
@@ -293,8 +297,8 @@ static int visit_all(struct search *search, int64_t deadline_ms, struct err *err
 }
 
 /*
- * Returns a description of what the search missed, or NULL if the search was complete. For a folder that was not
- * searched, the description names the parent folder, because one parent can have many such subfolders.
+ * Returns a description of what the search missed, or NULL if the search was complete. To keep the description short,
+ * it names the parent of each skipped folder instead of the folder itself. One parent can have many skipped folders.
  */
 static char *describe_gap(struct search *search)
 {

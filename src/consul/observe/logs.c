@@ -13,7 +13,7 @@
  */
 #define START_S ((int64_t)10)
 /*
- * A persistent error appears in the log again within this time, because the leader repeats a write every ten seconds.
+ * This many seconds of log are enough to show a persistent error, because the leader repeats a write every ten seconds.
  */
 #define REPEATS_S ((int64_t)15)
 

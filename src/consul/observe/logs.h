@@ -11,8 +11,9 @@
 #include "kube/rest/batch.h"
 
 /*
- * Requests the logs that are not yet in the batch. Cancels the requests for servers that timed out, because their node
- * may be unreachable, which also makes the log unavailable. Never blocks.
+ * Adds a request for each server's recent log, unless the batch already has one. If the query to a server's agent timed
+ * out, the request for its log is canceled. The server's node may be unreachable, and the log would then be unavailable
+ * too. Never blocks.
  */
 void recent_logs_request(struct kube_batch *batch, const struct cluster_state *state);
 

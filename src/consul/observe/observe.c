@@ -41,16 +41,16 @@
 #include "util/str.h"
 
 /*
- * Connections to the API server are opened in advance, before the number of servers is known. WARM_CONNECTIONS is their
- * usual number, because most clusters have three servers. FAR_CONNECTIONS is used if the latency is high, because few
- * clusters have more than seven servers.
+ * Connections to the API server are opened in advance, before the number of servers is known. Normally,
+ * WARM_CONNECTIONS are opened, because most clusters have three servers. If the latency is high, opening more
+ * connections later is slow, so FAR_CONNECTIONS are opened instead. That is enough for nearly all clusters.
  */
 #define WARM_CONNECTIONS 3
 #define FAR_CONNECTIONS  7
 
 /*
- * The pods and Services of the namespace are listed together with the StatefulSet, each up to this limit, which is
- * kubectl's page size.
+ * The plugin lists the namespace's pods and Services in parallel with the request for the StatefulSet. Each list is
+ * limited to this many items, which is kubectl's page size.
  */
 #define PODS_AT_ONCE "500"
 
@@ -89,7 +89,7 @@ struct observe_run {
 	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs;
-	struct workload other; /* The workload that find_set found under another name. */
+	struct workload other; /* The servers' workload, if no StatefulSet has the requested name. */
 	struct cluster_state *state;
 	struct err *err; /* Set if the cluster cannot be observed. */
 };
@@ -418,8 +418,8 @@ static void add_missing_maps(const struct agent_settings *agent, struct strv *na
 }
 
 /*
- * Parses the agent settings of the StatefulSet and its pods. Adds to names the unread ConfigMaps that may contain more
- * configuration.
+ * Parses the agent settings of the StatefulSet and its pods. If the settings refer to ConfigMaps that have not been
+ * read yet, adds the names of those ConfigMaps to `names`.
  */
 static void read_settings(struct cluster_state *state, const cJSON *config_maps, struct strv *names)
 {
@@ -777,8 +777,8 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Waits for the logs and certificates, and stores them. The requests are updated first, because the servers' responses
- * may have revealed other StatefulSets or other certificate files.
+ * Waits for the logs and certificates, and stores them in `state`. First sends any requests that are still missing,
+ * because the servers' responses may have revealed other StatefulSets or other certificate files.
  */
 static int finish_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
@@ -794,9 +794,9 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Starts reading the inventory. `health` lists the Services, and may skip the search for clients if nothing suggests
- * that a client exists, such as a Service for agents. Such evidence can be missing, so commands that plan a change
- * always search.
+ * Starts reading the inventory. For `health`, the search for clients can be skipped if there is no sign of a client,
+ * such as a Service for agents. A client can exist without any such sign, so commands that plan a change always search
+ * (is_thorough).
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {

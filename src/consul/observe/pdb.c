@@ -45,7 +45,10 @@ static int decode(const struct pdb_input *input, struct candidates *candidates, 
 	return 0;
 }
 
-/* Counts one pod for each budget that selects it. name is NULL if the labels come from the pod template. */
+/*
+ * Adds one pod to the count of each PodDisruptionBudget that selects the pod. name is NULL if the labels come from the
+ * pod template instead of an existing pod.
+ */
 static void count_pod(struct candidates *candidates, const char *name, bool is_server, const cJSON *labels,
                       struct pdb_state *pdb)
 {
@@ -83,8 +86,9 @@ static void count_pods(const struct pdb_input *input, const struct cluster_state
 }
 
 /*
- * The servers' budget is the budget that selects the most servers. In a tie, it is the budget that selects the fewest
- * other pods.
+ * Returns whether `a` is more likely than `b` to be the servers' PodDisruptionBudget. The budget that selects more
+ * servers wins. In a tie, the budget that selects fewer other pods wins, and then the budget that is named after the
+ * StatefulSet.
  */
 static bool is_better(const struct candidate *a, const struct candidate *b, const char *set_name)
 {

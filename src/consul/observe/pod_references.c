@@ -16,8 +16,8 @@ static enum kube_resource resource_of(const struct kube_need *need)
 }
 
 /*
- * Returns the call that reads the object, and starts that call if it does not exist yet. Returns NULL if the object is
- * in reading->provided.
+ * Returns the API call that reads the object, and starts the call if it has not been started yet. Returns NULL if the
+ * object is in reading->provided, the list of objects to skip.
  */
 static const struct kube_call *call_of(struct pod_references *reading, const char *namespace_name,
                                        const struct kube_need *need)

@@ -156,8 +156,8 @@ static bool take_pattern(struct data_dir *dir, const char *line)
 	if (!pattern || pattern->startup_error == STARTUP_FINE)
 		return false;
 	/*
-	 * If a newer Consul wrote the data, loading the snapshots also fails. Keep the earlier message, which shows the
-	 * real cause.
+	 * If a newer Consul wrote the data, Consul also fails to load the snapshots, which looks like corruption. Keep
+	 * the earlier message, because it shows the real cause.
 	 */
 	if (pattern->startup_error != STARTUP_CORRUPT || !data_too_new(dir->startup_error))
 		take_message(dir, pattern->startup_error, line);

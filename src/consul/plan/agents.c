@@ -73,8 +73,8 @@ static char *key_of(const struct inventory_workload *workload)
 }
 
 /*
- * Returns the result of appears_foreign from the time when the plan was made. The check is not repeated, because this
- * cluster's own agents are also not members while they restart.
+ * Returns whether the DaemonSet appeared to serve another cluster when the plan was made. appears_foreign is not called
+ * again, because this cluster's own agents drop out of gossip while they restart, and could then look foreign too.
  */
 static bool is_foreign(const struct agents_plan *plan, const struct inventory_workload *workload)
 {
@@ -257,9 +257,11 @@ enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set)
 }
 
 /*
- * Agents restart in ascending order of their rank: broken agents, agents without sessions, and then the others by their
- * number of locks. Locks are counted because every instance of an application may hold a lock, as in Patroni. The
- * application's leader then holds one more, so its agent restarts later.
+ * Returns the agent's position in the restart order, where a lower rank restarts first. Broken agents come first, then
+ * agents without sessions, and then the other agents, from the fewest locks to the most.
+ *
+ * The number of locks matters because every instance of an application may hold a lock, as in Patroni. The
+ * application's leader also holds the leader lock, so its agent restarts later.
  */
 static size_t rank_of(const struct agent_step *step)
 {
@@ -404,8 +406,8 @@ static char *pod_wait(const struct cluster_state *state, const struct inventory_
 }
 
 /*
- * Returns the reason to wait for the DaemonSet's pods as a new string, or NULL if there is none. Pods on nodes that are
- * not ready are not counted, because the DaemonSet's desired count also excludes those nodes.
+ * Returns the reason to wait for the DaemonSet's pods as a new string, or NULL if there is no need to wait. Pods on
+ * nodes that are not ready are ignored, because the DaemonSet's desired number of pods also excludes those nodes.
  */
 static char *workload_wait(const struct cluster_state *state, const struct agents_plan *plan,
                            const struct inventory_workload *workload)
@@ -467,7 +469,8 @@ bool agents_step_is_obsolete(const struct cluster_state *state, const struct age
 }
 
 /*
- * For an agent of another cluster, a ready pod is sufficient, because the agent never becomes a member of this cluster.
+ * Works like pod_wait, with one exception. If the agent appears to belong to another Consul cluster, a ready pod is
+ * sufficient, because such an agent never becomes a member of this cluster.
  */
 static char *new_pod_wait(const struct cluster_state *state, const struct agent_step *step,
                           const struct inventory_pod *pod)

@@ -210,10 +210,10 @@ static bool has_no_leader(struct planner *planner)
 }
 
 /*
- * Refuses to continue if ACLs deny access to the state of every server. The refusal is temporary if the token is
- * unknown, because servers learn tokens from the leader. It is also temporary if the plugin found the token in a
- * Secret, because deploy may still be setting that token up. Only a missing or insufficient token is a permanent
- * failure.
+ * Refuses to continue if no server reported its state, and ACLs denied at least one of the requests. The refusal is
+ * temporary in two cases. If Consul does not know the token, the servers might still learn it from the leader. If the
+ * plugin found the token in a Secret, deploy might still be setting that token up. In all other cases, the token is
+ * missing or lacks permissions, and the refusal is permanent.
  */
 static bool lacks_token(struct planner *planner)
 {
@@ -285,8 +285,9 @@ static bool is_change_pending(const struct cluster_state *state)
 }
 
 /*
- * Waits until Kubernetes has observed the latest change. If a pod is missing, the wait reports why, because Kubernetes
- * might be unable to create the pod, for example because of a quota or an admission controller.
+ * Plans a wait and returns true if Kubernetes has not yet observed the latest change to a StatefulSet. If a new server
+ * has no pod, the wait reports that server's status instead of a generic message. Kubernetes might be unable to create
+ * the pod, for example because of a quota or an admission controller.
  */
 static bool has_not_begun(struct planner *planner)
 {
@@ -384,7 +385,7 @@ static bool is_rolling(struct planner *planner)
 	return false;
 }
 
-/* Refuses to continue because a voter is dead, so that another failure could cause a loss of quorum. */
+/* Refuses to continue because a voter is dead. Another failure could then cause a loss of quorum. */
 static bool refuse_dead(struct planner *planner, const struct server_info *info)
 {
 	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
@@ -418,12 +419,12 @@ static bool is_half_known(struct planner *planner, const struct server_info *inf
 }
 
 /*
- * Returns true if Raft still lists the server under an old address. After its pod is recreated, a server receives
- * messages from the leader at its new address, while Raft still has the old address. The leader will soon remove the
- * peer and add it again as a non-voter. The comparison uses the address that the server itself advertises.
+ * Returns true if Raft still lists the server under an old address, that is, not under the address that the server
+ * itself advertises. This happens after the server's pod is recreated. The server already receives messages from the
+ * leader, but the leader will soon remove the peer and add it again as a non-voter.
  *
- * A leader is exempt in two cases: it does not correct its own address while there are fewer than three peers, and it
- * cannot do so while it is the only voter.
+ * Returns false for the leader if there are fewer than three peers, or if the leader is the only voter. In these cases,
+ * Consul does not correct the leader's address.
  */
 static bool has_former_address(const struct planner *planner, const struct server_info *info)
 {

@@ -232,8 +232,8 @@ const struct server *applications_erased_by(const struct cluster_state *state, c
 }
 
 /*
- * The server does not have to be a voter yet. However, it must know a leader, because restoring the registrations makes
- * the agent reload, and without a leader the agent cannot resolve the ACL token of that request.
+ * The server whose registrations are restored does not have to be a voter yet, but it must know a leader. The restore
+ * sends a reload request to the agent, and without a leader the agent cannot resolve that request's ACL token.
  */
 bool plan_registers_again(struct planner *planner)
 {

@@ -125,8 +125,8 @@ static bool share_an_id(const struct agent_view *a, const struct agent_view *b)
 }
 
 /*
- * Returns true if the server has no persistent volume and started after the other server. Its data can then only be a
- * copy of the other server's data.
+ * Returns true if `server` has no persistent volume and started after `other`. In that case, `server` started without
+ * data, so any data that it has now can only be a copy of the data on `other`.
  */
 static bool is_younger(const struct cluster_state *state, const struct server *server, const struct server *other)
 {
@@ -149,8 +149,8 @@ static bool knows_it_left(const struct agent_view *view, const struct server *se
 }
 
 /*
- * Returns true if both servers belong to the same cluster. Servers that lost their data might have bootstrapped a new
- * cluster.
+ * Returns true if both servers belong to the same cluster. The check is needed because servers that lost their data
+ * might have bootstrapped a new cluster.
  */
 static bool is_of_one_cluster(const struct cluster_state *state, const struct server *server,
                               const struct server *other)
@@ -174,7 +174,10 @@ static bool others_have_it(const struct cluster_state *state, const struct step 
 	return false;
 }
 
-/* Checks the data of each server that the step removes by reducing the number of replicas. */
+/*
+ * Checks that reducing the number of replicas loses no data. A removed server is accepted if the remaining servers have
+ * the data and form a quorum. Otherwise, its data must survive the deletion of its pod.
+ */
 static int check_replicas(const struct cluster_state *state, const struct step *step, struct err *err)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -201,8 +204,8 @@ static bool outlives_step(const struct cluster_state *state, const struct goal *
 }
 
 /*
- * The server may restart without its data, because other servers have a copy. This function refuses the step if the
- * empty server would then bootstrap a separate cluster.
+ * Refuses the step if the server would restart without its data and then bootstrap a separate cluster. Losing the data
+ * is acceptable in itself, because the caller has checked that other servers have a copy.
  */
 static int check_return(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                         const struct server *server, struct err *err)
@@ -255,16 +258,17 @@ static const struct server *subject_of(const struct cluster_state *state, const 
 }
 
 /*
- * Checks a step that leads to the deletion of a server's data, such as the leave that precedes the deletion of its PVC.
- * Even these earlier steps are allowed only if the deletion itself would be safe.
+ * Checks a step that leads to the deletion of a server's data. For example, a server is told to leave before its PVC is
+ * deleted. Such a preparatory step is allowed only if the later deletion would be safe.
  */
 static int check_erasing(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                          const struct server *server, struct err *err)
 {
 	/*
-	 * Consul forgets a server that has been down for days, so others_have_it cannot confirm that such a server
-	 * belongs to the cluster. For a server that does not respond, a live quorum of at least two other voters is
-	 * therefore sufficient. The planner has already checked that those voters form one cluster.
+	 * others_have_it must confirm that this server belongs to the same cluster as the other servers. That is
+	 * impossible if the server has been down for days, because Consul has then forgotten it. For a server that does
+	 * not respond, it is therefore enough that at least two other voters are alive and form a quorum. The planner
+	 * has already checked that those voters form one cluster.
 	 */
 	bool is_forgotten = !agent_view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
 	                    step->after.live_voters >= step->after.quorum;

@@ -72,8 +72,9 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
 }
 
 /*
- * Adds the failed or left servers that have no pod and that only the view `own` still lists, because the plan also
- * needs steps to remove them.
+ * Adds leftover servers from one server's member list (`own`) to the predicted member list (`to`), unless `to` already
+ * has them. A leftover server has the status failed or left, and has no pod. The plan needs steps to remove such a
+ * server even if only one member list still shows it.
  */
 static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
 {
@@ -205,8 +206,9 @@ static char *predicted_ip(const struct cluster_state *state, const struct server
 }
 
 /*
- * Returns the creation time of a predicted pod, which is one second after the state was read. goal.created_before is
- * never later than that, so the plan does not select the new pod for another restart.
+ * Returns the creation time for a replacement pod that the dry run simulates, which is one second after the state was
+ * read. A restart selects only pods that were created before goal.created_before, and that limit is never later than
+ * the returned time. The plan therefore does not restart the simulated pod again.
  */
 static int64_t creation_of_next_pod(const struct cluster_state *state)
 {
@@ -320,8 +322,9 @@ static void leaves_raft(struct future *future, const struct server_info *info)
 {
 	_cleanup_free_ char *address = xstrdup(info->peer->address);
 	/*
-	 * The server's pod address is also compared with the leader's address. In a single-server cluster, the peer
-	 * list keeps the server's previous address, but the leader is reported under the new address.
+	 * The server is the leader if the leader's address matches either its address in Raft or its pod's address. The
+	 * two can differ in a single-server cluster: the peer list keeps the server's previous address, but the leader
+	 * is reported under the new address.
 	 */
 	bool led = str_equal(future->leader, address) || server_has_address(info->server, future->leader);
 
@@ -373,7 +376,8 @@ static void add_server(struct cluster_state *state, struct future *future)
 }
 
 /*
- * Predicts the removal of one replica. A voter leaves Raft only if the step reduces the number of voters (step->after).
+ * Predicts the effect of removing one replica. The removed server leaves Raft if it is a non-voter, or if the step
+ * expects fewer voters afterward (step->after). Otherwise, a voter remains a Raft peer, and gossip shows it as failed.
  */
 static void predict_down(struct future *future, const struct step *step, const struct server_info *info)
 {
@@ -517,7 +521,7 @@ static bool comes_to_rest(const struct server_info *info)
 	bool broken;
 
 	if (info->server->pod.deleting)
-		return true; /* Kubernetes recreates the pod, because the server's ordinal is within the replicas */
+		return true; /* Kubernetes recreates the pod, because the StatefulSet still includes its ordinal. */
 	if (info->peer && info->peer->voter)
 		return info->live;
 	not_ready_explain(info->server, info->peer != NULL, false, &not_ready);
@@ -583,7 +587,10 @@ static void settle_vote(struct future *future, const struct server_info *info)
 		future_mark_member(&future->view, info->member->name, MEMBER_ALIVE);
 }
 
-/* Predicts the end of a stopping server. A voter that does not leave on SIGTERM is marked as failed. */
+/*
+ * Predicts the cluster's membership after a terminating server has stopped. The server has then left, unless it is a
+ * voter that does not leave on SIGTERM. Such a voter is marked as failed.
+ */
 static void settle_end(struct future *future, const struct server_info *info)
 {
 	bool voter = info->peer && info->peer->voter;
@@ -625,8 +632,9 @@ static void settle_servers(struct cluster_state *state, const struct diagnosis *
 }
 
 /*
- * Updates what the server reports about itself, so that it has caught up with the log and has contact with the leader.
- * This is also needed for a server that already responds, because it can respond before it has joined Raft.
+ * Updates the server's predicted state, so that the server appears to have caught up with the Raft log and to be in
+ * contact with the leader. A server that already responds needs this update too, because a server can respond before it
+ * has joined Raft.
  */
 static void settle_self(const struct future *future, struct server *server)
 {

@@ -174,8 +174,8 @@ static void note_alone(const struct cluster_state *state, const struct goal *goa
 }
 
 /*
- * Adds a note that a server without data loses an agent token that was set through the API. Servers created by deploy
- * are not affected, because their tokens are in their configuration.
+ * Adds a warning note about agent tokens: a server that starts without its data loses a token that was set through the
+ * API. The note is omitted for servers created by deploy, because their tokens are in their configuration.
  */
 static void note_agent_token(const struct cluster_state *state, struct strv *list)
 {

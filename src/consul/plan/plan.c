@@ -280,8 +280,9 @@ static void check_arithmetic(struct planner *planner)
 }
 
 /*
- * For every step that leads to stopping or starting a server, checks that writes are committed and that a starting
- * server could connect (rules 9 and 10).
+ * Checks safety rules 9 and 10 (consul/plan/plan.h) if the planned step leads to stopping or starting a server. The
+ * cluster must be committing writes, and a starting server must be able to connect to the other servers. Otherwise, the
+ * step is replaced with a refusal.
  */
 static void check_symptoms(struct planner *planner)
 {
@@ -303,8 +304,8 @@ typedef int step_guard(const struct cluster_state *state, const struct goal *goa
                        struct err *err);
 
 /*
- * Replaces the planned step with a refusal if the guard rejects it. The guards check that no data is lost (rule 7) and
- * that new pods can start (rule 8).
+ * Replaces the planned step with a refusal if the guard rejects the step. The guards check that no data is lost and
+ * that new pods can start (safety rules 7 and 8 in consul/plan/plan.h).
  */
 static void check_guard(struct planner *planner, step_guard *guard, enum rule rule)
 {
@@ -321,8 +322,10 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 }
 
 /*
- * `reap` removes dead servers even while other pods are still terminating, because those pods might be stuck on a
- * failed node. It waits for those pods at the end. `scale` first waits until no other change is in progress.
+ * Runs the planning functions for the goal, and returns true as soon as one of them has made a decision. The order
+ * depends on the goal. `reap` removes dead servers without first waiting for terminating pods, because those pods might
+ * be stuck on a failed node. It waits for them at the end, unless the user named the servers to remove. `scale` first
+ * waits until no other change is in progress.
  */
 static bool decides(struct planner *planner)
 {
@@ -376,9 +379,9 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			continue;
 		}
 		/*
-		 * If the plan began with a wait for a server, that server's state is now only a prediction. This does
-		 * not justify a temporary refusal because of that server, so report the wait instead. The server's
-		 * actual state is observed when the plan is executed.
+		 * If the plan began by waiting for a server, planning continued with a predicted state of that server.
+		 * A temporary refusal because of the same server is then based only on that prediction, so report the
+		 * original wait instead. The server's actual state is observed when the plan is executed.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
@@ -388,8 +391,9 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			ret_last->subject = TAKE(awaited);
 		}
 		/*
-		 * After the restart of a server that could not store data, the plan cannot predict when writes will be
-		 * committed again. A temporary refusal after such a restart is therefore also reported as a wait.
+		 * has_cured is true if an earlier step restarts a server that cannot store data. The plan cannot
+		 * predict when writes will be committed again after that restart. A temporary refusal that follows the
+		 * restart is therefore reported as a wait.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && has_cured)
 			ret_last->kind = DECISION_WAIT;

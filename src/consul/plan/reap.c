@@ -1,10 +1,10 @@
 /*
- * This file plans the removal of the leftover entries of removed servers: failed gossip members, and Raft peers without
- * a server.
+ * This file plans the cleanup after servers have been removed. Such servers can leave behind failed gossip members and
+ * Raft peers.
  *
- * Unless the user specifies servers by name, only servers of this StatefulSet that have neither a replica nor a pod are
- * removed (rule 4). Removing a dead server requires a quorum (see plan_check_agreement), and never endangers the
- * quorum.
+ * By default, a server is cleaned up only if it belongs to this StatefulSet, is outside the replica count, and has no
+ * pod (rule 4 in consul/plan/plan.h). The user can select other servers by name. Removing a dead server requires a
+ * quorum (see plan_check_agreement), and never endangers the quorum.
  */
 
 #include "consul/plan/planner.h"
@@ -23,7 +23,10 @@ static bool is_named(const struct planner *planner, const char *name)
 
 /* ------------------------------------------------------------------------------------------ steps */
 
-/* `through` is the pod whose member list shows the member as failed. */
+/*
+ * Plans a force-leave of a failed member. `through` is the pod that receives the request, and whose member list shows
+ * the member as failed.
+ */
 static bool force_leave(struct planner *planner, const struct member *member, const char *through)
 {
 	const struct peer *peer = diagnosis_peer_of_member(&planner->diagnosis, member);
@@ -48,8 +51,9 @@ static bool prune(struct planner *planner, const struct member *member)
 }
 
 /*
- * Returns the alive server member that has this peer's ID, or that has the peer's address and no other ID. The peer of
- * such a member is never removed.
+ * Returns the alive server member that matches this Raft peer, or NULL. A member matches if it has the peer's ID. It
+ * also matches if it has the peer's address and the two IDs do not conflict. A peer with such a member is never
+ * removed.
  */
 static const struct member *find_living(const struct planner *planner, const struct peer *peer)
 {
@@ -99,7 +103,7 @@ static const struct server_info *server_of_peer(const struct planner *planner, c
 }
 
 /*
- * Refuses if a live server has the same node ID as the member, because Consul would also remove that server's Raft
+ * Refuses to remove the member if a live server has the same node ID. Consul would also remove the live server's Raft
  * peer.
  */
 static bool refuses_shared_id(struct planner *planner, const struct member *member, const struct peer *peer)
@@ -138,7 +142,10 @@ static bool clean_member(struct planner *planner, const struct member *member, b
 
 /* ------------------------------------------------------------------- servers selected automatically */
 
-/* A Consul node can be named after its machine. A name such as consul-7 then does not indicate the pod's ordinal. */
+/*
+ * A Consul node can be named after its host instead of its pod. In that case, the 7 in a node name such as consul-7 is
+ * not the pod's ordinal.
+ */
 bool plan_nodes_are_pods(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -150,8 +157,8 @@ bool plan_nodes_are_pods(const struct planner *planner)
 }
 
 /*
- * Returns a server within the desired replicas whose gossip member is unknown, or NULL. While such a server exists, any
- * member might be that server.
+ * Returns a server within the desired replicas that could not be matched with a gossip member, or NULL if there is
+ * none. While such a server exists, any gossip member might belong to it.
  */
 static const struct server_info *find_memberless(const struct planner *planner)
 {
@@ -164,8 +171,8 @@ static const struct server_info *find_memberless(const struct planner *planner)
 }
 
 /*
- * Returns true if the node was a server of this StatefulSet and no longer has a replica. This is known either from the
- * ordinal in its name, or because the current command removed the server.
+ * Returns true if the Consul node `node` was a server of this StatefulSet that has been removed by scaling down. Either
+ * the current command removed the server, or the ordinal in the node's name is outside the desired replicas.
  */
 static bool is_gone(const struct planner *planner, const char *node)
 {
@@ -221,9 +228,9 @@ static bool has_live_leftover(struct planner *planner)
 }
 
 /*
- * Returns a server that might own a Raft peer without a name, or NULL if there is none. There are two such cases:
- *  - The server is within the desired replicas, and does not respond.
- *  - The server has no known peer, although it has a pod or is within the desired replicas.
+ * Returns a server to which a Raft peer without a name might belong, or NULL if there is none. A server that the
+ * StatefulSet should run qualifies if it does not respond or has no known peer. Any other server qualifies if it still
+ * has a pod and has no known peer.
  */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
@@ -236,8 +243,9 @@ static const struct server_info *find_peerless(const struct planner *planner)
 }
 
 /*
- * Returns true if the Raft peer matches no pod and no gossip member, and either has the name of a removed server or has
- * no name. A peer without a name might still belong to an existing server (see find_peerless).
+ * Returns true if the Raft peer appears to be left over from a removed server. Such a peer matches no pod and no gossip
+ * member. If it has a name, the name must be that of a removed server. A peer without a name also counts, although it
+ * might belong to an existing server (see find_peerless).
  */
 static bool is_orphan(const struct planner *planner, size_t index)
 {
@@ -263,7 +271,7 @@ bool plan_reap_peers(struct planner *planner)
 		if (peer->name || !peerless)
 			return remove_peer(planner, peer);
 		if (planner->goal->kind != GOAL_REAP)
-			continue; /* the peer might belong to `peerless`, for which a later check waits */
+			continue; /* The peer might be the server `peerless`. A later check waits for that server. */
 		plan_refuse(
 		    planner, RULE_COULD_RETURN, true, peerless,
 		    "the unnamed Raft peer %s may belong to %s, which does not respond or has no known Raft peer",
@@ -318,11 +326,16 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
 }
 
 /*
- * Checks the member list of every live server, because the lists can differ. The leader is the first to know that a
- * server has left. A server that detected the failure before it received the leave message keeps the member as failed,
- * for up to 72 hours if the leader has already forgotten the member. Serf broadcasts a prune only once, and a server
- * ignores the broadcast if its own Lamport time for the member is at least as high. Each push/pull raises that time.
- * However, a server always performs a prune that is sent to it directly.
+ * Plans a step that clears a removed server from the member list of any live server. Every list is checked, because the
+ * lists can differ for two reasons.
+ *
+ * First, a server can detect a member's failure before it receives the leave message, which the leader sees first. That
+ * server keeps the member as "failed", for up to 72 hours if the leader has already forgotten the member.
+ *
+ * Second, a server can miss a prune. Serf broadcasts a prune only once, and a server ignores the broadcast unless it is
+ * newer than the server's own entry for the member. Serf compares logical clocks (Lamport time), and each periodic
+ * state exchange (push/pull) advances the entry's time. However, a server always performs a prune that is sent to it
+ * directly.
  */
 static bool clean_other_lists(struct planner *planner)
 {
@@ -456,8 +469,8 @@ bool plan_reap(struct planner *planner)
 	const struct server_info *unheard = find_unheard(planner);
 
 	/*
-	 * Only `reap` refuses here. The plans for scaling and for a rollout wait for the unresponsive server in a later
-	 * check.
+	 * Plan no removal while a running server does not respond and is not listed as a Raft peer. `reap` refuses in
+	 * that case. Scaling and rollouts continue to a later check, which waits for that server.
 	 */
 	if (unheard && planner->goal->kind != GOAL_REAP)
 		return false;

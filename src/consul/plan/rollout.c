@@ -48,8 +48,8 @@ static bool crashes(const struct planner *planner, const struct server_info *inf
 }
 
 /*
- * Returns true if Consul is down and is not about to restart. Kubernetes is expected to restart a container soon if it
- * has just exited and has fewer than CRASHES_MIN restarts.
+ * Returns true if Consul is down and is not about to restart. A container counts as about to restart if it has just
+ * exited and has had fewer than CRASHES_MIN restarts.
  */
 static bool stays_down(const struct server_info *info)
 {
@@ -100,7 +100,7 @@ static bool restart(struct planner *planner, const struct stop_target *target, c
 	bool counts = target->voter && target->info->live;
 	struct step *step;
 
-	/* The PVC is deleted first. Kubernetes keeps it until the pod has been removed. */
+	/* Delete the PVC before the pod. Kubernetes postpones the deletion of the PVC until the pod is gone. */
 	if (claim && !claim->deleting)
 		return plan_deletes_claim(planner, claim, name);
 	step = plan_step(planner, STEP_RESTART, name, "replace %s: it %s", name, how);
@@ -152,10 +152,14 @@ static bool replaces(struct planner *planner, const struct server_info *info)
 }
 
 /*
- * Returns the next server to replace, or NULL. Servers that are not live voters or that cannot store data come first.
- * Replacing them does not affect the quorum, and is how a broken template is rolled back. Among them, the lowest
- * ordinal comes first, because with OrderedReady, Kubernetes creates no pod while a lower pod is not ready. The
- * followers are next, starting with the highest ordinal. The leader is last, so that leadership moves only once.
+ * Returns the next server to replace, or NULL.
+ *
+ * Servers that are not live voters or that cannot store data come first, because replacing them does not affect the
+ * quorum. This also lets a rollback replace the servers that a faulty template has broken. Among these servers, the
+ * lowest ordinal comes first, because with OrderedReady, Kubernetes creates no pod while a pod with a lower ordinal is
+ * not ready.
+ *
+ * The followers are next, starting with the highest ordinal. The leader is last, so that leadership moves only once.
  */
 static const struct server_info *find_next(const struct planner *planner)
 {
@@ -220,8 +224,8 @@ static bool waits_for_pods(struct planner *planner)
 }
 
 /*
- * Tells a server to leave if it has become a voter again while its pod is being deleted, and the quorum would not
- * survive the loss of that voter.
+ * Handles a server that has become a voter again while its pod is being deleted. If the cluster would lose its quorum
+ * when that pod stops, plans a step that makes the server leave, and returns true.
  */
 static bool saves_quorum(struct planner *planner)
 {
@@ -240,8 +244,9 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 		return NULL;
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		/*
-		 * Stop at a server that has no pod. The servers with higher ordinals are not replaced until Kubernetes
-		 * has created that pod, which it does when the lower pods are ready.
+		 * If a server has no pod, do not consider the servers with higher ordinals. They are replaced only
+		 * after Kubernetes has created the missing pod. Kubernetes creates that pod when all pods with lower
+		 * ordinals are ready.
 		 */
 		if (info->wanted && !info->server->has_pod)
 			return NULL;
@@ -252,10 +257,12 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 }
 
 /*
- * Returns true if the servers' lack of agreement on a leader and peers might be temporary, as it is after a lost
- * response, an election, or a recent peer change. A broken template is not temporary. The rollout waits as long as a
- * running server reports a leader or does not respond, or a quorum is alive. In these cases, the most recently replaced
- * server might be healthy, and the next server must not restart until that is clear.
+ * Returns true if the servers' disagreement about the leader and the peers might be temporary, for example after a lost
+ * response, an election, or a recent peer change. A disagreement that a broken pod template causes is permanent.
+ *
+ * The disagreement counts as temporary if a running server reports a leader, if a running server does not respond, or
+ * if a quorum of voters is alive. The most recently replaced server might then be healthy, so the rollout must wait
+ * instead of restarting the next server.
  */
 static bool may_be_passing(const struct planner *planner)
 {
@@ -278,10 +285,10 @@ static bool may_be_passing(const struct planner *planner)
 }
 
 /*
- * Handles a cluster that has no leader or no responding server, possibly because of the pod template. The plan waits
- * for starting pods, as usual. A pod in which Consul cannot run is replaced if its data is on a PVC. This is an
- * exception to rule 5, which requires a leader. Without the exception, a template with which no server starts could not
- * be rolled back.
+ * Handles a cluster that has no leader or no responding server, possibly because the pod template is broken. The plan
+ * first waits for pods that are still starting. It then replaces an outdated pod in which Consul cannot run, provided
+ * that the pod's data is on a PVC. This is an exception to rule 5 in consul/plan/plan.h, which forbids changes without
+ * a leader. The exception makes it possible to roll back a template that prevents all servers from starting.
  */
 static void replace_hopeless(struct planner *planner)
 {
@@ -335,11 +342,12 @@ static const struct server_info *find_sealed(const struct planner *planner)
 }
 
 /*
- * Decides what happens with the OrderedReady policy if a server's write-ahead log is sealed (it rejects all new
- * entries). Kubernetes recreates a deleted pod only when all pods with lower ordinals are ready, and those pods are
- * ready only if a quorum can commit writes. The sealed server can therefore be restarted only under the usual rules,
- * which require a healthy quorum. Refuses if several servers are sealed, or if the cluster has fewer than three
- * servers.
+ * Decides whether to refuse the restart of a server whose write-ahead log is sealed (it rejects all new entries), if
+ * the StatefulSet uses OrderedReady. With that policy, Kubernetes recreates a deleted pod only when all pods with lower
+ * ordinals are ready. Those pods are ready only if a quorum can commit writes, so the other servers must form a quorum.
+ *
+ * Refuses and returns true if several servers are sealed, or if the cluster has fewer than three servers. Otherwise
+ * returns false, and the normal rollout rules decide about the restart.
  */
 static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
 {
@@ -357,9 +365,11 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 }
 
 /*
- * Restarts a server whose write-ahead log is sealed (it rejects all new entries), even if there is no leader. This is
- * the second exception to rule 5. The next such server restarts as soon as this server is running, because there might
- * be no quorum until the next server has also restarted.
+ * Restarts a server whose write-ahead log is sealed, which means that the log rejects all new entries. This is an
+ * exception to safety rule 5 (consul/plan/plan.h), because the restart does not require a leader.
+ *
+ * If several servers are sealed, each restarts as soon as the previous one is running again. The plan does not wait for
+ * a quorum in between, because there might be none until the other sealed servers have also restarted.
  */
 static bool restarts_sealed(struct planner *planner)
 {
@@ -436,8 +446,8 @@ static bool are_too_few(struct planner *planner)
 }
 
 /*
- * Refuses if the pod's node is not ready. Kubernetes can stop a pod only through its node, and the plugin never
- * force-deletes a pod (rule 3).
+ * Refuses to stop a server that does not respond and whose node is not ready. Kubernetes can stop a pod only through
+ * its node, and the plugin never force-deletes a pod (safety rule 3 in consul/plan/plan.h).
  */
 static bool is_out_of_reach(struct planner *planner, const struct server_info *info)
 {
@@ -455,8 +465,8 @@ static bool is_out_of_reach(struct planner *planner, const struct server_info *i
 }
 
 /*
- * Refuses if another pod or a finalizer would block the deletion of the PVC, because the server would be down until the
- * PVC is removed. A finalizer is ignored if the server is already down.
+ * Refuses if another pod or a finalizer would block the deletion of the server's PVC. The server would be stopped, and
+ * could not start again until the PVC is gone. A finalizer is ignored if the server is already down.
  */
 static bool is_claim_held(struct planner *planner, const struct server_info *info)
 {
@@ -491,8 +501,8 @@ bool plan_replaces_volumes(struct planner *planner)
 	if (!next)
 		return plan_is_unsettled(planner, NULL);
 	/*
-	 * Wait for Kubernetes' rolling update, unless the next server cannot start, because the update would then never
-	 * finish.
+	 * Wait for Kubernetes' rolling update to finish. Do not wait if the next server to replace is down and is not
+	 * about to restart, because the update would never finish.
 	 */
 	if (cluster_state_is_rolling(planner->state) && !stays_down(next))
 		return plan_wait(planner, NULL, "a rolling update is in progress");

@@ -6,7 +6,10 @@
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
-/* Joining servers get this bootstrap_expect. Any number above 1 would work. */
+/*
+ * Before servers are added, a bootstrap_expect of 1 is raised to this value, so that a new server does not start a
+ * separate cluster. Any value above 1 would work.
+ */
 #define EXPECT_OF_JOINING 3
 
 /* ------------------------------------------------------------------------------------------- PVCs */
@@ -20,7 +23,11 @@ bool plan_lacks_claims(struct planner *planner)
 	                   state->claims_err.message ? state->claims_err.message : "unknown reason");
 }
 
-/* Refuses if the PVC might hold the data of a voter whose replica was just removed. */
+/*
+ * Refuses if the PVC might hold the data of a Raft voter that has no pod, for example just after scaling down. The
+ * check is needed only if Consul's node names differ from the pod names, because such a voter then cannot be matched to
+ * a PVC.
+ */
 static bool may_be_of_a_voter(struct planner *planner, const struct kube_claim *claim)
 {
 	const struct agent_view *view = &planner->diagnosis.peers_of->view;
@@ -100,8 +107,9 @@ static bool deletes_claims(struct planner *planner)
 
 /*
  * Returns true if the PVC's data might be too old for the server to rejoin. Kubernetes does not record when a PVC was
- * last used. However, Consul forgets a left or failed server after 72 hours (reconnect_timeout), so a server that
- * Consul still lists has been down for less than that.
+ * last used, so any PVC that is older than REJOIN_AGE_MAX_S (168 hours) might have such data. The exception is a server
+ * that Consul still lists as a member. That server has been down for less than 72 hours, because Consul forgets a left
+ * or failed server after that time (reconnect_timeout).
  */
 static bool may_be_too_old(const struct planner *planner, const struct kube_claim *claim, const char *server)
 {
@@ -233,8 +241,8 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 }
 
 /*
- * Raises bootstrap_expect if it is 1, or refuses if it cannot be changed. With that value, the new server would
- * bootstrap a separate cluster before it joins this cluster.
+ * Plans a step that raises bootstrap_expect if it is 1, or refuses if the setting cannot be changed. With the value 1,
+ * the new server would bootstrap a separate cluster before it could join the existing one.
  */
 static bool settles_expect(struct planner *planner, const char *server)
 {
@@ -242,8 +250,8 @@ static bool settles_expect(struct planner *planner, const char *server)
 	struct step *step;
 
 	/*
-	 * If the user has no permission to read the setting, plan_notes has already reported that. Other errors might
-	 * be temporary.
+	 * If bootstrap_expect could not be read, refuse for now, because the error might be temporary. A missing
+	 * permission does not cause a refusal, and plan_notes has already reported it.
 	 */
 	if (!expect->known && err_is_set(&expect->err) && expect->err.kind != ERR_FORBIDDEN)
 		return plan_refuse(planner, RULE_UNKNOWN, true, NULL,
@@ -271,8 +279,8 @@ static bool scales_up(struct planner *planner)
 	struct quorum after = planner->assessment.quorum;
 
 	/*
-	 * The quorum must survive even if the new voter fails immediately. This is impossible when scaling up from a
-	 * single server, so that case is exempt.
+	 * The cluster must keep its quorum even if the new voter fails immediately. The check is skipped when scaling
+	 * up from a single server, because a cluster with two voters cannot survive any failure.
 	 */
 	plan_arithmetic(&after, 1, 0);
 	if (after.live_voters < after.quorum && after.voters > 2) {
@@ -339,8 +347,9 @@ static bool sets_min_quorum(struct planner *planner)
 }
 
 /*
- * For a cluster that a GitOps tool syncs from rendered manifests, sets bootstrap_expect to the number of servers, as
- * new manifests would. The next sync then has nothing to change.
+ * Plans a step that sets bootstrap_expect to the desired number of servers, if a GitOps tool syncs the cluster from
+ * manifests that `deploy` renders. Manifests rendered for the new size contain the same value, so the next sync has
+ * nothing to change.
  */
 static bool matches_render(struct planner *planner)
 {

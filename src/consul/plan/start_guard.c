@@ -84,9 +84,9 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 }
 
 /*
- * Returns true if the blocker is a reason not to kill a server's process. A blocking NetworkPolicy counts only while
- * there is a leader. Without a leader, the servers cannot show whether Kubernetes enforces the policy, and a policy
- * that may have no effect must not prevent a recovery.
+ * Returns true if the blocker is a reason not to kill a server's process. A NetworkPolicy that denies traffic between
+ * the servers is such a reason only while there is a leader. Without a leader, the plugin cannot tell from the servers'
+ * state whether Kubernetes enforces the policy. A policy that might have no effect must not prevent a recovery.
  */
 static bool prevents_crash(const struct cluster_state *state, const struct start_blocker *blocker)
 {

@@ -41,8 +41,9 @@ void steps_release(struct steps *steps)
 /* ------------------------------------------------------------------------------------------ effects */
 
 /*
- * Checks the member list of the server that received the request, because the other servers might see the change
- * earlier or later.
+ * Returns whether the member list shows that the step has removed the member, or has forced it to leave. The function
+ * prefers the list of `told`, the server that received the request, because other servers might see the change earlier
+ * or later.
  */
 static bool shows_removed(const struct diagnosis *diagnosis, const struct server_info *told, const struct step *step)
 {

@@ -20,7 +20,10 @@ struct stop_target plan_judge_stop(const struct planner *planner, const struct s
 	target.is_leader = info->server == planner->assessment.leader;
 	survivors = quorum->live_voters - (target.voter && info->live);
 	target.may_die_now = survivors >= quorum->quorum;
-	/* A running non-voter can be promoted to a voter at any time. */
+	/*
+	 * Autopilot can promote a running non-voter at any time. For such a server, may_die uses the quorum that would
+	 * be needed with one more voter.
+	 */
 	target.may_die = target.may_die_now;
 	if (!target.voter && info->peer && info->running)
 		target.may_die = survivors >= (quorum->voters + 1) / 2 + 1;
@@ -29,8 +32,8 @@ struct stop_target plan_judge_stop(const struct planner *planner, const struct s
 }
 
 /*
- * Returns the ID of the next leader, which is the live voter with the lowest ordinal. Returns "" if no such voter has
- * an ID.
+ * Chooses the server that takes over the leadership, and returns its Raft ID. This is the live voter with the lowest
+ * ordinal, other than `except`. Voters without an ID are skipped. Returns "" if no voter qualifies.
  */
 static const char *find_heir(const struct planner *planner, const struct server_info *except)
 {
@@ -98,8 +101,8 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 }
 
 /*
- * A server whose pod is ready is normally a voter. If the responding servers do not list it as a peer, it might be a
- * voter in a different cluster.
+ * Refuses to stop a server that has a ready pod, but does not respond and is not listed as a Raft peer by the other
+ * servers. A server with a ready pod is normally a voter, so this server might be a voter in a different cluster.
  */
 static bool refuse_unknown(struct planner *planner, const struct server_info *info)
 {
@@ -114,8 +117,8 @@ bool plan_stop_server(struct planner *planner, const struct stop_target *target,
 	const struct server_info *info = target->info;
 	bool cannot = str_equal(planner->goal->cannot_leave, info->server->name);
 	/*
-	 * A missing response does not prove that the server is dead. The server is told to leave, and is stopped only
-	 * if that fails.
+	 * A running server that does not respond is not necessarily dead. The plan therefore treats it like a live
+	 * server, and does not stop it as if it were already dead.
 	 */
 	bool silent = info->running && !info->answered && !info->server->pod.deleting;
 

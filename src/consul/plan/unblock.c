@@ -18,7 +18,10 @@ static bool cannot_start(const char *reason)
 	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE || kind == NOT_READY_CONFIG;
 }
 
-/* Considers only the container in the current pod. The Raft peers show whether the server ran in an earlier pod. */
+/*
+ * Returns true if the container has never run in the current pod. The server may still have run in an earlier pod, so
+ * the Raft peers must be checked separately.
+ */
 static bool container_never_ran(const struct kube_container *container)
 {
 	return !container->running && !container->ready && container->restarts == 0 && container->started_at == 0 &&
@@ -59,7 +62,8 @@ static bool is_known_to_a_server(const struct cluster_state *state, const struct
 }
 
 /*
- * Returns true if all running servers report their Raft peers. If one does not, any server might be one of its peers.
+ * Returns true if all running servers report their Raft peers. If a running server does not report them, the plugin
+ * cannot rule out that any given pod is one of its peers.
  */
 static bool all_running_report_peers(const struct cluster_state *state)
 {

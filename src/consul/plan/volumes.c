@@ -41,10 +41,10 @@ static bool is_for_data(const struct cluster_state *state, const struct kube_cla
 }
 
 /*
- * Decides what to do if the PVCs could not be listed. A permission error is accepted if the PVC template does not
- * change, because listing PVCs is an optional permission for a deploy. Any other error is a failure, even if the
- * template already has the requested size and class. The template alone proves nothing, because an earlier deploy may
- * have stopped between changing the template and changing the PVCs.
+ * Decides whether a deploy can continue although the PVCs could not be listed. The permission to list PVCs is optional,
+ * so a permission error is ignored unless the PVC template changes. Any other error fails the deploy, even if the
+ * template already has the requested size and class. The PVCs can still differ from the template, because an earlier
+ * deploy may have stopped after it changed only the template.
  */
 static int judge_without_servers(const struct err *why, bool template_changes, struct err *err)
 {

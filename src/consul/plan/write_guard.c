@@ -63,8 +63,9 @@ static bool refuses_certificates(struct planner *planner)
 bool plan_check_writes(struct planner *planner, const struct server_info *target)
 {
 	/*
-	 * Stopping a server that is already down does no harm. The only server of a cluster is also exempt, because it
-	 * has no other servers to connect to, and a restart might fix its problem.
+	 * Skip the checks if the target is already down, because stopping it does no harm. Also skip them in a cluster
+	 * with only one server, because that server does not need to connect to other servers, and a restart might fix
+	 * its problem.
 	 */
 	if (target && (!target->live || cluster_state_size(planner->state) == 1))
 		return false;

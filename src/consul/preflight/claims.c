@@ -105,7 +105,11 @@ static void hint_delete(const struct preflight_input *input, const struct leftov
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
-/* Returns whether deploy will create the Secret NAME + suffix with new content. */
+/*
+ * Returns whether deploy will create a Secret that does not exist yet. The Secret's name is the StatefulSet's name
+ * followed by `suffix`. Returns false if the user lacks permission to get the Secret, because the Secret might then
+ * exist.
+ */
 static bool makes_new(const struct preflight_input *input, const struct apply_object *set, const char *suffix)
 {
 	_cleanup_free_ char *name = xasprintf("%s%s", preflight_name(set), suffix);
@@ -168,8 +172,8 @@ static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcom
 }
 
 /*
- * Reports data from an earlier cluster for a new StatefulSet. The new servers will use the Raft peers, the keyring and
- * the ACLs in that data.
+ * Reports that the servers of a new StatefulSet would start with PVCs from an earlier cluster. The servers would use
+ * the Raft peers, the gossip keyring and the ACLs that are stored in those PVCs.
  */
 static void say_of_new(const struct preflight_input *input, const struct leftovers *leftovers,
                        struct preflight_check *check)
@@ -230,7 +234,10 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete the PVCs until you know whether they are in use");
 }
 
-/* Reports the data of servers that have no pod in an existing StatefulSet. */
+/*
+ * Reports the PVCs of servers that currently have no pod, for the case that the StatefulSet already exists. These
+ * servers will start with the data on those PVCs.
+ */
 static void say_of_existing(const struct preflight_input *input, const struct leftovers *leftovers,
                             struct preflight_check *check)
 {

@@ -32,7 +32,10 @@ const struct apply_object *preflight_new_host_ports(const struct preflight_reque
 	return added.count > 0 ? set : NULL;
 }
 
-/* Describes the first conflict on a node that accepts the pod, as a new string. Returns NULL if there is none. */
+/*
+ * Returns a new string that describes the first host port conflict on a node where the pod could otherwise be
+ * scheduled. Returns NULL if there is no such conflict.
+ */
 static char *describe_conflicts(const cJSON *conflicts, const cJSON *nodes, const cJSON *spec)
 {
 	const cJSON *first = NULL;

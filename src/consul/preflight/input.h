@@ -9,7 +9,7 @@
 
 struct preflight_input {
 	const struct preflight_request *request;
-	struct command_target target; /* The target of printed commands. */
+	struct command_target target; /* The connection options, namespace and StatefulSet for commands in hints. */
 	int64_t now_s;
 	int64_t minor;            /* The minor version of the API server, or 0 if it is unknown. */
 	/*
@@ -18,7 +18,7 @@ struct preflight_input {
 	 */
 	struct start_facts facts;
 	const struct kube_call *namespace_call, *policies_call;
-	const struct kube_call *user_call; /* The user's identity, which API servers before 1.28 do not report. */
+	const struct kube_call *user_call; /* Asks for the user's identity. Needs Kubernetes 1.28 or newer. */
 	struct rights {
 		struct right *items;
 		size_t count;
@@ -28,7 +28,7 @@ struct preflight_input {
 		struct trial *items;
 		size_t count;
 	} trials;
-	struct issuer_status issuer;  /* The issuer status for preflight_certificate, if there is a Certificate. */
+	struct issuer_status issuer;  /* The status of the Certificate's issuer, if deploy renders a Certificate. */
 	struct start_blockers *start; /* Collects the checks of pod startup that had to be skipped. */
 };
 
@@ -42,7 +42,10 @@ void rights_request(struct preflight_input *input);
 bool rights_may_get(const struct preflight_input *input, const char *resource, const char *name);
 bool rights_get_is_missing(const struct preflight_input *input, const char *resource, const char *name);
 
-/* Tests one pod with a server-side dry run for each object that creates pods. Fails only when interrupted. */
+/*
+ * For each object that creates pods, tests the creation of one pod with a server-side dry run. Fails only when
+ * interrupted.
+ */
 int trials_run(struct kube_batch *batch, const char *namespace_name, const struct apply_list *objects,
                struct trials *trials, struct err *err) __attribute__((warn_unused_result));
 
@@ -88,8 +91,8 @@ void check_say(struct preflight_check *check, enum preflight_outcome outcome, co
     __attribute__((format(printf, 3, 4)));
 
 /*
- * Adds a hint for a result with this outcome. Does nothing if the check has a different outcome, or already has the
- * same hint.
+ * Adds a hint that belongs to a preceding check_say with the same `outcome`. A check keeps only the messages of its
+ * worst outcome, so the hint is dropped if `outcome` differs from check->outcome. A duplicate hint is also dropped.
  */
 void check_hint(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -103,7 +106,7 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 
 /* ------------------------------------------------------------------------------------------- checks */
 
-/* A check that reports no text does not apply to this deploy, and is not shown. */
+/* If a check sets no text, it is treated as not applicable to this deploy, and is not shown. */
 typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
 check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,

@@ -18,7 +18,10 @@ static const struct apply_object *find(const struct apply_list *list, const char
 	return NULL;
 }
 
-/* Returns the port that the jobs connect to. pod is their template, or NULL. Returns 0 if it is not known. */
+/*
+ * Returns the Consul port that the snapshot jobs connect to, or 0 if it is unknown. `pod` is the jobs' pod template, or
+ * NULL.
+ */
 static int port_of_jobs(const cJSON *pod)
 {
 	static const char *const lists[] = { "spec.initContainers", "spec.containers" };
@@ -64,8 +67,9 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
 }
 
 /*
- * Blocked traffic is usually reported as a note rather than a problem. The CNI plugin may not enforce NetworkPolicies,
- * or its own policy types may allow the traffic.
+ * Checks whether NetworkPolicies would block the cluster's traffic. Blocked traffic is a problem only if the deploy
+ * removes the plugin's own NetworkPolicy for the servers. Otherwise, it is only a note, because the CNI plugin might
+ * not enforce NetworkPolicies, or might allow the traffic through its own kinds of policy.
  */
 void check_network(const struct preflight_input *input, struct preflight_check *check)
 {

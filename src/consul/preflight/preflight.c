@@ -304,8 +304,9 @@ static void add_managers(const cJSON *live, struct strv *managers)
 }
 
 /*
- * Returns whether an existing object of this name must have been created by the plugin. Other tools may create the
- * ServiceAccount and the PVC for snapshots. deploy_read_existing checks the Secrets.
+ * Returns whether deploy requires that the live object, if it exists, was created by the plugin. This is not required
+ * for objects from the user's files. It is also not required for the ServiceAccount and the PVC for snapshots, which
+ * other tools can create. Secrets are checked separately, by deploy_read_existing.
  */
 static bool must_be_ours(const struct apply_object *object)
 {
@@ -342,7 +343,10 @@ static void judge_owner(const struct apply_object *object, struct preflight_chec
 	           "a conflicting setting, add --force-conflicts");
 }
 
-/* Returns whether the user lacks permission to read the object. Objects that are created only once are ignored. */
+/*
+ * Returns whether the user lacks permission to read the object. Returns false for a create_only object, because
+ * applying such an object never overwrites an existing one.
+ */
 static bool is_hidden(const struct preflight_input *input, const struct apply_object *object)
 {
 	const char *plural = strrchr(object->collection, '/');

@@ -11,14 +11,16 @@
 #define RBAC            "rbac.authorization.k8s.io"
 #define USER_UNKNOWN    "USER" /* The placeholder in a RoleBinding if the user name is unknown. */
 
-/* From this Kubernetes version on, upgrading a connection with a GET request also requires the verb "create". */
+/*
+ * Since Kubernetes 1.35, a WebSocket upgrade for exec or port forwarding requires the verb "create" as well as "get".
+ */
 enum { MINOR_UPGRADE_CREATES = 35 };
 
 enum right_weight {
 	PERMISSION_NEEDED,
 	PERMISSION_TRANSPORT, /* Needed to reach the servers, through pods/portforward or else pods/exec. */
 	PERMISSION_OPTIONAL,  /* Without this permission, a check or feature is skipped. */
-	PERMISSION_LATER,     /* Needed only by later deploys. It is in the Role, but is not checked. */
+	PERMISSION_LATER,     /* Only later deploys need it. The suggested Role includes it, but it is not checked. */
 };
 
 struct right {
@@ -33,7 +35,10 @@ struct right {
 	const struct kube_call *review;
 };
 
-/* These flags extend enum preflight_need with further conditions under which a row applies. */
+/*
+ * The `when` member of `rows` below is a mask of enum preflight_need and of these additional flags. It specifies when
+ * the row's permission is needed.
+ */
 enum {
 	ALWAYS = NEED_LAST << 1,
 	EXISTS = NEED_LAST << 2,
@@ -101,7 +106,7 @@ static const struct row {
 
 /* --------------------------------------------------------------------------------------- collecting */
 
-/* Returns a copy of text that is owned by rights. */
+/* Copies `text` into rights->strings, which owns the copy. Returns the copy. */
 static const char *keep(struct rights *rights, const char *text)
 {
 	strv_add(&rights->strings, text);
@@ -152,7 +157,7 @@ static void parse_collection(struct rights *rights, const char *collection, stru
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	size_t at;
 
-	strv_split(&parts, collection, '/'); /* The first part is empty. */
+	strv_split(&parts, collection, '/'); /* parts.items[0] is "", because the path starts with '/'. */
 	at = parts.count > 1 && str_equal(parts.items[1], "apis") ? 4 : 3;
 	right->group = keep(rights, at == 4 && parts.count > 2 ? parts.items[2] : "");
 	right->of_cluster = !(parts.count > at + 2 && str_equal(parts.items[at], "namespaces"));

@@ -36,18 +36,21 @@ static void say_unread(const struct preflight_input *input, enum start_fact fact
 /* ------------------------------------------------------------------------------------- storage class */
 
 /*
- * If there are several default StorageClasses, Kubernetes uses the newest one from this version on. Older versions use
- * none.
+ * Starting with this minor version (1.26), Kubernetes uses the newest StorageClass if several are marked as the
+ * default. Older versions use none of them.
  */
 enum { MINOR_NEWEST_DEFAULT = 26 };
 
-/* This struct describes one PVC template of one StatefulSet, or a single PVC. For a PVC, `set` is the PVC. */
+/*
+ * This struct describes the PVCs that one PVC template of a StatefulSet creates. It can also describe a standalone PVC,
+ * in which case `set` points to that PVC instead of a StatefulSet.
+ */
 struct wanted {
 	const struct apply_object *set;
 	const cJSON *template;
 	const char *name;
 	const char *class; /* NULL for the default class, or "" for manually created volumes. */
-	int64_t count;     /* The number of PVCs described by this struct that are not bound yet. */
+	int64_t count;     /* How many of the PVCs are not bound yet. */
 };
 
 static int64_t count_unbound(const struct preflight_input *input, const struct wanted *wanted)
@@ -236,8 +239,8 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 }
 
 /*
- * Adds the labels from the live pod template to the test pod. An apply keeps the labels that other field managers have
- * added, and webhooks select pods by their labels.
+ * Adds the labels of the live pod template to the test pod, so that the same webhooks select the test pod and the real
+ * pods. The real pods will have these labels because an apply keeps the labels that other field managers have added.
  */
 static void add_live_labels(const struct apply_object *object, cJSON *pod)
 {
@@ -254,8 +257,9 @@ static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
 	/*
-	 * The test pod uses the PVC templates of the live object only if deploy will update that object. Otherwise, the
-	 * live object belongs to another tool, and its PVC templates would not match this pod.
+	 * If deploy will update the live object, the test pod uses the PVC templates of that object. A live object that
+	 * deploy will not update belongs to another tool. Its PVC templates would not match the test pod, so the
+	 * templates of the new object are used.
 	 */
 	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
 	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
@@ -289,9 +293,10 @@ int trials_run(struct kube_batch *batch, const char *namespace_name, const struc
 }
 
 /*
- * Returns whether the dry run shows a real problem. A missing default ServiceAccount is not a problem, because the
- * namespace may have just been created. An exhausted quota is not a problem for existing pods, because they release
- * their share when they are replaced (consul/startcheck/startcheck.h).
+ * Returns whether the dry run shows a real problem. A missing default ServiceAccount is not a problem, because
+ * Kubernetes might not have created it yet in a new namespace. An exhausted quota is not a problem if the workload
+ * already exists, because each old pod frees its part of the quota before it is replaced
+ * (consul/startcheck/startcheck.h).
  */
 static bool is_refused(const struct trial *trial)
 {
@@ -365,8 +370,8 @@ static const char *level_against_host_ports(const struct preflight_input *input,
 }
 
 /*
- * Adds the hints for a rejected pod. Platforms such as OpenShift admit a pod based on its user IDs, or on the
- * privileges of its ServiceAccount.
+ * Adds the hints for a rejected pod. The hints mention user IDs and the ServiceAccount, because platforms such as
+ * OpenShift use these to decide whether to admit a pod.
  */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {

@@ -32,7 +32,7 @@ struct recovery_run {
 	bool force;                      /* Whether to plan as with --force. */
 
 	const struct recovery *agreed; /* The plan that the user confirmed, or NULL before the confirmation. */
-	int64_t settled_ms;            /* After this time, the plan is treated as final. */
+	int64_t settled_ms;            /* When to stop waiting for a transient plan to change. */
 	char *undone;                  /* The unfinished steps in the last observation (owned). */
 	int64_t repeat_ms;             /* If those steps are still unfinished at this time, they are repeated. */
 };
@@ -101,8 +101,8 @@ static int run_poller(struct recovery_run *run, poller_act_fn *act, int64_t dead
 }
 
 /*
- * Returns a text that identifies the steps of a RECOVERY_TIDY plan, or "" if there are none. The caller frees the
- * string.
+ * Returns a string that lists the remaining steps of a RECOVERY_TIDY plan, or "" if there are none. The string is used
+ * to detect whether the steps have changed between two observations. The caller frees it.
  */
 static char *undone_by(const struct recovery *recovery)
 {
@@ -128,9 +128,11 @@ static int64_t settled_at(const struct recovery_run *run)
 }
 
 /*
- * Implements poller_act_fn. Polling ends when the plan is stable, or when it equals the plan that the user has
- * confirmed. A change of the Raft peers takes a moment to reach all servers, so the wait starts again when a different
- * set of servers is missing the change.
+ * Implements poller_act_fn. Polling ends when the plan is not transient, when it equals the plan that the user has
+ * confirmed, or at run->settled_ms.
+ *
+ * A change of the Raft peers takes a moment to reach all servers. Therefore, run->settled_ms is extended whenever the
+ * set of servers that still lack the change differs from the previous observation.
  */
 static int settle(void *context, bool *ret_over, struct err *err)
 {
@@ -229,8 +231,8 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 }
 
 /*
- * Reports the servers for which the crash_order failed. Fails only if the order for the server with the newest data
- * failed with an error that is not temporary, because the recovery can succeed without the other servers.
+ * Reports each server that could not be killed (orders[i].err). Fails only if the server with the newest data could not
+ * be killed and its error is not temporary. The recovery can succeed without the other servers.
  */
 static int check_orders(const struct recovery_run *run, const struct recovery *recovery, struct crash_order *orders,
                         size_t count, struct err *err)
@@ -302,8 +304,8 @@ static int remove_files(const struct recovery_run *run, const struct recovery_ob
 }
 
 /*
- * Repeats the steps that did not take effect, or only partly: removing leftover peers.json files, and writing
- * peers.json and killing the servers' processes.
+ * Repeats the recovery steps that have not fully taken effect. First removes leftover peers.json files. Then, if any
+ * servers still need peers.json, writes the file on those servers and kills their Consul processes.
  */
 static int repeat_missing(const struct recovery_run *run, const struct recovery_observation *seen, struct err *err)
 {
@@ -378,8 +380,8 @@ static char *missing(const struct recovery *recovery, const struct recovery_obse
 }
 
 /*
- * Implements poller_act_fn. Polling ends when nothing is missing. A step is repeated only if it remains unfinished for
- * RECOVERY_GRACE_MS.
+ * Implements poller_act_fn. Polling ends when the function `missing` finds no unmet condition of the recovery. A step
+ * of the recovery is repeated only if it remains unfinished for RECOVERY_GRACE_MS.
  */
 static int wait_for_leader(void *context, bool *ret_over, struct err *err)
 {

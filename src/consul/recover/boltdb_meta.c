@@ -6,7 +6,7 @@
 #define NO_FREELIST UINT64_MAX
 #define LEAF_FLAG   2
 
-/* These are the field offsets in every page, in a meta page, and in an element of a leaf page, respectively. */
+/* The three enums list field offsets: first in any page, then in a meta page, and then in an element of a leaf page. */
 enum { PAGE_ID = 0, PAGE_FLAGS = 8, PAGE_COUNT = 10, PAGE_OVERFLOW = 12, PAGE_HEADER = 16, PAGE_MIN = 512 };
 enum { META_MAGIC = 16, META_PAGE_SIZE = 24, META_ROOT = 32, META_FREELIST = 48, META_TRANSACTION = 64 };
 enum { ELEMENT_POSITION = 4, ELEMENT_KEY = 8, ELEMENT_VALUE = 12, ELEMENT_SIZE = 16 };

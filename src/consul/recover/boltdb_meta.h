@@ -45,7 +45,10 @@ struct boltdb_meta {
 int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns whether the two heads differ only in Raft's term and vote, which means that the log is unchanged. */
+/*
+ * Returns whether the Raft log is unchanged between two reads of the file's head (struct boltdb_meta). This is the case
+ * if the two heads differ at most in Raft's term and vote.
+ */
 bool boltdb_meta_has_same_log(const struct boltdb_meta *before, const struct boltdb_meta *after);
 
 /* Writes the pages of `head` into `bytes`, which holds the part of the file that starts at `offset`. */

@@ -82,8 +82,8 @@ bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_se
 }
 
 /*
- * Returns whether the server is a voter in its own peer list. Since raft 1.3.10 (Consul 1.14), servers do not elect a
- * non-voter.
+ * Returns whether the server is a voter according to its own peer list. This matters because servers do not elect a
+ * non-voter as the leader in Consul 1.14 (Raft library 1.3.10) and later.
  */
 static bool votes(const struct recovery_planner *planner, const struct server *server)
 {
@@ -113,8 +113,9 @@ void recovery_choose_best(struct recovery_planner *planner)
 }
 
 /*
- * A recent last contact does not prove that the server has had a leader since it started, because Raft also counts
- * granting a vote as contact. The commit index is therefore checked too, because only a leader raises it.
+ * Both the last contact and the commit index are checked. The last contact alone does not prove that the server has had
+ * a leader since it started, because Raft also updates it when the server grants a vote. The commit index stays 0 until
+ * the server hears from a leader.
  */
 bool recovery_may_have_restarted(const struct recovery_planner *planner)
 {
@@ -126,9 +127,10 @@ bool recovery_may_have_restarted(const struct recovery_planner *planner)
 /* ---------------------------------------------------------------------------------------------- claims */
 
 /*
- * Returns whether the pod that was created with the PVC still exists, on a working node. Only then is a recent PVC
- * known to be empty. Otherwise, an earlier pod may have received data from a leader that the surviving servers could
- * not reach.
+ * Returns whether the pod that was created together with the PVC still exists, and its node is working. A PVC that was
+ * created after the cluster lost its leader is known to be empty only in that case. Otherwise, a pod that is now
+ * deleted or unreachable might have stored data on the PVC, received from a leader that the surviving servers could not
+ * reach.
  */
 static bool has_its_first_pod(const struct kube_claim *claim, const struct server *server)
 {
@@ -160,8 +162,8 @@ static bool claim_may_have_data(const struct recovery_planner *planner, const st
 }
 
 /*
- * Returns whether the server may have data if the StatefulSet has no volumeClaimTemplates. The data is then in the pod,
- * or on another kind of volume, such as a directory on the node.
+ * Returns whether the server might still have data. This function is for a StatefulSet without volumeClaimTemplates,
+ * where the data is in the pod or on another kind of volume, such as a directory on the node.
  */
 static bool pod_may_have_data(const struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
@@ -348,7 +350,8 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 
 /*
  * Returns the server's address as a new string, such as "10.0.0.7:8300" or "[fd00::7]:8300", or NULL if it has none.
- * Pods created by `deploy` declare their RPC port, which may be more recent than the port recorded in Raft.
+ * For a pod created by `deploy`, the RPC port is taken from the pod spec, because the port recorded in Raft might be
+ * outdated.
  */
 static char *address_of(const struct cluster_state *state, const struct server *server, const struct peer *peer)
 {
@@ -500,10 +503,12 @@ static bool has_row(const struct recovery_planner *planner, const char *name)
 }
 
 /*
- * Returns whether a server that is not in the peer list may still be a voter. Raft uses a peer set as soon as it is in
- * the log. If the removal of a voter was never committed, that server still has its vote. This cannot be observed
- * directly, but there are two signs: gossip still lists the server, or the surviving voters are exactly half of the
- * voters.
+ * Returns whether a server that is not in the peer list might still be a voter. Raft uses a new peer list as soon as
+ * that list is in the log, even before it is committed. If the removal of a voter was never committed, the server is
+ * missing from the list but still has its vote.
+ *
+ * This cannot be observed directly. It is assumed if the log might have uncommitted entries and one of two signs is
+ * present: gossip still lists the server, or exactly half of the voters have survived.
  */
 static bool may_still_vote(const struct recovery_planner *planner, const char *name)
 {
@@ -521,10 +526,9 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 }
 
 /*
- * Checks the PVC of each server that was removed by a scale-down, and skips the PVCs that cannot hold data. A server
- * that may still be a voter is added to the recovery's list of servers. A server that is not expected to be a voter
- * gets a warning in planner->doubts instead, unless `must_be` is true, in which case it is added too. Returns the
- * number of added servers.
+ * Finds the servers that a scale-down removed, but whose PVCs might still hold data. If such a server might still be a
+ * voter, it is added to the recovery's list of servers. Otherwise, it only gets a warning in planner->doubts. If
+ * `must_be` is true, all of these servers are added. Returns the number of added servers.
  */
 static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {
@@ -576,15 +580,15 @@ static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 	return 1;
 }
 
-/* Counts the servers that could match a Raft peer whose node name is unknown. */
+/* This struct counts the servers that could be one of the Raft peers whose node names are unknown. */
 struct open_places {
-	size_t returning; /* The servers that could be such a peer and may return. */
-	size_t all;       /* All servers that could have been such a peer. */
+	size_t returning; /* The number of those servers that may still return. */
+	size_t all;       /* The servers that could be such a peer, whether or not they may return. */
 };
 
 /*
- * Counts the servers that could match a Raft peer whose node name is unknown. Each such server that may return is
- * marked as a voter, because it could be any of these peers.
+ * Counts the servers that could match a Raft peer whose node name is unknown. Each such server that may still return
+ * with its data is marked as a voter, because it could be any of these peers.
  */
 static struct open_places open_places(struct recovery_planner *planner, bool *is_predecessor_known)
 {
@@ -606,9 +610,11 @@ static struct open_places open_places(struct recovery_planner *planner, bool *is
 }
 
 /*
- * Accounts for the Raft peers whose node name is unknown. If there are more such peers than servers that could match
- * them, some of the peers were removed by a scale-down. The peers are marked as gone only if no server or PVC can still
- * hold the data of any of them, because otherwise it is unknown which peers are lost.
+ * Handles the Raft peers whose node name is unknown. If there are more such peers than servers that could match them,
+ * the extra peers must be servers that a scale-down removed.
+ *
+ * The peers cannot be told apart. They are therefore marked as gone all together, and only if no server or PVC could
+ * still hold the data of one of them.
  */
 static void place_nameless(struct recovery_planner *planner, const struct peer *const *peers, size_t count,
                            bool *is_predecessor_known)
@@ -625,8 +631,8 @@ static void place_nameless(struct recovery_planner *planner, const struct peer *
 /* ------------------------------------------------------------------------------------------------ all */
 
 /*
- * Matches a Raft peer to a server by its node name. If a different server now runs under that name, the peer was that
- * server's predecessor, and is marked as gone.
+ * Matches a Raft peer to the server that has the node name `node`. If that server has a different node ID or is running
+ * without data, the peer belongs to an earlier server with the same name, and is marked as gone.
  */
 static void place_named(struct recovery_planner *planner, const struct peer *peer, const char *node,
                         const struct member *member, bool *is_predecessor_known)

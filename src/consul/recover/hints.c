@@ -111,8 +111,8 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 	else if (row->server && is_stuck(row->server))
 		add_hint(planner, "details: kubectl describe pod %s {namespace}", name);
 	/*
-	 * Waiting may not be enough: the server may reject the token, or too few servers may return. The following
-	 * hints therefore suggest checking the token, or running the recovery again.
+	 * Waiting might not be enough. If the server rejects the ACL token, suggest checking the token's permissions.
+	 * Otherwise, suggest watching the servers and running `recover` again, because too few servers might return.
 	 */
 	else if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
 		add_hint(planner, "find out which permission the ACL token is missing: kubectl consul health {set}");

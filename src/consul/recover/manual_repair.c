@@ -131,9 +131,12 @@ static void add_block(struct strv *commands, const struct repair_target *target,
 }
 
 /*
- * Adds the commands that remove one file, wherever the data directory is on the volume. The server's pod is not
- * deleted, because a new pod would have a different address. A leader removes a voter whose address has changed before
- * adding it again, which loses quorum if another voter is dead (tested with Consul 1.8.7).
+ * Adds the commands that delete one file from the server's volume. They look for the file in data_dir and in its direct
+ * subdirectories.
+ *
+ * The commands do not delete the server's pod, because a new pod would have a different address. When a voter's address
+ * changes, the leader removes the voter and then adds it again. If another voter is down at that time, the cluster
+ * loses quorum (tested with Consul 1.8.7).
  */
 static void remove_file(struct strv *commands, const struct repair_target *target, const char *why, const char *file)
 {
@@ -152,9 +155,11 @@ static void remove_file(struct strv *commands, const struct repair_target *targe
 }
 
 /*
- * Adds the commands that save the unreadable data on the user's machine, and restart the server without data so that it
- * joins the others. The archive gets its final name, and the PVC is deleted, only if tar can read the whole archive and
- * the archive contains Raft's files.
+ * Adds commands that copy the server's unreadable data to an archive on the user's machine. The commands then restart
+ * the server without data, so that it joins the other servers.
+ *
+ * Before the commands rename the archive to its final name and delete the PVC, they check that tar can read the whole
+ * archive and that it contains Raft's files.
  */
 static void start_empty(struct strv *commands, const struct repair_target *target)
 {

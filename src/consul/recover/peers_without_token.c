@@ -1,10 +1,10 @@
 /*
- * This file reconstructs the Raft peers of servers that refuse the token. See recovery_take_status in
- * include/consul/recover/recovery.h.
+ * This file reconstructs the list of Raft peers for servers that reject the plugin's ACL token. See
+ * recovery_take_status in include/consul/recover/recovery.h.
  *
- * Without a token, a server reports only the addresses of its peers. The peers' IDs come from the other servers and
- * from the data directories. A peer that matches no server uses its address as a placeholder ID, which is never written
- * to a peers.json.
+ * Without a token, a server reports only the addresses of its peers. The plugin gets the peers' IDs from the other
+ * servers and from the data directories. If a peer matches no server, the plugin uses the peer's address as a
+ * placeholder ID. A placeholder is never written to a peers.json file.
  */
 #include "consul/model/parse.h"
 #include "planner.h"
@@ -70,8 +70,10 @@ static void name_peer(struct cluster_state *state, const char *address, const ch
 
 /*
  * Finds the server's own entry in its list of Raft peers, and assigns `id` to that entry. Only entries without an ID
- * are considered, and they are matched by address. A recreated pod has a new address that matches no entry. For that
- * case, `has_moved` accepts any entry without an ID, which is sufficient for counting the peers.
+ * are considered, and they are matched by address.
+ *
+ * A recreated pod has a new address that matches no entry. If `has_moved` is true, the function therefore takes the
+ * first entry without an ID. That entry might belong to another server, but the number of peers is still correct.
  */
 static void find_itself(struct cluster_state *state, const struct server *server, const char *id, bool has_moved)
 {
@@ -82,7 +84,10 @@ static void find_itself(struct cluster_state *state, const struct server *server
 			name_peer(state, view->peers[k].address, id);
 }
 
-/* Returns the ID of the server with data that now has this address, or NULL if there is none. */
+/*
+ * Returns the node ID of the server that now has this address, or NULL if there is none. Only servers that have Raft
+ * data (at least one peer) are considered.
+ */
 static const char *id_at(const struct cluster_state *state, const struct data_dir *dirs, const char *address)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -92,9 +97,10 @@ static const char *id_at(const struct cluster_state *state, const struct data_di
 }
 
 /*
- * Assigns IDs to the peers in `view` if all of their addresses match current servers. After an interrupted recovery,
- * one server has the new addresses of all servers, and the others have the old addresses. A single matching address
- * proves nothing, because Kubernetes reuses addresses for other pods.
+ * Assigns IDs to the peers in `view` by address, but only if every peer address belongs to a current server. This
+ * handles an interrupted recovery, after which one server's peer list has the current addresses, while the other lists
+ * still have the old ones. All addresses must match, because a single match can be accidental: Kubernetes reuses
+ * addresses for other pods.
  */
 static void find_recovered(struct cluster_state *state, const struct data_dir *dirs, const struct agent_view *view)
 {

@@ -24,8 +24,8 @@ struct recovery_planner {
 	const struct agent_view *peers; /* The view of `best`, whose peer set is authoritative, or NULL. */
 	int64_t heard_at;               /* The time of the last contact with a leader (consul/model/claim_age.h). */
 	/*
-	 * The number of live voters. It is set only if the cluster has a leader, a quorum and a server with unusable
-	 * data, and is 0 otherwise.
+	 * The number of live voters. It is set only when a server with unusable data must be repaired while the cluster
+	 * still has a leader and a quorum. Otherwise, it is 0.
 	 */
 	int64_t led_voters;
 	/*
@@ -52,20 +52,21 @@ bool recovery_is_broken(const struct recovery_planner *planner, const struct ser
 void recovery_choose_best(struct recovery_planner *planner);
 
 /*
- * Returns whether the best server has had no leader since it started, or does not report its state. Such a server
- * cannot report which entries were committed.
+ * Returns whether the server with the newest data may have restarted since it last had a leader. This is assumed if the
+ * server reports no commit index or no contact with a leader, or does not report its state. Such a server cannot tell
+ * which entries were committed.
  */
 bool recovery_may_have_restarted(const struct recovery_planner *planner);
 
-/* Adds a row for each server of the state. */
+/* Determines the role of each server in planner->state, and adds it to the plan as a row (struct recovery_server). */
 void recovery_classify_servers(struct recovery_planner *planner);
 
 /* Adds a row with only a role and a name. This invalidates pointers to the other rows. */
 struct recovery_server *recovery_add(struct recovery_planner *planner, enum recovery_role role, const char *name);
 
 /*
- * Returns whether the server in this pod may have data, although the server does not report any. Appends the reason to
- * `why`.
+ * For a server that reports no data, returns whether its pod or PVC might still contain some. Appends the reason for
+ * the result to `why`.
  */
 bool recovery_may_have_data(const struct recovery_planner *planner, const char *pod, const struct server *server,
 			    struct buf *why);
@@ -79,7 +80,10 @@ bool recovery_has_ids(const struct agent_view *view, const struct agent_view *ot
 /* Returns the peer with this ID, or NULL if there is no such peer or id is empty. */
 const struct peer *recovery_peer(const struct agent_view *view, const char *id);
 
-/* Matches each peer in planner->peers to a row, and adds rows for the peers that have none. */
+/*
+ * Matches each Raft peer in planner->peers to an entry of planner->recovery->servers. Adds entries for the peers that
+ * match none.
+ */
 void recovery_match_peers(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------- hints.c, manual_repair.c */
@@ -90,7 +94,7 @@ void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters);
 /* Sets the hint for a StatefulSet that has no servers. */
 void recovery_hint_none(struct recovery_planner *planner);
 
-/* Adds the hint that the user only has to wait. */
+/* Adds a hint that tells the user to wait until the cluster is healthy. */
 void recovery_hint_wait(struct recovery_planner *planner);
 void recovery_hint_health(struct recovery_planner *planner);
 
@@ -99,7 +103,7 @@ void recovery_hint_broken(struct recovery_planner *planner, const struct recover
 /* Adds the command that restarts the servers that were removed by a scale-down and may have data. */
 void recovery_hint_scale_back(struct recovery_planner *planner);
 
-/* Adds the hint for a server that may return. */
+/* Adds a hint that tells the user what to do about a server that might still come back with its data (ROLE_RETURNS). */
 void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row);
 
 /* Adds the notes that the user must read before the recovery. */

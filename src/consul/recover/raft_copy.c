@@ -18,11 +18,15 @@
 #include "util/str.h"
 
 /*
- * A BoltDB file's head (boltdb_meta.h) is read up to this many times if it changes during the read. A read takes
- * milliseconds, and a vote changes the head only every 1 to 10 s, so a retry soon succeeds.
+ * This is the maximum number of attempts to read the BoltDB pages that a Raft vote changes (the "head" in
+ * boltdb_meta.h). An attempt fails if the pages change during the read. A read takes milliseconds, and votes occur only
+ * every 1 to 10 s, so a retry soon succeeds.
  */
 #define HEAD_TRIES 30
-/* A few attempts are enough, because without a leader the log changes only when Raft compacts it. */
+/*
+ * The copy is attempted up to this many times if the Raft log changes while it is being copied. A few attempts are
+ * enough, because without a leader the log changes only when Raft compacts it.
+ */
 #define COPY_TRIES 3
 
 /* These are the exit codes that the scripts define. */
@@ -34,12 +38,12 @@ static const char script[] = "cd \"$1\" && [ -d raft ] || exit 66\n"
                              "set -- raft; [ ! -e node-id ] || set -- node-id raft\n"
                              "exec tar -cf - \"$@\"\n";
 
-/* Raft's two kinds of log store keep the votes in these files. */
+/* Raft records its votes in one of these files, depending on the log store (BoltDB or write-ahead log). */
 static const char *const stores[] = { "raft/raft.db", "raft/wal/wal-meta.db" };
 
 /*
- * Holds the head of each file in `stores`. A head consists of the few BoltDB pages that a Raft vote changes
- * (boltdb_meta.h), as they were at a single moment.
+ * Holds the "head" of each file in `stores`. The head is the set of BoltDB pages that change when a server votes in a
+ * Raft election (boltdb_meta.h). All pages of one head show the file at the same moment.
  */
 struct heads {
 	struct buf printed[ARRAY_SIZE(stores)];
@@ -61,10 +65,11 @@ struct copy_run {
 
 	/* The remaining fields belong to the current attempt. */
 	struct tar tar;
-	const struct heads *heads;      /* The heads as they were read before this attempt. */
-	const struct boltdb_meta *head; /* The current tar entry's head, or NULL if it is not in `stores`. */
-	uint64_t offset;                /* The position in the current tar entry. */
-	unsigned char *piece;           /* The chunk that is being passed to the tar parser. */
+	const struct heads *heads; /* The BoltDB pages that votes change, as read before this attempt. */
+	/* The BoltDB head (see struct heads) of the current tar entry, or NULL if the entry is not in `stores`. */
+	const struct boltdb_meta *head;
+	uint64_t offset;      /* The position in the current tar entry. */
+	unsigned char *piece; /* The chunk that is being passed to the tar parser. */
 };
 
 static int run_script(const struct copy_run *run, struct pod_command *command, struct err *err)

@@ -64,7 +64,10 @@ static int compare_rows(const void *left, const void *right)
 	return str_compare_natural(a->name, b->name);
 }
 
-/* Sorts the rows, finds the row of the best server, and computes how far each server is behind it. */
+/*
+ * Sorts the rows, finds the row of the server with the newest data (planner->best), and computes how far each server is
+ * behind that server.
+ */
 static void finish_rows(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
@@ -252,8 +255,9 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 	if (!server || !cluster_state_wants(state, server))
 		return false;
 	/*
-	 * With OrderedReady, missing pods start one at a time after the recovery, so a server without a pod would start
-	 * alone. It could then elect itself only if it is the only voter.
+	 * With OrderedReady, Kubernetes creates missing pods one at a time after the recovery. A server without a pod
+	 * therefore starts without the other missing servers. It can elect itself as a second leader only if it is the
+	 * only voter.
 	 */
 	if (!server->has_pod)
 		return planner->recovery->quorum.voters == 1 && state->claims_known &&
@@ -263,8 +267,8 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 }
 
 /*
- * Refuses if the voters that Kubernetes is about to start would elect a second leader. --force does not override this
- * check.
+ * Refuses the recovery if Kubernetes is about to restart enough of the old voters to form a quorum. Those voters would
+ * elect their own leader, in addition to the leader of the recovered cluster. --force does not override this check.
  */
 static bool refuse_second_leader(struct recovery_planner *planner)
 {
@@ -306,8 +310,9 @@ static void count_quorum(struct recovery_planner *planner)
 }
 
 /*
- * Returns whether the row could be part of a quorum. This includes servers of this cluster that are not known as peers,
- * because the best server's peer set may be missing a peer that the other servers still have.
+ * Returns whether the server in this row of the plan could be part of a quorum. This is true for every peer of the best
+ * server (planner->best), and also for every other server of this cluster. The best server's peer set might lack a peer
+ * that the other servers still list.
  */
 static bool may_count(const struct recovery_server *row)
 {
@@ -351,9 +356,11 @@ static void object_to_haste(struct recovery_planner *planner)
 }
 
 /*
- * Adds an objection to the recovery if a scaled-down server may have newer data. If its removal from Raft was never
- * committed, that server may have been the leader afterward. Only the best server's commit index and gossip members can
- * rule this out, and a restart of the best server erases both.
+ * Adds an objection (a refusal that --force overrides) if a server that was removed by a scale-down might have newer
+ * data. If the removal from Raft was never committed, that server could have been the leader afterward.
+ *
+ * Only the commit index and the member list of planner->best can rule this out. Both are lost in a restart, so the
+ * objection is added if planner->best might have restarted.
  */
 static void object_to_scaled_away(struct recovery_planner *planner)
 {
@@ -450,10 +457,12 @@ static bool has_unknown_log(const struct recovery *recovery, const struct recove
 }
 
 /*
- * A server that does not report its log may have the newest data. This includes a non-voter, which may have entries
- * that the surviving voters are missing. If it is the only server with an unknown log, the non-voter and the best
- * server become the two voters, and the newer log wins the election. If several logs are unknown, non-voters are
- * excluded, because non-voters that are far behind could outvote the best server.
+ * A server that does not report its Raft log may have the newest data. This is true even for a non-voter, which can
+ * have entries that the surviving voters are missing.
+ *
+ * A non-voter counts only if it is the only server with an unknown log. It then becomes a voter together with the best
+ * server, and the server with the newer log wins the election. If several logs are unknown, non-voters do not count,
+ * because several non-voters that are far behind could outvote the best server.
  */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -467,11 +476,12 @@ bool recovery_may_be_newest(const struct recovery *recovery, const struct recove
 }
 
 /*
- * Returns whether the server is a voter in peers.json. A server with a shorter log than the best server starts as a
- * non-voter, and is promoted later.
+ * Returns whether peers.json lists the server as a voter. A server whose Raft log is shorter than that of
+ * recovery->best starts as a non-voter, and is promoted later.
  *
- * A voter whose log is unknown may have newer data than the best server. If there is such a voter, even the servers
- * that are level with the best server start as non-voters, so that they cannot outvote it.
+ * A server whose log is unknown may have newer data than recovery->best (see recovery_may_be_newest). In that case,
+ * even the servers whose logs are as new as that of recovery->best start as non-voters. Otherwise, they could outvote
+ * the server with the unknown log.
  */
 static bool votes_at_once(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -504,7 +514,7 @@ static char *peers_json(const struct recovery *recovery)
 	return json_text_take(peers);
 }
 
-/* ------------------------------------------- a leader: what an interrupted recovery has left to do */
+/* ------------------------------- finishing an interrupted recovery when the cluster has a leader */
 
 /* Returns a server that is the leader or has recently heard from a leader, or NULL. */
 static const struct server *find_led(const struct cluster_state *state)
@@ -537,10 +547,12 @@ static bool has_waiting_peers(const struct recovery_planner *planner)
 }
 
 /*
- * Returns whether the server needs a peers.json with the leader's peers. A recovery with peers.json changes the peers
- * without writing a Raft log entry. If a server missed the recovery but its log is up to date, the leader therefore
- * never sends it the new peers. The server's log must be a prefix of the leader's log, because a server that starts
- * with a peers.json treats its whole log as committed.
+ * Returns whether the server has different Raft peers than the leader, and needs a peers.json to correct them. This
+ * happens if the server missed a recovery. A recovery with peers.json changes the peers without writing a Raft log
+ * entry, so the leader never sends the new peers to a server whose log is up to date.
+ *
+ * Returns true only if the server's log is a prefix of the leader's log, because a server that starts with a peers.json
+ * treats its whole log as committed.
  */
 static bool differs(const struct recovery_planner *planner, const struct server *leader, const struct server *server)
 {
@@ -555,8 +567,8 @@ static bool differs(const struct recovery_planner *planner, const struct server 
 }
 
 /*
- * Returns the names of the servers that need the leader's peers, or NULL if there are none. The caller frees the
- * string.
+ * Returns the names of the servers whose Raft peer set must be replaced with the leader's (see differs), or NULL if
+ * there are none. The caller frees the string.
  */
 static char *names_that_differ(const struct recovery_planner *planner, const struct server *leader)
 {
@@ -569,7 +581,10 @@ static char *names_that_differ(const struct recovery_planner *planner, const str
 	return names.count > 0 ? list_names(&names) : NULL;
 }
 
-/* Returns whether a quorum remains while the servers that need the leader's peers are restarted. */
+/*
+ * Returns whether the cluster keeps its quorum during the restart of the servers whose list of Raft peers differs from
+ * the leader's list.
+ */
 static bool stands_without(const struct recovery_planner *planner, const struct server *leader)
 {
 	const struct cluster_state *state = planner->state;
@@ -619,7 +634,10 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 		recovery->servers[i].differs = differs(planner, leader, recovery->servers[i].server);
 	if (!differing)
 		return;
-	/* The difference may be temporary, because the leader may be about to send its peers. */
+	/*
+	 * The peer lists might differ only briefly, because the leader might be about to replicate its list to the
+	 * other servers.
+	 */
 	recovery->is_transient = true;
 	recovery->peers_json = peers_of(&leader->view);
 	strv_addf(&recovery->notes, "the list of Raft peers on %s differs from the list on the leader %s", differing,
@@ -693,8 +711,9 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 }
 
 /*
- * If the cluster has or may have a leader, completes the plan (as a refusal or as RECOVERY_TIDY) and returns true.
- * `force` allows restarts that leave the cluster briefly without a leader.
+ * Handles a cluster that has, or may have, a leader. In that case, the function either refuses the recovery or plans to
+ * finish an earlier one (RECOVERY_TIDY), and returns true. Otherwise it returns false. `force` allows restarts that
+ * briefly leave the cluster without a leader.
  */
 static bool ends_with_leader(struct recovery_planner *planner, bool force)
 {
@@ -717,9 +736,10 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 /* --------------------------------------------------------------------------------------- all together */
 
 /*
- * Refuses if a required server is beyond the StatefulSet's replica count. With OrderedReady, its pod keeps running
- * until the pods with lower ordinals are ready, which happens when the cluster has a leader again. Kubernetes would
- * then stop the pod, possibly before another server has become a voter.
+ * Refuses the recovery if it needs the data of a server that Kubernetes is waiting to remove after a scale-down. With
+ * the OrderedReady policy, that server's pod keeps running only until the pods with lower ordinals are ready. Those
+ * pods become ready as soon as the recovery restores a leader. Kubernetes would then stop the server, possibly before
+ * another server has become a voter.
  */
 static bool refuse_unwanted(struct recovery_planner *planner)
 {
@@ -822,7 +842,7 @@ static bool is_discarded(const struct recovery_server *row)
 	return row->role != ROLE_REMAINS && row->role != ROLE_EMPTY && row->role != ROLE_GONE;
 }
 
-/* Returns whether plan b discards the data of every server whose data plan a discards. */
+/* Returns whether every server that loses its data in plan `a` also loses its data in plan `b`. */
 static bool discards_no_more(const struct recovery *a, const struct recovery *b)
 {
 	for (size_t i = 0; i < a->count; i++) {

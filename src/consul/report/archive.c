@@ -12,7 +12,7 @@
 #include "util/yaml.h"
 
 enum {
-	NAME_MAX_BYTES = 90, /* Two names of this length and the top directory fit in a tar header. */
+	NAME_MAX_BYTES = 90, /* With this limit, the path TOP/servers/SERVER/FILE fits in a tar header. */
 	BLOCK = 512,
 	GZIP_WINDOW = 15 + 16,
 	GZIP_MEMORY = 8,

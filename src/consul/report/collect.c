@@ -65,7 +65,10 @@ static void find_pods(const struct collect_run *run, const struct kind *kind, st
 			strv_add(names, run->state->servers[i].name);
 }
 
-/* Adds the strings found at `paths`, starting from every nested value in `json`. */
+/*
+ * Searches `json` recursively. Looks up each of the `paths` relative to every nested value, and adds the non-empty
+ * strings that it finds to `names`, without duplicates.
+ */
 static void find_strings(const cJSON *json, const char *const *paths, struct strv *names)
 {
 	for (const char *const *path = paths; *path; path++)
@@ -215,7 +218,7 @@ static void keep(struct collect_run *run, size_t index, const cJSON *object)
 	for (const cJSON *item = object->child; item; item = item->next)
 		if (item->string)
 			json_set(copy, item->string, cJSON_Duplicate(item, true));
-	/* A node's list of images would reveal other users' applications. */
+	/* Remove a Kubernetes node's list of images, because the list would reveal other users' applications. */
 	cJSON_DeleteItemFromObjectCaseSensitive(json_member(copy, "status"), "images");
 	if (index != KIND_EVENTS)
 		redactor_add_name(&run->archive->redactor, json_string_at(copy, "metadata.name"));
@@ -337,7 +340,7 @@ int report_collect_objects(struct report_archive *archive, const struct consul_c
 	return status;
 }
 
-/* ------------------------------------ the servers' answers and logs; no question reads Consul's data */
+/* ------------------------- the servers' responses and logs; no query reads the data stored in Consul */
 
 /* A server without a leader delays its response to some queries for 7 seconds. */
 #define ANSWER_MS ((int64_t)15 * 1000)

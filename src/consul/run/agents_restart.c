@@ -21,8 +21,8 @@
 #define GRACE_MS ((int64_t)60 * 1000)
 
 /*
- * The restart waits this long after an agent is back. If the old agent stopped without leaving, the catalog shows its
- * old services until the new agent has synchronized.
+ * After an agent is back, the restart waits this long for the catalog to become current. If the old agent stopped
+ * without leaving the cluster, the catalog still shows its services until the new agent has synchronized.
  */
 #define SETTLE_MS ((int64_t)5000)
 
@@ -115,8 +115,8 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	struct kube_pod_test test;
 
 	/*
-	 * If the template is not recognized as an agent's, the inventory would ignore the new pods, and the restart
-	 * could not detect that they are broken.
+	 * Refuse if the pod template has no recognizable client agent. The inventory would ignore pods from such a
+	 * template, so the restart could not detect whether the new pods are broken.
 	 */
 	if (!collect_classify(template, &component))
 		return refuse(workload, "found no client agent in the current pod template", err);
@@ -251,14 +251,14 @@ struct rollout {
 	const struct agents_restart_options *options;
 	struct poller poller;
 	const struct agent_step *current; /* The step whose pod was deleted and is not yet back. */
-	int64_t settled_ms;               /* When the agent is assumed to be synchronized. 0 until it is back. */
+	int64_t settled_ms;               /* When the new agent counts as synchronized. 0 until it is up. */
 	bool waits_for_services;
 	bool has_warned;
 };
 
 /*
- * Saves the awaited services in the DaemonSet's annotation. A failed patch causes only a warning, because the
- * annotation is needed only to resume after an interruption.
+ * Saves the list of services that must register again (restart->awaited) in an annotation on the DaemonSet. A failed
+ * patch causes only a warning, because the annotation is needed only to resume after an interruption.
  */
 static int record_awaited(struct rollout *rollout, struct err *err)
 {
@@ -304,7 +304,10 @@ static int read_node(const struct agents_restart *restart, const char *node, boo
 	return read_nodes(restart, &(struct node_query){ &node, &ret_registrations, 1, wants_locks }, err);
 }
 
-/* Checks the awaited services, and sets *ret_reason if one of them is not yet healthy in the catalog. */
+/*
+ * Checks the services that must register again after an agent's restart (restart->awaited). Sets *ret_reason if one of
+ * them is not yet healthy in the catalog.
+ */
 static int check_services(struct rollout *rollout, char **ret_reason, struct err *err)
 {
 	const cJSON *node;
@@ -394,8 +397,8 @@ static char *current_wait(struct rollout *rollout)
 }
 
 /*
- * Stops waiting for the current step if its node no longer gets an agent pod, because that node's services cannot come
- * back.
+ * Stops waiting for the current step if the DaemonSet no longer schedules an agent pod on the step's node. Without an
+ * agent, that node's services cannot register again.
  */
 static int drop_obsolete_step(struct rollout *rollout, struct err *err)
 {
@@ -480,7 +483,10 @@ int agents_restart_run(struct agents_restart *restart, const struct agents_resta
 	_cleanup_json_ cJSON *daemon_set = NULL;
 	int status;
 
-	/* Another run may have changed the annotation before this run acquired the Lease. */
+	/*
+	 * Read the awaited-services annotation again, because another run may have changed it before this run acquired
+	 * the Lease.
+	 */
 	if (kube_get_optional(restart->cluster->client, restart->record_path,
 	                      cluster_deadline(restart->cluster, READ_MS), &daemon_set, err) < 0)
 		return -1;

@@ -174,8 +174,9 @@ static int delete_unchanged(const struct batch *batch, struct err *err)
 }
 
 /*
- * Removes virtual nodes. Each node is read first, because a node's ModifyIndex does not change when a service is added,
- * so compare-and-set alone would not detect a new service.
+ * Removes virtual nodes, which are catalog nodes without a Consul agent. Each node is read first, to check that it has
+ * no services. Compare-and-set alone would not detect a new service, because adding a service does not change the
+ * node's ModifyIndex.
  */
 static int remove_nodes(struct batch *batch, struct err *err)
 {
@@ -290,8 +291,8 @@ static bool is_at_agent(const struct catalog_entry *entry)
 }
 
 /*
- * Returns whether two entries can be removed in the same batch. A sidecar and its service cannot, because the agent
- * removes the sidecar together with the service.
+ * Returns whether two entries can be removed in the same batch. A sidecar and its service must be in separate batches,
+ * because removing the service through its agent also removes the sidecar.
  */
 static bool go_together(const struct catalog_entry *first, const struct catalog_entry *other)
 {

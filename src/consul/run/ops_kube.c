@@ -28,8 +28,8 @@
  */
 #define LEAVE_MS ((int64_t)3000)
 /*
- * Kubelets cache the ConfigMaps that their pods mount, and learn about changes through watches, as they do for new
- * pods. A pod that is created this long after a change gets the new content.
+ * This is how long to wait after changing a ConfigMap, so that a pod that is created afterward gets the new content.
+ * The wait is needed because kubelets cache mounted ConfigMaps, and learn about changes asynchronously through watches.
  */
 #define CONFIG_SPREADS_MS ((int64_t)3000)
 
@@ -161,9 +161,11 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 }
 
 /*
- * Sets bootstrap_expect with the field manager of `deploy`, so that a later `deploy` owns the field. The apply is
- * forced if a GitOps tool syncs the manifests rendered by `deploy`. Such a tool owns both this field and the replicas,
- * and the plan has already warned that the tool will revert the change.
+ * Sets bootstrap_expect. The apply uses the same field manager as `deploy`, so that a later `deploy` can change the
+ * field without a conflict.
+ *
+ * If a GitOps tool syncs the manifests rendered by `deploy`, that tool owns both this field and the replicas, so the
+ * apply is forced. The plan has already warned that the tool will revert the change.
  */
 static int ops_set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {

@@ -9,7 +9,10 @@
 #include "util/str.h"
 
 #define REQUEST_MS ((int64_t)10 * 1000)
-/* Restoring takes two patches. The other attempts allow for conflicts with Kubernetes' updates of the status. */
+/*
+ * This limits the attempts to patch the StatefulSet. Restoring the partition takes two patches. The limit is higher
+ * because a patch can conflict with a status update by Kubernetes, and must then be repeated.
+ */
 #define PATCHES_MAX 10
 
 #define STRATEGY "f:updateStrategy"
@@ -29,8 +32,9 @@ static char *key_of(const cJSON *entry)
 }
 
 /*
- * Returns whether the key (see key_of) identifies one of the plugin's own managedFields entries. Earlier releases
- * overrode the partition with the field manager MANIFEST_MANAGED_BY.
+ * Returns whether the key (see key_of) identifies one of the plugin's own managedFields entries. The plugin overrides
+ * the partition as the field manager MANIFEST_STATE_MANAGER. MANIFEST_MANAGED_BY also matches, because earlier releases
+ * used that field manager.
  */
 static bool is_our_key(const char *key)
 {
@@ -38,8 +42,8 @@ static bool is_our_key(const char *key)
 }
 
 /*
- * Sets a field in the spec of a managedFields entry, or removes the field if `value` is NULL. Kubernetes drops an entry
- * that has no fields.
+ * Sets `field` under "f:spec" in a managedFields entry, or removes it if `value` is NULL. An empty "f:spec" is removed
+ * too, so that Kubernetes drops the entry if it owns no other fields.
  */
 static void set_field(cJSON *entry, const char *field, cJSON *value)
 {
@@ -56,8 +60,9 @@ static void set_field(cJSON *entry, const char *field, cJSON *value)
 }
 
 /*
- * Returns whether the managedFields entry's operation is Update. give_replicas removes the replicas field only from
- * such entries, because an Apply entry reflects its manager's own configuration.
+ * Returns whether the operation of the managedFields entry is Update. give_replicas removes the replicas field only
+ * from such entries. It does not remove the field from an Apply entry, because that entry lists the fields in the
+ * configuration that its manager applied.
  */
 static bool is_update(const cJSON *entry)
 {
@@ -79,9 +84,10 @@ static void give_replicas(cJSON *entries, const struct owner *owner)
 }
 
 /*
- * Edits the managedFields `entries` so that updateStrategy belongs to its earlier field managers again, and no longer
- * to the plugin. `managers` comes from the annotation OWNER_ANNOTATION_HELD, and is NULL if someone has set a different
- * partition since the annotation was written.
+ * Edits the managedFields `entries` to return the ownership of updateStrategy from the plugin to the earlier field
+ * managers. `managers` lists those managers, and comes from the annotation OWNER_ANNOTATION_HELD. It is NULL if a user
+ * or tool has set a different partition since the annotation was written. In that case, only the plugin's ownership is
+ * removed.
  */
 static void give_strategy(cJSON *entries, const cJSON *managers)
 {
@@ -172,8 +178,8 @@ static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 }
 
 /*
- * The strategy and its managers are restored in two separate patches, in that order, because a patch makes the plugin
- * the manager of every field that it changes.
+ * Restoring takes two patches. The first restores the update strategy, which makes the plugin the field manager of the
+ * changed fields. The second edits managedFields to return those fields to their original managers.
  */
 cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)
 {

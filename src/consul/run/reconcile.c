@@ -19,15 +19,17 @@
 #define MEASURE_EVERY_MS ((int64_t)10 * 1000)
 /*
  * The run changes the cluster only if its last observation is at most this old. Steps with needs_no_quorum are exempt.
- * The limit must be below 12 seconds, because a server that has left Raft can be a voter again that soon if its
- * container restarts.
+ *
+ * The limit must be below 12 seconds. A server that has left Raft can become a voter again in as little as 12 seconds
+ * if its container restarts, and an older observation would not show that.
  */
 #define STALE_MS ((int64_t)10 * 1000)
 /* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
 #define BROKEN_MS ((int64_t)60 * 1000)
 /*
- * A rollout uses this limit instead of BROKEN_MS. It is shorter because the old pod template is known to work, so the
- * new one is the likely cause. Within this time, the kubelet has tried twice to pull the image.
+ * During a rollout, the run gives up if a pod appears broken for this long. This limit is shorter than BROKEN_MS,
+ * because the old pod template is known to work, so the new template is the likely cause. The time is long enough for
+ * the kubelet to try twice to pull the image.
  */
 #define BROKEN_ROLLOUT_MS ((int64_t)25 * 1000)
 /* A pod can need its whole grace period to stop, and the kubelet can need this much additional time. */
@@ -45,20 +47,20 @@ struct run {
 	const struct reconcile_options *options;
 	struct reconcile_result *result;
 	struct poller poller;
-	struct goal goal;          /* The goal, plus the kinds of steps that turned out to be impossible. */
+	struct goal goal;          /* A copy of the goal, which also records the steps that proved impossible. */
 	char *cannot_leave;        /* The storage for goal.cannot_leave. */
 	struct strv gone;          /* The storage for goal.gone. */
 	int64_t observed_ms;       /* When the last observation started. */
 	char *uid;                 /* The StatefulSet's UID in the first observation. */
 	int64_t expected_replicas; /* The last known replica count, or -1 if unknown. */
-	int64_t ordered_replicas;  /* The replica count of a scale request that may have taken effect, or -1. */
+	int64_t ordered_replicas;  /* The count in a scale request whose effect is not confirmed yet, or -1. */
 
 	/* These fields describe the step in progress, which is result->pending. */
 	int64_t begun_ms;
 	int64_t ordered_ms; /* When the step's request was last sent. */
 	bool conflicted;    /* That request failed with a conflict, and changed nothing. */
 	int conflicts;      /* The number of conflicts during this step. */
-	bool has_copied;    /* The registrations were copied, or their loss was accepted. */
+	bool has_copied;    /* The server's services and checks were copied, or the step continues without a copy. */
 	struct strv noted;  /* The errors of this step that were already reported. */
 
 	/* These fields describe what the run is waiting for. */
@@ -66,13 +68,13 @@ struct run {
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
-	int64_t unread_since_ms; /* When the run, with no steps left, began to wait for autopilot's settings. */
+	int64_t unread_since_ms; /* When the run finished its steps and began to wait for autopilot's settings. */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
 	struct catch_up {
 		uint64_t least_lag;  /* The smallest lag so far of the server that the run is waiting for. */
-		uint64_t most_bytes; /* The largest size of its Raft directory, or 0 if unknown. */
+		uint64_t most_bytes; /* The largest size so far of that server's Raft directory, or 0 if unknown. */
 		int64_t measured_ms;
 	} watch;
 };
@@ -406,19 +408,26 @@ static void finish_step(struct run *run)
 	}
 	notify(run, RECONCILE_DONE, run->result->pending->text);
 	run->result->steps++;
-	/* Only scaling and restarts extend the deadline, because other steps could repeat forever. */
+	/*
+	 * Only scaling and restart steps count as progress that extends the deadline. Other steps could repeat forever,
+	 * and the run would then never time out.
+	 */
 	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
 		note_progress(run);
 	drop_pending(run);
 }
 
-/* Ends the pending step if it has taken effect while the plan is waiting for something else. */
+/*
+ * While the plan is waiting, marks the pending step as finished if the last observation shows that the step has taken
+ * effect.
+ */
 static void finish_if_shown(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 	/*
-	 * Only the following kinds of steps can end while the plan is waiting. After any other step, the plan waits for
-	 * a server or PVC to appear or disappear, and that wait counts as part of the step.
+	 * Only the following kinds of steps can end while the plan is waiting. After any other step, the wait counts as
+	 * part of the step, so the step stays pending. For example, the plan may be waiting for a server or a PVC to
+	 * appear or disappear.
 	 */
 	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
 	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||
@@ -632,8 +641,9 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 }
 
 /*
- * Handles the planner's refusal to continue. Waits if the cause is temporary, such as an election or a restart. Once
- * the run has started a step, that step is probably the cause, so the wait may last as long as a step may take.
+ * Handles the planner's refusal to continue. Waits if the cause is temporary, such as an election or a restart. If the
+ * run has already started a step, that step probably caused the refusal, so the step's time limit also applies to this
+ * wait.
  */
 static int wait_to_pass(struct run *run, struct decision *decision, struct err *err)
 {
@@ -692,10 +702,10 @@ static int check_identity(struct run *run, struct err *err)
 }
 
 /*
- * Fails if the pod template or the update strategy has changed during a run that set the strategy to OnDelete. Such a
- * run replaces the pods itself, and has checked only the template that it is rolling out. With RollingUpdate,
- * Kubernetes would replace pods concurrently with the run, or, if a partition is set, recreate a deleted pod with the
- * old template.
+ * Fails if the pod template or the update strategy has changed since the run set the strategy to OnDelete. Such a run
+ * replaces the pods itself. The template must not change, because the run has checked only the template that it is
+ * rolling out. The strategy must not change, because with RollingUpdate, Kubernetes would replace pods at the same time
+ * as the run. With a partition, Kubernetes would also recreate a deleted pod with the old template.
  */
 static int check_revision(const struct run *run, struct err *err)
 {
@@ -763,8 +773,8 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 	}
 	plan_next(seen, &run->goal, decision);
 	/*
-	 * Before the start check, the planner had already chosen a new step. The previous step has therefore ended,
-	 * even if the planner now refuses to continue.
+	 * The first call to plan_next chose a new step, which shows that the previous step is over. End the previous
+	 * step even if the planner refuses to continue after the start check.
 	 */
 	if (decision->kind == DECISION_REFUSE)
 		finish_step(run);

@@ -109,9 +109,9 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 }
 
 /*
- * Deletes the copy of the server's registrations. If deleting its Secret is forbidden, tries to empty the Secret
- * instead. A failure to empty it is ignored. The expected cause is a missing write permission, and in that case this
- * run cannot have stored a copy in the Secret.
+ * Deletes the Secret that holds the saved copy of the server's registrations. If the deletion is forbidden, tries to
+ * empty the Secret instead. A failure to empty the Secret is ignored, because it usually means that the user cannot
+ * write the Secret. In that case, this run cannot have stored a copy there.
  */
 static int forget(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                   struct err *err)
@@ -231,8 +231,8 @@ int registration_files_save(struct consul_cluster *cluster, const struct cluster
 	if (server->registrations.copy_waits)
 		return 0;
 	/*
-	 * After a server has left the cluster, its container exits, and the files may be lost with the container. If
-	 * the files cannot be read, keep the earlier copy.
+	 * If the files cannot be read, keep the earlier copy. This can happen after the server has left the cluster,
+	 * because its container then exits, and the files can be lost with the container.
 	 */
 	if (read_files(cluster, server, &files, &failure) < 0)
 		return has_copy && failure.kind != ERR_INTERRUPTED ? 0 : err_move(err, &failure);

@@ -18,8 +18,8 @@ int state_annotation_set(struct kube_client *client, const char *path, const cha
 }
 
 /*
- * Returns a copy of `json` with only the state annotations and the JSON objects that enclose them, or NULL if it has no
- * such annotation.
+ * Returns a copy of `json` that contains only the annotations in which the plugin records its state, nested under their
+ * original keys. Returns NULL if `json` has no such annotation.
  */
 static cJSON *state_part(const cJSON *json)
 {

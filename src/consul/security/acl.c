@@ -21,8 +21,8 @@
  */
 enum { RESETS_MAX = 3 };
 /*
- * The plugin tries this many times to save a new management token if its Secret is changed concurrently, because the
- * token must not be lost.
+ * Saving a new management token fails with a conflict if another client changes the Secret at the same time. The token
+ * must not be lost, so the plugin tries up to this many times.
  */
 enum { KEEP_TRIES = 5 };
 
@@ -39,11 +39,11 @@ struct acl_setup {
 	cJSON *servers;     /* the Secret NAME-acl */
 	char *name;         /* the name of the Secret NAME-acl-bootstrap */
 	cJSON *secret;      /* the Secret NAME-acl-bootstrap */
-	struct err missing; /* the reason why that Secret could not be read */
+	struct err missing; /* why NAME-acl-bootstrap could not be read */
 	char *management;   /* the management token; secret, like `former` and `tokens` */
 	char *former;       /* the token in the Secret, if Consul generated a different token */
 	char *tokens[ACL_TOKENS];
-	char *chosen_path; /* the API path of the token that the bootstrap created */
+	char *chosen_path; /* the API path of the token that Consul generated during the bootstrap */
 	int64_t reset_index;
 	int resets;
 	bool *reset; /* points to the `reset` flag of acl_setup's caller; NULL if this run does not bootstrap */
@@ -89,8 +89,9 @@ static int acl_read_secret(struct acl_setup *setup, struct err *err)
 }
 
 /*
- * Loads the management token, which is the user's token or else the one in its Secret. If the Secret is missing or may
- * not be read, the error is saved in setup->missing, and is reported only if a later step needs the token.
+ * Loads the management token. Uses the token that the user passed, or else reads the token from the Secret. If the
+ * Secret does not exist or reading it is forbidden, the error is saved in setup->missing. That error is reported only
+ * if a later step needs the token.
  */
 static int read_management(struct acl_setup *setup, struct err *err)
 {
@@ -263,9 +264,9 @@ static int read_and_store(struct acl_setup *setup, struct err *err)
 }
 
 /*
- * Writes the same recovery token to both Secrets, and stores it in setup->access. Creates the token if the cluster has
- * none. Does nothing if the Secret NAME-acl-bootstrap cannot be read. Fails only if it is interrupted. Other failures
- * are reported as progress messages.
+ * Writes the same recovery token to the Secrets NAME-acl and NAME-acl-bootstrap, and stores it in setup->access.
+ * Creates the token if the cluster has none. Does nothing if NAME-acl-bootstrap cannot be read. Fails only if it is
+ * interrupted. Other failures are reported as progress messages.
  */
 static int acl_store_recovery(struct acl_setup *setup, struct err *err)
 {
@@ -312,7 +313,10 @@ static int ask_leader(struct acl_setup *setup, const struct server *server, stru
 	return 0;
 }
 
-/* All requests are sent to the leader, because the ACL bootstrap is reset by writing a file on the leader. */
+/*
+ * Finds the leader. The ACL setup sends all requests to the leader, because resetting the ACL bootstrap requires
+ * writing a file on that server.
+ */
 static int find_leader(struct acl_setup *setup, struct err *err)
 {
 	const struct cluster_state *state = setup->state;
@@ -437,8 +441,8 @@ static bool is_lost(const struct agent_call *call)
 }
 
 /*
- * Bootstraps ACLs, and asks Consul to use the Secret's token as the management token. Before 1.15, Consul ignores that
- * request body and generates the token itself.
+ * Bootstraps ACLs. The request asks Consul to use the token from the Secret NAME-acl-bootstrap as the management token.
+ * Before version 1.15, Consul ignores the requested token and generates a different one.
  */
 static int bootstrap(struct acl_setup *setup, struct err *err)
 {
@@ -595,7 +599,10 @@ static int add_policy(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
-/* A policy is skipped if it does not exist, or if this token has no permission to read it. */
+/*
+ * Updates the policy if it still has the rules of an earlier release. Does nothing if the policy does not exist, or if
+ * the token in setup->management has no permission to read it.
+ */
 static int update_policy(struct acl_setup *setup, int which, struct err *err)
 {
 	_cleanup_free_ char *by_name = xasprintf("/v1/acl/policy/name/%s", acl_policy_name(which));
@@ -616,8 +623,8 @@ static int update_policy(struct acl_setup *setup, int which, struct err *err)
 }
 
 /*
- * Updates policies that have the rules of an earlier release. The servers work without this update, so a failure is
- * only reported. Fails only if it is interrupted.
+ * Updates the ACL policies that still have the rules from an earlier release of the plugin. The servers also work with
+ * the old rules, so a failed update only produces a message. The function fails only when interrupted.
  */
 static int update_policies(struct acl_setup *setup, struct err *err)
 {

@@ -241,9 +241,9 @@ static struct acl_step next_management(const struct acl_state *state)
 }
 
 /*
- * Finds the first token that Consul has not confirmed. Returns its index if it has not been checked yet, or -1 if
- * Consul does not know it. Returns ACL_TOKENS if Consul knows all tokens. The setup is then complete and needs no
- * management token, because tokens are created last.
+ * Returns the index of the next token to look up in Consul. Returns -1 if the first unconfirmed token was already
+ * looked up and Consul does not know it. Returns ACL_TOKENS if Consul knows all tokens. The setup is then complete,
+ * because tokens are created last, so no management token is needed.
  */
 static int next_to_ask(const struct acl_state *state)
 {

@@ -26,9 +26,9 @@ void acl_objects_release(struct acl_objects *objects)
 /* --------------------------------------------------------------------------------------------- reading */
 
 /*
- * Consul responds with "ACL not found" if a token was deleted after it was listed. That should be an empty result, not
- * an error. acl_get tolerates this response only if its `token` argument is set, so the caller's own token is passed
- * explicitly.
+ * A token can be deleted between listing and reading it. Consul then responds with "ACL not found", which this function
+ * treats as an empty result. acl_get accepts that response only if its `token` argument is not NULL. To read a token,
+ * the function therefore passes caller->access's token explicitly, although acl_get would use it by default.
  */
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                     struct err *err)
@@ -60,7 +60,10 @@ int acl_objects_add_policies(const struct acl_caller *caller, const cJSON *holde
 
 /* --------------------------------------------------------------------------------------------- writing */
 
-/* Returns a copy for Consul to create. Policies are linked by name, because their IDs can differ after a restore. */
+/*
+ * Returns a copy of the ACL object without its ID and hash, so that Consul can create it as a new object. The copy
+ * refers to policies only by name, because their IDs can differ after a restore.
+ */
 static cJSON *without_ids(const cJSON *object)
 {
 	cJSON *copy = cJSON_Duplicate(object, true), *link;

@@ -23,7 +23,7 @@ enum acl_response {
 	ACL_RESPONSE_UNKNOWN_TOKEN, /* 403 "ACL not found" */
 	ACL_RESPONSE_DENIED,        /* 403 "Permission denied" */
 	ACL_RESPONSE_OFF,           /* 401 "ACL support disabled": this server runs without ACLs */
-	ACL_RESPONSE_NOT_YET,       /* temporary: no leader, status 429 or 503, or servers without ACLs */
+	ACL_RESPONSE_NOT_YET,       /* temporary: no leader, status 429 or 503, or ACLs in "legacy mode" */
 	ACL_RESPONSE_TAKEN,         /* the token or policy already exists */
 	ACL_RESPONSE_BOOTSTRAPPED,  /* ACLs are already bootstrapped; a reset needs the index in the response */
 	ACL_RESPONSE_TOO_OLD,       /* 404: this Consul is older than 1.4, and does not have the API */
@@ -96,7 +96,7 @@ enum acl_step_kind {
 	ACL_STEP_ASK_MANAGEMENT,
 	ACL_STEP_BOOTSTRAP,
 	ACL_STEP_RESET,
-	ACL_STEP_RECREATE_TOKEN, /* use Consul's generated token to create the Secret's token, then delete the generated token */
+	ACL_STEP_RECREATE_TOKEN, /* recreate the Secret's token in Consul, then delete the temporary bootstrap token */
 	ACL_STEP_STORE, /* write the management token to its Secret, before any other step can fail */
 	ACL_STEP_ASK_POLICIES,
 	ACL_STEP_ADD_POLICY,

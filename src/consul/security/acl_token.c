@@ -128,8 +128,8 @@ int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **r
 }
 
 /*
- * Adds the link to the token, and returns true if it was missing. Policies and roles are linked by name, because their
- * IDs might have changed.
+ * Adds `link`, such as a policy or a role, to the token's list named `kind`. Returns true if the token did not have the
+ * link yet. Policies and roles are identified by name, because their IDs might have changed.
  */
 static bool add_link(cJSON *token, const char *kind, const cJSON *link)
 {

@@ -30,8 +30,8 @@ void auth_methods_release(struct auth_methods *methods)
 
 /*
  * Returns true if a login token or a workload uses the auth method with this name. For a workload of a Helm release,
- * any mention of the name in the pod template counts. This finds the method that mesh pods use: it appears in the
- * sidecar injector's arguments, although the injector itself logs in with a different method.
+ * any mention of the name in the pod template counts as a use. This rule is needed to find the auth method of the mesh
+ * pods. The sidecar injector's arguments name that method, but the injector itself logs in with a different one.
  */
 static bool is_in_use(const struct auth_methods_request *request, const char *name)
 {
@@ -89,8 +89,8 @@ static bool is_needed_rule(const struct auth_methods_request *request, const str
 }
 
 /*
- * Returns true for a role that logins need and that is missing from the snapshot. A role is needed if a preserved
- * binding rule names it, or if a current login token has it. The tokens are checked too because a binding rule can
+ * Returns true if logins need the role and the snapshot does not contain it. A role is needed if a preserved binding
+ * rule names it, or if a current login token has it. Checking the rules alone is not enough, because a binding rule can
  * build a role's name from variables.
  */
 static bool is_needed_role(const struct auth_methods_request *request, const struct auth_methods *methods,
@@ -292,7 +292,10 @@ static int repair_method(const struct acl_caller *caller, struct auth_methods *m
 	return 0;
 }
 
-/* Step 0 writes the missing objects, and each further step repairs one method. */
+/*
+ * Performs one step of the repair. Step 0 writes back the objects that the snapshot lacks. Step N repairs the auth
+ * method methods->names.items[N - 1].
+ */
 static int take_step(const struct acl_caller *caller, struct auth_methods *methods, size_t step,
                      const struct progress *progress, struct err *err)
 {

@@ -361,8 +361,9 @@ static int check_lifetime(const X509 *certificate, int64_t now_s, struct err *er
 }
 
 /*
- * Only the result 1 from X509_check_ca and X509_check_purpose is accepted. Other nonzero results indicate old
- * certificates without basicConstraints.
+ * Checks that the certificate can be used as a CA. X509_check_ca and X509_check_purpose must return exactly 1. They
+ * return other nonzero values for legacy certificates without the basicConstraints extension, which this function
+ * rejects.
  */
 static int check_authority(X509 *certificate, int64_t now_s, struct err *err)
 {
@@ -402,7 +403,8 @@ static int read_key(X509 *certificate, const char *key_pem, const char *certific
 }
 
 /*
- * Signs a test certificate and verifies it. This detects further problems, such as name constraints or an unusual name.
+ * Tests the CA by signing a certificate and verifying it. This finds problems that check_authority misses, such as name
+ * constraints or an unusual name in the CA.
  */
 static int try_authority(const struct key_pair *authority, int64_t now_s, struct err *err)
 {

@@ -47,9 +47,10 @@ static void advise_restart(struct command_target target, const struct progress *
 /* ---------------------------------------------------------------------------------------------- gossip */
 
 /*
- * Tells every server twice to join the agent. The agent still gossips that the servers have left. Gossip messages are
- * ordered by Lamport time, and that message is newer than the clocks of the restarted servers. The first join advances
- * each server's clock, so that the second join is new enough to override the message.
+ * Tells every server to join the agent, twice. One join is not enough, because the agent still gossips that the servers
+ * have left. Gossip orders messages by a logical clock (Lamport time). The clocks of the restarted servers are behind,
+ * so the old "left" message counts as newer than their first join. That join advances each server's clock, so the
+ * second join overrides the message.
  */
 static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
                     struct err *err)
@@ -77,9 +78,9 @@ static int gossip_host_port(const cJSON *pod)
 }
 
 /*
- * Returns true if the member list in `view` contains the pod's agent. With host ports, agents advertise their node's
- * address, which a server or a former agent on that node can also have. The member must then also be an alive client
- * agent.
+ * Returns true if the member list in `view` contains the pod's agent. The agent is normally found by its pod IP. An
+ * agent with a host port advertises its node's IP address instead. A server or a former agent on that node can have the
+ * same address, so in that case only an alive client agent counts as a match.
  */
 static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 {
@@ -93,8 +94,8 @@ static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 }
 
 /*
- * Makes the servers join one client agent that the leader does not list. One is enough, because the agents still know
- * each other.
+ * Makes the servers join one client agent that is missing from the leader's member list. One agent is enough, because
+ * the agents still know each other, so the servers learn about the other agents through gossip.
  */
 static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
@@ -142,8 +143,9 @@ int client_agents_join(struct consul_cluster *cluster, const struct progress *pr
 /* ---------------------------------------------------------------------------------------- certificates */
 
 /*
- * The script's arguments are certificates, which are not secret. An agent that gets its certificate from the servers
- * has no tls.crt.
+ * This script sends SIGHUP to the agent if its mounted files are up to date, and exits with 3 if they are not. $1 is
+ * the expected ca.crt, and $2 is the expected tls.crt. Certificates are not secret, so they can be passed as arguments.
+ * tls.crt is compared only if it exists, because an agent that gets its certificate from the servers has no such file.
  */
 static const char reload_script[] = "cd /consul/tls && [ \"$(cat /proc/1/comm)\" = consul ] || exit 1\n"
                                     "has() { [ \"$(cat \"$1\")\" = \"$(printf %s \"$2\")\" ]; }\n"
@@ -191,8 +193,8 @@ static int find_agents(struct reload *reload, struct err *err)
 }
 
 /*
- * Annotates the pod, which makes the kubelet update the mounted files sooner. Without permission to patch pods, the
- * update only takes longer.
+ * Annotates the pod, which makes the kubelet update the mounted files sooner. A failed patch, for example for lack of
+ * permission, is ignored, because the kubelet still updates the files later.
  */
 static int hurry(struct reload *reload, const char *pod, struct err *err)
 {
@@ -221,7 +223,10 @@ static int take_result(struct reload *reload, struct kube_exec *exec, bool is_la
 		reload->done += exec->exit_code == 0;
 		return 0;
 	}
-	/* After a transient error, such as an unreachable node, a pod is retried only once. */
+	/*
+	 * Retry a pod that still has the old files. After a transient error, such as an unreachable node, retry only if
+	 * this was the pod's first attempt.
+	 */
 	if (!is_last && (exec->exit_code == EXIT_OLD_FILES ||
 	                 (err_is_transient(&exec->err) && !strv_contains(&reload->hurried, exec->pod)))) {
 		strv_add(&reload->waiting, exec->pod);

@@ -18,8 +18,9 @@ static int64_t request_deadline(void)
 }
 
 /*
- * Writes the bundle to one client's Secret. If someone else has edited the CA in that Secret, its certificates are kept
- * too. The patch then uses a separate field manager, so that later runs still recognize the CA as edited.
+ * Writes the CA bundle to one client's Secret. The bundle normally replaces the CA in the Secret. If another user or
+ * tool has edited that CA, the bundle is added to the existing certificates instead. In that case, the patch uses a
+ * different field manager name, so that later runs still recognize the CA as edited.
  */
 static int publish(struct kube_client *client, const cJSON *secret, const char *bundle, const struct progress *progress,
                    struct err *err)

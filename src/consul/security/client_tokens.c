@@ -76,8 +76,8 @@ static int read_rights(const struct acl_caller *caller, struct client_tokens *to
 }
 
 /*
- * Records whether the anonymous token has the policy that `client dns` attaches. No other permission of the anonymous
- * token is preserved across a restore.
+ * If the anonymous token has the policy that `client dns` attaches, adds an entry to `tokens`, so that the policy is
+ * attached again after the restore. The other permissions of the anonymous token are not preserved.
  */
 static int read_dns(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *tokens,
                     struct err *err)

@@ -105,7 +105,11 @@ static bool is_linked(const cJSON *tokens, const char *role)
 	return false;
 }
 
-/* After a reinstallation, all roles are kept, because a binding rule can refer to any role. */
+/*
+ * Saves the roles to write back after the restore, with their policies. Normally, these are only the roles of the
+ * preserved tokens. If the Helm release was reinstalled after the snapshot was taken, all roles are saved, because a
+ * binding rule of a preserved auth method can refer to any role.
+ */
 static int read_roles(const struct acl_caller *caller, struct owner_acls *acls, struct err *err)
 {
 	_cleanup_json_ cJSON *roles = NULL;
@@ -147,10 +151,11 @@ static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
 }
 
 /*
- * Returns true if the snapshot comes from another installation. The evidence is that `own`, the caller's token, is
- * missing from the snapshot. That is sufficient for a token from a Helm release's Secret, which is as old as the
- * installation. A token that the user passed (`is_given`) might simply be newer than the snapshot. In that case, all
- * current tokens except the anonymous token must be missing from the snapshot.
+ * Returns true if the snapshot comes from another installation of Consul. `own` is the token that the plugin is using.
+ *
+ * A token from a Helm release's Secret is as old as the installation, so the function returns true if the snapshot
+ * lacks that token. A token that the user passed (`is_given`) might simply be newer than the snapshot. In that case,
+ * the snapshot must also lack all other current tokens (`listed`), except the anonymous token.
  */
 static bool is_reinstalled(const struct saved_tokens *saved, const cJSON *own, const cJSON *listed, bool is_given)
 {
@@ -227,7 +232,8 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 
 /*
  * Bootstraps ACLs, and returns the new management token and its API path. If ACLs are already bootstrapped, writes the
- * reset file and fails with ERR_UNAVAILABLE, so that the caller retries.
+ * file acl-bootstrap-reset, which makes Consul accept another bootstrap. The function then fails with ERR_UNAVAILABLE,
+ * so that the caller retries.
  */
 static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **ret_path, struct err *err)
 {

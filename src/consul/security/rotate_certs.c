@@ -24,12 +24,12 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* This is the interval at which a server is told to reload. */
+/* While a server still presents the old certificate, the request to reload is repeated at this interval. */
 #define AGAIN_MS   ((int64_t)3000)
 #define REQUEST_MS ((int64_t)10000)
 /*
- * A reload reads files, and might wait for a lock. After this timeout, the request is repeated. The timeout must be
- * shorter than the Lease duration of 20 s.
+ * This is the timeout of one reload request, after which the request is repeated. A reload can be slow, because Consul
+ * reads files and might wait for a lock. The timeout must be shorter than the Lease duration of 20 s.
  */
 #define RELOAD_MS ((int64_t)10000)
 
@@ -143,7 +143,10 @@ static int find_key(const struct key_pair *stored, const struct certificate *is,
 	return err_hint(err, "pass both --tls-ca-cert and --tls-ca-key");
 }
 
-/* Checks that the key from the user matches the current CA. Otherwise, no server would trust the new certificates. */
+/*
+ * Checks that the key passed with --tls-ca-key-in-use belongs to the current CA. No server would trust certificates
+ * that are signed with a different key.
+ */
 static int check_key_in_use(const struct renew_state *state, const struct renew_order *order, struct err *err)
 {
 	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
@@ -178,8 +181,8 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 }
 
 /*
- * Fills the step with new values for NAME-tls: a bundle that combines `bundle` and `more`, and a certificate issued by
- * signer.
+ * Fills `step` with new values for the Secret NAME-tls. The new CA bundle contains the certificates of both `bundle`
+ * and `more`. The new server certificate is issued by `signer`.
  */
 static int make(enum renew_kind kind, const char *bundle, const char *more, const struct key_pair *signer,
                 const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
@@ -190,7 +193,10 @@ static int make(enum renew_kind kind, const char *bundle, const char *more, cons
 	return issue(signer, order, facts, &step->server, err);
 }
 
-/* If the user passed the next CA, its private key is not saved in the Secret. */
+/*
+ * Plans the step that writes the next CA to the Secret NAME-ca. A new CA is generated unless the user has passed one.
+ * For the user's CA, only the certificate is written, and not the private key.
+ */
 static int prepare(const struct renew_order *order, struct renew_step *step, struct err *err)
 {
 	const struct key_pair *given = order->request->authority;
@@ -234,9 +240,10 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 }
 
 /*
- * Continues a CA change. The bundle shows which CAs all servers trust once they have reloaded, and the server
- * certificate shows which step was performed last. A server must never present a certificate that any other server does
- * not trust.
+ * Chooses the next step of a CA change that is already in progress. The progress is derived from the Secret: the CA
+ * bundle shows which CAs the servers trust after a reload, and the issuer of the server certificate shows whether that
+ * certificate has been replaced. The steps are ordered so that no server ever presents a certificate that another
+ * server does not trust.
  */
 static int go_on(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                  struct renew_step *step, struct err *err)
@@ -245,8 +252,9 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	struct key_pair signer;
 
 	/*
-	 * Only `deploy` sets request->added, and it must not finish the CA change as a side effect. The user may have
-	 * paused that change because some clients do not have the next CA yet.
+	 * If request->added is set, the caller is `deploy`, because no other command sets it. `deploy` must not finish
+	 * the CA change as a side effect. The user might have paused the CA change because some clients do not have the
+	 * new CA yet.
 	 */
 	if (request->added) {
 		err_set(err, ERR_REFUSED, "a CA change is in progress");
@@ -293,8 +301,8 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 }
 
 /*
- * Returns true if the certificate in the Secret is recent and usable. Such a certificate from an interrupted run is
- * reused instead of being replaced.
+ * Returns true if the certificate in the Secret is usable and does not expire soon, and request->overwrites is not set.
+ * If an interrupted run has stored such a certificate, the servers load it, and no new certificate is issued.
  */
 static bool is_fresh(const struct renew_state *state, const struct facts *facts, const struct renew_order *order)
 {
@@ -477,7 +485,7 @@ static int late(const struct run *run, size_t server, const struct err *cause, s
 	    err, "the kubelet updates the files in the pods within two minutes; run this command again to continue");
 }
 
-/* Tells the server to reload until it presents the certificate. */
+/* Repeatedly tells the server to reload its files, until it presents the certificate with this fingerprint. */
 static int settle_one(const struct run *run, size_t server, const char *fingerprint, struct err *err)
 {
 	const struct renew_ops *ops = run->ops;
@@ -506,8 +514,8 @@ static int settle_one(const struct run *run, size_t server, const char *fingerpr
 }
 
 /*
- * The servers reload one at a time. If a server does not present the certificate, the remaining servers are not
- * changed.
+ * Makes the servers reload their certificate files, one server at a time. If a server does not present the certificate
+ * with this fingerprint afterward, the function fails, and the remaining servers are not told to reload.
  */
 static int settle(const struct run *run, const char *fingerprint, struct err *err)
 {
@@ -611,7 +619,7 @@ struct kube_ops {
 	const struct progress *progress;
 	bool skips_config_map; /* the ConfigMap is missing, belongs to another tool, or cannot be read */
 	const struct renew_order *order;
-	char *clients_have, *agents_have; /* the bundle that this run last sent to the clients, and to the agents */
+	char *clients_have, *agents_have; /* the CA bundles that this run last sent to the clients and to the agents */
 	struct renew_result result;
 };
 
@@ -747,8 +755,8 @@ static bool needs_next(const struct kube_ops *ops, const char *published, const 
 }
 
 /*
- * Writes the bundle to the ConfigMap NAME-ca. `next` is the new CA if the bundle contains it, and NULL otherwise. A
- * cluster created by an earlier release has no such ConfigMap until its next deploy.
+ * Writes the CA bundle to the ConfigMap NAME-ca. `next` is the new CA if the bundle contains it, and NULL otherwise. A
+ * missing ConfigMap is only reported, because the next deploy creates it.
  */
 static int publish_config_map(struct kube_ops *ops, const char *bundle, const char *next, struct err *err)
 {
@@ -787,7 +795,10 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, const ch
 	return 0;
 }
 
-/* Agents that get their certificates from the servers have no certificate in their Secret, and need no renewal here. */
+/*
+ * Issues a certificate from the new CA for the client agents, and stores it in the Secret NAME-agent. Does nothing if
+ * that Secret contains no certificate, because the agents then get their certificates from the servers.
+ */
 static int renew_agents(const struct kube_ops *ops, const struct key_pair *next, struct err *err)
 {
 	const struct renew_request *request = ops->order->request;

@@ -234,9 +234,9 @@ enum { LOOK_MS = 1000 };
  */
 enum { REQUEST_MS = 15000 };
 /*
- * This limits the wait for all servers to join the WAN pool. A server that left and then returned can already be a
- * voter while that pool still lists it as "left". The servers exchange their WAN member lists once a minute, so the
- * limit allows for two exchanges.
+ * This is the maximum time to wait for all servers to join the WAN pool. After a server leaves and returns, the WAN
+ * pool can still list it as "left", even if it is already a voter again. The servers exchange their WAN member lists
+ * once a minute, so this timeout allows for two exchanges.
  */
 enum { WAN_JOIN_MS = 130000 };
 /* A step is attempted at most this many times while the keyring does not show its effect. */
@@ -383,7 +383,10 @@ static const struct keyring_pool *incomplete_pool(const struct rotation *rotatio
 	return found;
 }
 
-/* Reads the keyring. If only the WAN pool lacks a server, waits up to WAN_JOIN_MS for that server to join. */
+/*
+ * Reads the keyring. If the LAN pools are complete but a server is missing from the WAN pool, waits up to WAN_JOIN_MS
+ * for that server to join.
+ */
 static int observe_ring(struct rotation *rotation, struct err *err)
 {
 	struct poller poller =
@@ -513,8 +516,9 @@ static int do_step(struct rotation *rotation, const struct keyring_step *step, s
 /* ---------------------------------------------------------------------------------------------- all */
 
 /*
- * Waits before a step is repeated because the keyring does not show its effect yet. `same` is the number of repetitions
- * so far.
+ * Pauses before a step is repeated. A step is repeated if the keyring does not show its effect yet. `same` is 0 for the
+ * first attempt, which needs no pause, and increases with each repetition. Fails if `same` reaches SAME_MAX or the time
+ * runs out.
  */
 static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 {
@@ -533,8 +537,8 @@ static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 }
 
 /*
- * Annotates the leftover PVCs, so that `scale` knows that they contain the old key. A failure does not stop the
- * rotation, because these PVCs are also reported to the user at the end.
+ * Annotates the PVCs that are left over from scaling down, so that `scale` knows that they contain the old gossip key.
+ * A failed annotation does not stop the rotation, because the user is also told about these PVCs at the end.
  */
 static int mark_leftovers(const struct rotation *rotation, struct err *err)
 {

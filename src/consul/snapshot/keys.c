@@ -10,7 +10,10 @@
 #include "util/clock.h"
 #include "util/json_stream.h"
 
-/* By default, Consul limits a transaction to 512 KiB. This limit is lower because the values are base64-encoded. */
+/*
+ * This limits the size of the data in one transaction. It is half of Consul's default limit of 512 KiB, because base64
+ * encoding makes the values larger.
+ */
 enum { TRANSACTION_BYTES = 256 * 1024 };
 
 static int compare_names(const void *a, const void *b)
@@ -228,9 +231,9 @@ static void cut_last_segment(char *prefix)
 }
 
 /*
- * Compares the keys under a prefix that Consul rejects in a URL. To get these keys, it lists the nearest parent prefix
- * that Consul accepts. If no parent can be listed completely, a key that appears to be missing may still exist. Such a
- * key is marked as rejected, and is not written.
+ * Compares the snapshot's keys with the live keys if Consul has rejected the URL that lists their prefix. The function
+ * lists the nearest parent prefix that Consul accepts instead. If no parent can be listed completely, a key that
+ * appears to be missing might still exist in Consul. Such a key is marked as rejected, so that it is not overwritten.
  */
 static int compare_by_parent(struct comparison *comparison, const struct agent_call *rejected, struct err *err)
 {
@@ -353,8 +356,8 @@ static char *transaction_of(const struct pending_key *batch, size_t count)
 }
 
 /*
- * Handles a transaction that Consul has rolled back. Consul's response lists each operation that failed. On success,
- * the function has set the status of at least one key.
+ * Sets the status of each key whose operation failed in a transaction that Consul has rolled back. Consul's response
+ * lists these operations. If this function returns 0, it has set the status of at least one key.
  */
 static int mark_failed(const struct pending_key *batch, size_t count, const struct agent_call *call, struct err *err)
 {
@@ -379,7 +382,10 @@ static int mark_failed(const struct pending_key *batch, size_t count, const stru
 	return 0;
 }
 
-/* Moves the keys that still need a write to the front, in their order, and returns their number. */
+/*
+ * Moves the keys that still need to be written to the front of the batch, without reordering them. Returns the number
+ * of those keys.
+ */
 static size_t keep_unwritten(struct pending_key *batch, size_t count)
 {
 	size_t kept = 0;

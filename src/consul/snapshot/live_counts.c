@@ -9,8 +9,8 @@
 #define GRACE_MS ((int64_t)10 * 1000)
 
 /*
- * The tokens come first, because that response also shows whether the caller has the required permissions. The longest
- * lists come last.
+ * These are the lists whose items are counted. The ACL tokens must come first, because live_counts_read uses the first
+ * response to check the caller's permissions. The longest lists come last.
  */
 static const struct {
 	enum snapshot_kind kind;

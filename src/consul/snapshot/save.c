@@ -55,7 +55,7 @@ struct save_run {
 	struct snapshot_check *check;
 	uint64_t bytes;       /* The number of bytes received in the current attempt. */
 	int64_t began_ms;     /* The start time of the current attempt. */
-	bool has_failed_here; /* Writing or verifying failed, so the other transport would not help. */
+	bool has_failed_here; /* Writing or verifying failed, so switching between tunnel and exec would not help. */
 	bool has_poured;      /* A sink or visitor has received data, so the transfer cannot be restarted. */
 };
 
@@ -104,7 +104,7 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 
 /*
  * Returns true if the server is known not to be the leader. A snapshot is taken from such a server only if no leader
- * responds. The server may still try to forward the request to a dead leader, and a stale read prevents that.
+ * responds. The request must then be a stale read, because the server might otherwise forward it to the dead leader.
  */
 static bool needs_stale_read(const struct server *server)
 {
@@ -189,8 +189,9 @@ static int run_command(struct save_run *run, struct pod_command *command, struct
 }
 
 /*
- * Downloads the snapshot through exec. The script's arguments are "token" if a token is sent on standard input, "stale"
- * for a stale read, and then the environment variables that the container is missing.
+ * Downloads the snapshot through exec. The script's first argument is the word "token" if an ACL token is sent on
+ * standard input. The word "stale" follows if a stale read is needed. The remaining arguments are the environment
+ * variables that the consul CLI needs and that the container does not set.
  */
 static int save_by_exec(struct save_run *run, struct err *err)
 {
@@ -211,9 +212,10 @@ static int save_by_exec(struct save_run *run, struct err *err)
 /* ------------------------------------------------------------------------------------------- both */
 
 /*
- * Returns true if exec may succeed after the tunnel has failed. This is the case if no tunnel could be opened, or if
- * the response did not come from Consul. It is also the case if no token was sent and the HTTP status is 400 to 403,
- * because the container may have its own token. Exec does not help after a timeout, or after any other error response.
+ * Returns true if it is worth trying exec after the download through the tunnel has failed. Exec can help if no tunnel
+ * could be opened, or if the response did not come from Consul. It can also help if no token was sent and the HTTP
+ * status is 400 to 403, because the container might have its own token. Exec does not help after a timeout, or after
+ * any other error response.
  */
 static bool exec_may_do_better(const struct save_run *run, const struct err *err, long http_status)
 {
@@ -351,7 +353,7 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 	return -1;
 }
 
-/* ------------------------------------------------------------------------------- a file in a container */
+/* ------------------------------------------------------------------------ copying a snapshot from a pod */
 
 int snapshot_copy(struct kube_client *client, struct pod_command *command, const struct snapshot_target *target,
                   int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err)

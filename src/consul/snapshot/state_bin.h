@@ -34,9 +34,12 @@ struct state_bin {
 	bool is_lost;
 	int type;                /* The type of the current record. */
 	uint64_t bytes;          /* The number of bytes read so far in the current record. */
-	/* The current record's kind: SNAPSHOT_NODES for any catalog registration, SNAPSHOT_KINDS if not counted. */
+	/*
+	 * The kind of the current record. All catalog registrations have the kind SNAPSHOT_NODES. The value
+	 * SNAPSHOT_KINDS means that records of this type are not counted.
+	 */
 	enum snapshot_kind kind;
-	uint64_t values;         /* The number of MessagePack values in the record that have not started yet. */
+	uint64_t values;         /* The number of MessagePack values still expected in the current record. */
 	uint64_t payload;        /* The number of unread payload bytes in the current value. */
 	unsigned char head[MSGPACK_HEAD_MAX];
 	size_t head_length;

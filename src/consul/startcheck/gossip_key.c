@@ -19,8 +19,9 @@ static const struct kube_env *find_variable(const struct kube_container *contain
 }
 
 /*
- * Reads the gossip key from the Secret. `variable` is the environment variable that refers to the key, or NULL if
- * `deploy` created the Secret.
+ * Reads the gossip key from the Secret `name`. `variable` is the container's environment variable that specifies which
+ * entry of the Secret holds the gossip key. If `deploy` created the Secret, `variable` is NULL, and the gossip key is
+ * read from the entry gossip.json.
  */
 static int read_key(const struct consul_cluster *cluster, const char *name, const struct kube_env *variable,
                     char **ret_key, struct err *err)

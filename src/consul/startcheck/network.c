@@ -31,9 +31,11 @@ cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *app
 }
 
 /*
- * Returns a server that joined although the policies deny its connections, which suggests that the policies are not
- * enforced. Returns NULL if there is none. The connections are checked again with the labels of the server's running
- * pod, because the policies may deny only the next pods, whose labels can differ.
+ * Returns a server that joined the cluster although the NetworkPolicies deny its connections, or NULL if there is none.
+ * Such a server suggests that the policies are not enforced.
+ *
+ * `denied` describes the servers' future pods, whose labels can differ from those of the running pods. The function
+ * therefore checks that the policies also deny the connections of the server's running pod.
  */
 static const struct server *find_witness(const struct network_check *check, const struct cluster_state *state,
                                          const struct denied_traffic *denied)
@@ -88,9 +90,9 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	text = denied_traffic_text(&denied);
 	names = shell_quote_all(&denied.policies);
 	/*
-	 * The blocker becomes a warning if a server has joined despite the policies, because they may then not be
-	 * enforced. This reasoning fails if the NetworkPolicy that `deploy` creates is missing: the servers may have
-	 * joined while that policy still allowed their connections.
+	 * If a server has joined despite the policies, the policies may not be enforced, so the blocker is only a
+	 * warning. Do not look for such a server if the NetworkPolicy that `deploy` creates is missing. The server may
+	 * have joined while that policy still existed and allowed its connections.
 	 */
 	witness = lacks_own ? NULL : find_witness(check, state, &denied);
 	if (witness)

@@ -20,8 +20,8 @@
 #define CANNOT_CHECK "cannot check whether new pods can start"
 
 /*
- * This struct holds the input of the checks. All pointers are borrowed. A list member points to the array of items, or
- * is NULL if the list was not read.
+ * This struct holds the input of the checks. All pointers are borrowed. A member such as `pods` or `nodes` points to
+ * the "items" array of a Kubernetes list, or is NULL if that list was not read.
  */
 struct start_input {
 	const struct kube_batch *batch; /* Contains the requests for the PersistentVolumes of the PVCs. */
@@ -128,7 +128,7 @@ static char *refusal_of_own_node(const struct start_input *input, const struct c
 	return rival ? xasprintf("also runs %s, which needs the same host ports", rival->name) : NULL;
 }
 
-/* Adds a blocker if the server's current node cannot run its next pod, and no other node can run it either. */
+/* Adds a blocker if the server's replacement pod can run neither on the current node nor on any other node. */
 static void check_server(const struct start_input *input, const struct server *server, struct cluster_state *state)
 {
 	const cJSON *spec = json_get(input->template, "spec"), *own = kube_find_named(input->nodes, node_of(server));
@@ -234,8 +234,8 @@ static struct start_blocker *add_limit(const struct kube_limit *limit, enum star
 }
 
 /*
- * Adds a blocker if the quota is too small for replacing the pods. Each old pod releases its share before the next pod
- * is created. Returns the usage after all pods are replaced.
+ * Adds a blocker if the quota is too small for replacing the pods. Each old pod is deleted before its replacement is
+ * created, so the two never count against the quota together. Returns the quota usage after all pods are replaced.
  */
 static double check_replacing(const struct start_input *input, const struct kube_limit *limit,
                               struct cluster_state *state)
@@ -435,8 +435,9 @@ static void check_policies(const struct kube_call *call, const struct start_inpu
 }
 
 /*
- * Fails if a request had a transient error, because skipping the check, as for a missing permission, could hide a
- * blocker. The request for the nodes is exempt, because in a large cluster it might time out on every attempt.
+ * Fails if a request had a transient error. After a missing permission, the affected check is skipped, but doing the
+ * same after a transient error could hide a reason why the pod cannot start. An error in the request for the nodes is
+ * ignored, because in a large cluster that request might time out on every attempt.
  */
 static int check_answered(const struct start_facts *facts, const struct kube_call *policies,
                           const struct kube_pod_test *test, const struct pod_references *needs, struct err *err)

@@ -63,7 +63,7 @@ struct volume_supply startcheck_supply(const struct start_facts *facts, const ch
 		supply.kind = SUPPLY_UNKNOWN_CLASS;
 	else if (supply.class && !kube_class_is_manual(supply.class))
 		supply.kind = SUPPLY_CREATED;
-	else if (supply.free_count >= count) /* Manually created volumes can name a class that has no StorageClass. */
+	else if (supply.free_count >= count) /* A manually created PV needs no StorageClass object. */
 		supply.kind = SUPPLY_FREE;
 	else if (lacks_class)
 		supply.kind = SUPPLY_NO_CLASS;
@@ -81,8 +81,9 @@ char *startcheck_quota_hint(const struct cluster_state *state, const char *quota
 }
 
 /*
- * Adds a blocker if the user cannot delete pods. If a PVC is deleted while its pod keeps running, the data is lost at
- * the pod's next restart.
+ * Adds a blocker if the user has no permission to delete pods. Replacing a volume requires deleting both the PVC and
+ * its pod. If only the PVC were deleted, the server would keep running, and would lose its data when its pod is next
+ * deleted.
  */
 static void check_right(const struct kube_call *review, struct cluster_state *state)
 {
@@ -122,8 +123,8 @@ static void check_supply(const struct start_facts *facts, const struct volume_su
 }
 
 /*
- * Returns whether the quota allows the PVCs to be replaced. Each old PVC releases its share before the next PVC is
- * created.
+ * Returns whether the quota allows the PVCs to be replaced. Only the difference between the old and new PVCs counts,
+ * because each old PVC is deleted before its replacement is created.
  */
 static bool has_room(const struct kube_limit *limit, const struct strv *claims, const cJSON *next,
                      const struct cluster_state *state)

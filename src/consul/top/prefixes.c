@@ -11,14 +11,14 @@
 enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
 
 /*
- * A node is kept if it holds at least 1/N of the bytes, where N is prefix_tree.parts. These are the usual and the
- * largest value of N.
+ * A node is kept if it holds at least 1/N of all bytes, where N is prefix_tree.parts. PARTS_USUAL is the default value
+ * of N, and PARTS_MAX is the largest.
  */
 enum { PARTS_USUAL = 1000, PARTS_MAX = 100000 };
 
 /*
- * If more nodes than this remain after pruning, the minimum size of a node is doubled by halving prefix_tree.parts (but
- * not below PARTS_USUAL).
+ * If more nodes than this remain after pruning, prefix_tree.parts is halved, which doubles the size that a node needs
+ * in order to be kept. prefix_tree.parts never drops below PARTS_USUAL.
  */
 enum { NODES_WANTED = 60000 };
 
@@ -51,7 +51,7 @@ struct prefix_tree {
 	struct open_prefix open[DEPTH_MAX + 1]; /* open[0] is the root */
 	size_t depth;
 	uint64_t bytes;
-	uint64_t parts; /* a node is kept if it has at least 1/parts of the bytes so far */
+	uint64_t parts; /* a node is kept if its size is at least bytes / parts */
 	size_t kept_since_pruning, prune_after;
 	bool is_unsorted;
 };
@@ -333,9 +333,15 @@ static int64_t largest_growth(const struct node *node)
 }
 
 struct selection {
-	/* a prefix becomes a row if its keys that are in no other row grew by more than this many bytes */
+	/*
+	 * A prefix gets its own row if its keys grew by more than this many bytes. Keys that are already counted in the
+	 * row of a longer prefix are excluded.
+	 */
 	int64_t row_above;
-	/* a segment that looks generated, such as a UUID, must grow by more than this to appear in a row */
+	/*
+	 * A key segment that looks generated, such as a UUID, appears in a row only if its keys grew by more than this
+	 * many bytes.
+	 */
 	int64_t generated_above;
 	struct buf path;
 	struct prefix_rows *rows;

@@ -89,7 +89,10 @@ void raft_files_decode(const char *text, struct raft_files *files)
 
 /* ------------------------------------------------------------------------------------------- measuring */
 
-/* Returns the pod in which the files are read, or NULL if there is none. */
+/*
+ * Returns the pod to use for reading the Raft files: the temporary pod if there is one, or else the server's own pod.
+ * Returns NULL if neither can be used.
+ */
 static const struct server *reader_of(const struct raft_files *files)
 {
 	if (files->pod.path)

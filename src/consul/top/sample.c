@@ -332,8 +332,9 @@ static int read_catalog_checks(struct sampler *sampler, struct err *err)
 /* ------------------------------------------------------------------------------------------ the sample */
 
 /*
- * Reads the agents' logs for the duration of the sample. Counting starts after `round_ms`, the duration of the previous
- * round of requests, because the streams need about that long to open.
+ * Streams the agents' logs for the duration of the sample. The streams take time to open, so the function waits before
+ * it starts counting log lines. It waits for `round_ms`, which is how long the previous requests to the agents took,
+ * but at least for LEAD_MS.
  */
 static int watch_logs(struct sampler *sampler, int64_t round_ms, struct err *err)
 {

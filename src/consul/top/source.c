@@ -82,8 +82,9 @@ static bool tolerates_a_failure(const struct cluster_state *state)
 }
 
 /*
- * The server's memory usage serves as an upper bound for the snapshot's size. The volume needs twice that much free
- * space, because a snapshot is written twice: by Raft, and as a temporary archive.
+ * The size of the snapshot is not known in advance, so the server's memory usage is used as an upper bound. The volume
+ * needs twice that much free space, because the snapshot is written twice: once by Raft, and once as a temporary
+ * archive.
  */
 const char *source_risk(const struct cluster_state *state, const struct raft_files *files)
 {

@@ -45,7 +45,10 @@ void space_release(struct space *space)
 	*space = (struct space){ 0 };
 }
 
-/* Returns measure->now while the first snapshot is read, and measure->before while the earlier snapshot is read. */
+/*
+ * Returns the part of `measure` that belongs to the snapshot being read. The newer snapshot is read first, into
+ * measure->now. The older snapshot, if there is one, is read second, into measure->before.
+ */
 static struct amount *side_of(const struct space *space, struct measure *measure)
 {
 	return space->has_first ? &measure->before : &measure->now;
@@ -71,8 +74,9 @@ static bool skip_text(struct msgpack *bytes, const char *text)
 }
 
 /*
- * Below its configured path, Vault stores a lease in sys/expire/id/ and a token in sys/token/id/. The other keys in
- * sys/expire/ and sys/token/ are indexes of those entries, so they add bytes but are not counted.
+ * Below its configured path, Vault stores leases in sys/expire/id/ and tokens in sys/token/id/. The other keys in
+ * sys/expire/ and sys/token/ are indexes of those entries. They add to the size, but not to the number of leases or
+ * tokens.
  */
 static void measure_vault(struct space *space, struct msgpack key, uint64_t bytes)
 {

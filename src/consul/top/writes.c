@@ -8,7 +8,10 @@
 
 enum { KEYS_MAX = 200000, KEY_BYTES_MAX = 256, SENDERS_MAX = 2000, CHECKS_MAX = 1000 };
 
-/* An idle cluster also writes: for example, it stores the agents' network coordinates every few seconds. */
+/*
+ * Below this many Raft entries per second, a cluster counts as idle. Even an idle cluster writes some entries. For
+ * example, it stores the agents' network coordinates every few seconds.
+ */
 #define NOTICEABLE_PER_S 2.0
 
 #define KV_PATH  "/v1/kv/"

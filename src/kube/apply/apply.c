@@ -11,7 +11,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* ----------------------------------------------------------- where objects belong, and what is there */
+/* ------------------------------------------------------- finding API paths, and reading live objects */
 
 /* These kinds need no API discovery request. known_kinds lists them in the order in which objects are applied. */
 struct known_kind {
@@ -64,8 +64,9 @@ static const struct known_kind *find_known(const char *group, const char *kind)
 }
 
 /*
- * Returns true if the API server can be assumed to serve this version of a known kind. Version v1 is always served, and
- * fix_budget_version has already chosen the version for PodDisruptionBudgets.
+ * Returns true if the API server can be assumed to serve this version of a known kind. This holds for version v1 of
+ * every known kind. It also holds for PodDisruptionBudgets, because fix_budget_version has already changed their
+ * version to one that is served.
  */
 static bool is_served(const struct known_kind *known, const char *api_version)
 {
@@ -202,8 +203,8 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 	object->rank = known ? 2 * (int)(known - known_kinds) : RANK_UNKNOWN;
 	replace_string(&object->resource, resource_name(group, kind, json_string_at(object->json, "metadata.name")));
 	/*
-	 * The kind Certificate is looked up even though it is known, because it exists only if cert-manager is
-	 * installed.
+	 * Certificate is in known_kinds, but is still looked up through API discovery. The API server has this kind
+	 * only if cert-manager is installed.
 	 */
 	if (known && (!is_served(known, api_version) || (client && str_equal(kind, "Certificate"))))
 		replace_string(&plural, NULL);
@@ -409,7 +410,7 @@ int apply_take_strategy(struct kube_client *client, struct apply_object *object,
 	return 0;
 }
 
-/* --------------------------------------------------------------------- sending, and what has changed */
+/* --------------------------------------------------------------------------------- lists of objects */
 
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json)
 {
@@ -701,8 +702,9 @@ static int patch_object(struct kube_client *client, struct apply_object *object,
 }
 
 /*
- * Runs a server-side dry run without the updateStrategy, and adds the strategy to the result afterwards. A real apply
- * first takes that field over from other field managers, but a dry run must not make that change.
+ * Runs a server-side dry run without the updateStrategy, and adds the strategy to the result afterward. Another field
+ * manager owns part of that field, so the API server could reject the new strategy. A real apply avoids this by first
+ * taking ownership of the field, but a dry run must not change the ownership.
  */
 static int try_without_strategy(struct kube_client *client, struct apply_object *object,
                                 const struct apply_options *options, cJSON **ret_after, struct err *err)

@@ -578,8 +578,9 @@ static bool needs_system_authorities(const struct kube_config *config)
 }
 
 /*
- * Returns the CAs for verifying an HTTPS proxy: the system CAs and the cluster's CAs. kubectl verifies the proxy with
- * only the cluster's CAs, so some kubeconfigs list the proxy's CA there.
+ * Returns the CAs for verifying an HTTPS proxy: the system CAs and the cluster's CAs. The cluster's CAs are included
+ * because kubectl verifies the proxy with only those CAs. Some kubeconfigs therefore list the proxy's CA among the
+ * cluster's CAs.
  */
 static char *proxy_authorities(const struct kube_config *config)
 {

@@ -18,8 +18,8 @@ void impersonation_release(struct impersonation *as)
 static int add_header(struct strv *lines, const char *name, const char *value, struct err *err)
 {
 	/*
-	 * libcurl would drop a blank header, and the request would then run with permissions other than the requested
-	 * ones.
+	 * libcurl omits a header whose value is blank. The request would then run with different permissions than the
+	 * user asked for.
 	 */
 	if (value[strspn(value, " ")] == '\0')
 		return err_set(err, ERR_CONFIG, "nothing to impersonate: the value of %s is blank", name);
@@ -30,8 +30,8 @@ static int add_header(struct strv *lines, const char *name, const char *value, s
 }
 
 /*
- * Returns the header name for an extra key. '%' and characters that are not allowed in a header name are encoded as
- * %xx.
+ * Returns the name of the Impersonate-Extra- header for `key`, as a new string. The character '%' and all characters
+ * that are not allowed in a header name are percent-encoded.
  */
 static char *escape_key(const char *key)
 {

@@ -22,8 +22,8 @@ static const struct {
 };
 
 /*
- * These constants specify how many of the first rows of `schemes` each source of a proxy URL accepts. The kubeconfig's
- * proxy-url does not support the last row, socks5h.
+ * Each constant is the number of rows of `schemes`, counted from the top, that one source of a proxy URL accepts. The
+ * environment variables accept all rows. The kubeconfig's proxy-url accepts all but the last row, socks5h.
  */
 #define SCHEMES_OF_PROXY_URL   3
 #define SCHEMES_OF_ENVIRONMENT ARRAY_SIZE(schemes)

@@ -292,7 +292,11 @@ int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_ho
 
 /* This struct tracks the renewals of a Lease that someone else holds. */
 struct watch {
-	/* Identifies the holder's renewal at the first read. "" if there was no holder, NULL before that read. */
+	/*
+	 * The Lease's holder, acquireTime and renewTime at the first read, joined into one string. A later difference
+	 * shows that the Lease was renewed or taken over. It is "" if there was no holder, and NULL before the first
+	 * read.
+	 */
 	char *seen;
 	int64_t since_ms;
 	int64_t quiet_ms;
@@ -542,9 +546,9 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 
 	assert(lease->acquired);
 	/*
-	 * A background renewal may already be in progress, and may time out because it had to wait for the user to log
-	 * in. Therefore, wait for that renewal first, and then start another if one is still due. loop_run needs no
-	 * deadline, because each request has its own timeout.
+	 * If a background renewal is in progress, wait for it, and then start another renewal if one is still due. The
+	 * second attempt is needed because the background renewal can time out while it waits for the user to log in.
+	 * loop_run needs no deadline, because each request has its own timeout.
 	 */
 	for (int tries = lease->is_renewing ? 2 : 1; tries > 0; tries--) {
 		renew_if_due(lease, deadline_ms);

@@ -98,8 +98,8 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 		const char *id = json_string_at(node, "spec.providerID");
 
 		/*
-		 * The distributions kind, k3s and RKE2 set a providerID even without a cloud provider, so their IDs are
-		 * ignored.
+		 * A providerID normally indicates a cloud provider. Clusters created with kind, k3s or RKE2 set one
+		 * even without a cloud provider, so their IDs are ignored.
 		 */
 		if (!str_is_empty(id) && !str_starts_with(id, "kind://") && !str_starts_with(id, "k3s://") &&
 		    !str_starts_with(id, "rke2://"))

@@ -10,9 +10,9 @@
 #define FLUX "kustomize.toolkit.fluxcd.io/"
 
 /*
- * Flux normally takes over the fields of every field manager whose name begins with "kubectl", and then removes the
- * fields that are not in Git. That would also remove these annotations if a user enabled reconciliation again.
- * "ssa: Merge" prevents the takeover, so the annotations remain.
+ * The annotation "ssa: Merge" keeps Flux from removing the other annotations if a user enables reconciliation again.
+ * Without it, Flux takes over the fields of every field manager whose name begins with "kubectl", and then removes the
+ * fields that are not in Git.
  */
 cJSON *sync_marks_protect(void)
 {
@@ -32,8 +32,8 @@ cJSON *sync_marks_protect_from_flux(const cJSON *live)
 }
 
 /*
- * The annotation is needed only if the object contains "${" or "$$". Flux replaces "${NAME}" with a variable's value,
- * and treats "$$" as an escaped dollar sign.
+ * Adds the annotation that disables Flux's variable substitution, but only if the object contains "${" or "$$". Flux
+ * would replace "${NAME}" with a variable's value, and would treat "$$" as an escaped dollar sign.
  */
 void sync_marks_disable_substitution(cJSON *object)
 {

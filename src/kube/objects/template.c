@@ -127,7 +127,8 @@ void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 	}
 	add_variables(needs, json_get(spec, "initContainers"));
 	/*
-	 * The references collected so far matter only when a new pod starts. That includes the variables of init
+	 * for_variables marks the objects that are read again when a container restarts. Clear it for the references
+	 * collected so far, which are needed only when a new pod starts. This includes the variables of init
 	 * containers, because init containers do not run again when a regular container restarts.
 	 */
 	for (size_t i = 0; i < needs->count; i++)

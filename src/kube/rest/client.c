@@ -515,7 +515,10 @@ static struct kube_request *request_new(struct kube_client *client)
 	 * the server does not use HTTP/2.
 	 */
 	curl->easy_setopt(easy, CURLOPT_PIPEWAIT, str_starts_with(client->config->server, "https://") ? 1L : 0L);
-	/* KUBE_BODY_MAX limits the decompressed size. libcurl needs zlib to decompress the response. */
+	/*
+	 * Request a compressed response, which libcurl can decompress only if it was built with zlib. The limit
+	 * KUBE_BODY_MAX applies to the decompressed size.
+	 */
 	if (!client->options->disable_compression)
 		curl->easy_setopt(easy, CURLOPT_ACCEPT_ENCODING, "gzip");
 	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, READ_BUFFER_BYTES);

@@ -17,7 +17,8 @@ struct kube_multi {
 	struct loop_timer *timer;
 	struct loop_timer *wake_timer;
 	size_t transfer_count;
-	bool finishing; /* True during `done` callbacks, when kube_multi_free leaves the freeing to finish_transfers. */
+	/* True while `done` callbacks run. kube_multi_free then lets finish_transfers free the struct. */
+	bool finishing;
 };
 
 /* The CURLOPT_PRIVATE option of each added easy handle points to this struct. */

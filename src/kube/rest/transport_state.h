@@ -41,7 +41,7 @@ struct transport_plugin {
 struct kube_transport {
 	const struct kube_config *config;
 	struct server_address address;
-	char *url;                     /* The URL for libcurl. Its host is the name expected in the certificate. */
+	char *url;                     /* The URL for libcurl. Its host is the name that the certificate must have. */
 	struct curl_slist *connect_to; /* The real host, if it differs from the host in `url`. */
 	char *user_agent;
 	char *command; /* The Kubectl-Command header line, or NULL. */

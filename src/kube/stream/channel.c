@@ -77,8 +77,9 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 }
 
 /*
- * Returns true if the server may send a message of this length on this channel. On the stdin channel, only an empty
- * message is valid. Servers begin by sending an empty message on the lowest channel, which can be stdin.
+ * Returns true if the API server is allowed to send a message of this length on this channel. The length includes the
+ * channel byte. On the stdin channel, only a message without data is valid. The API server starts the stream with such
+ * a message on the lowest channel, which can be stdin.
  */
 static bool is_known(unsigned char channel, size_t length)
 {

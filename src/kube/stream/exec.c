@@ -45,8 +45,8 @@ static void finish(struct run *run)
 }
 
 /*
- * Finishes the command with exec->err. Adds the pod name, unless the message already contains it, as the API server's
- * errors do.
+ * Finishes the command with exec->err, and adds the pod name to the message if the name is missing. Errors from the API
+ * server already contain the name.
  */
 static void fail(struct run *run)
 {

@@ -20,8 +20,8 @@
 struct frames;
 
 /*
- * frames_feed calls this function for each binary message, including empty messages. It may call frames_send, but not
- * frames_free.
+ * frames_feed calls this callback for each binary message, including empty messages. The callback can call frames_send,
+ * but must not call frames_free.
  */
 typedef void frames_message(void *context, const unsigned char *data, size_t length);
 

@@ -53,8 +53,8 @@ static void act_soon(struct kube_tunnel *tunnel)
 }
 
 /*
- * This function does not call the `done` callback. on_soon calls it later, when the callback can safely free the
- * tunnel.
+ * The request's `done` callback is not called here. The timer callback on_soon calls it later from the event loop,
+ * where `done` can safely free the tunnel.
  */
 void tunnel_end_request(struct tunnel_request *request, struct err *err)
 {
@@ -95,8 +95,8 @@ static void end_with_copy(struct tunnel_request *request, const struct err *err)
 }
 
 /*
- * The request finishes only after its last TLS handshake message has been sent, because the server in the pod logs an
- * error if the client disconnects earlier.
+ * Ends a request that performs only a TLS handshake. The request finishes only after the last handshake message has
+ * been sent, because the server in the pod logs an error if the client disconnects earlier.
  */
 void tunnel_end_handshake(struct tunnel_request *request)
 {

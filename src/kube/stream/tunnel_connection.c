@@ -146,8 +146,9 @@ void lane_free(struct lane *lane)
 }
 
 /*
- * Makes close() reset the connection to avoid TIME_WAIT, which would occupy the port for a minute. A reset can discard
- * unread data, so this function does nothing if libcurl still has to receive data that was already written.
+ * Configures the socket so that close() resets the connection. This avoids the TIME_WAIT state, which would occupy the
+ * port for a minute. Does nothing if the lane is ending normally (lane->ends), because a reset could discard data that
+ * libcurl has not read yet.
  */
 static void forget_quickly(const struct lane *lane)
 {

@@ -40,8 +40,10 @@ struct tunnel_request {
 	CURL *easy;                  /* The libcurl handle for the request, or NULL if `lane` is NULL. */
 	struct curl_slist *headers;
 	bool has_length;          /* True if the response specifies its length. */
-	bool is_whole_when_quiet; /* True for an error response of unknown length. Silence marks its end. */
-	bool was_put_back;        /* True if the request was requeued because its lane closed before sending it. */
+	/* True for an error response without a length. It ends after QUIET_MS without data. */
+	bool is_whole_when_quiet;
+	/* True if the request was requeued because its lane closed before sending it. */
+	bool was_put_back;
 	bool is_draining;         /* True while the last bytes of a completed TLS handshake wait to be sent. */
 	uint64_t uploaded;        /* The number of bytes of call->file that were uploaded. */
 	size_t header_bytes;
@@ -53,7 +55,7 @@ struct tunnel_request {
 struct lane {
 	struct kube_tunnel *tunnel;
 	size_t index;
-	uint16_t handshake_port; /* The port of a lane that only does a TLS handshake, or 0 for an HTTP lane. */
+	uint16_t handshake_port; /* The pod's port if this lane only performs a TLS handshake, or 0 for an HTTP lane. */
 	int listener; /* The socket that libcurl connects to, or -1 after libcurl has connected. */
 	int curl_fd;  /* The socket that libcurl connects from, or -1 after libcurl has taken ownership. */
 	struct sockaddr_in listens_at;
@@ -65,7 +67,7 @@ struct lane {
 	struct buf pending;            /* Data that is waiting to be written to libcurl. */
 	size_t written;                /* The number of bytes of `pending` that were already written. */
 	size_t taken;                  /* The number of bytes read from libcurl for the current request. */
-	struct curl_slist *connect_to; /* A CURLOPT_CONNECT_TO address that keeps libcurl from mixing up lanes. */
+	struct curl_slist *connect_to; /* A unique CURLOPT_CONNECT_TO address, so libcurl uses only this connection. */
 	struct tunnel_request *request;
 };
 

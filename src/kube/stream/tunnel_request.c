@@ -135,8 +135,9 @@ static int curl_error(struct tunnel_request *request, CURLcode code, struct err 
 }
 
 /*
- * Returns true if the request can be retried because none of it was sent. Such a failure occurs if libcurl finds its
- * socket closed. It also occurs if libcurl tries to reconnect, because a lane accepts only one connection.
+ * Returns true if the request failed before any of it was sent, so that it can be retried once. This happens if libcurl
+ * finds that its socket is closed. It also happens if libcurl tries to reconnect, which fails because a lane accepts
+ * only one connection.
  */
 static bool was_not_sent(const struct tunnel_request *request, CURLcode code)
 {
@@ -256,7 +257,7 @@ static void set_url(struct tunnel_request *request)
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
 	curl->easy_setopt(request->easy, CURLOPT_CONNECT_TO, request->lane->connect_to);
-	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* Do not cache lane addresses: each is new. */
+	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* No cache: lanes never reuse an address. */
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETFUNCTION, lane_open_socket);
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETDATA, request->lane);
 	curl->easy_setopt(request->easy, CURLOPT_PROXY, "");

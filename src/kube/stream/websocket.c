@@ -35,14 +35,14 @@ struct kube_websocket {
 	int watched;         /* The LOOP_ events that are being watched. */
 	unsigned generation; /* The version (kube_transport_generation) of the upgrade request's credentials. */
 	bool was_renewed;    /* True after the single retry with new credentials. */
-	bool was_replaced;   /* True after the single retry for a connection that broke before sending. */
+	bool was_replaced;   /* The connection broke before sending and was replaced. Happens at most once. */
 	bool has_sent;
 	bool paused;
 	int depth;   /* The number of nested calls in progress that may invoke the owner's callbacks. */
 	bool doomed; /* True if freed during a callback. leave() then frees the memory. */
 	struct handshake_key key;
 	struct handshake_answer answer;
-	struct frames *frames; /* The framing state. Its output is sent after the upgrade. */
+	struct frames *frames; /* Encodes and decodes frames. Frames are sent only after the upgrade. */
 	struct buf sending;    /* The data being sent. TLS requires that it does not move in memory. */
 	size_t sent;           /* The number of bytes of `sending` that were already sent. */
 };
@@ -459,8 +459,9 @@ static void on_io(void *context, int fd, int events)
 }
 
 /*
- * Does work that no descriptor event would trigger. It starts the upgrade on a connection that was already established
- * when the WebSocket was opened, or resumes reading, because TLS may have buffered data.
+ * Runs from a timer, to do work that no socket event would trigger. If the WebSocket was opened on an already
+ * established connection, this function starts the HTTP upgrade. Otherwise, it resumes reading, because the TLS library
+ * may hold buffered data.
  */
 static void on_soon(void *context)
 {

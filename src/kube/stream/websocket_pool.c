@@ -57,9 +57,9 @@ static void fail(struct connection *connection, CURLcode code)
 }
 
 /*
- * Attempts a read, so that libcurl regards the connection as in use. Until then, libcurl treats the connection as idle,
- * and closes it if it has unread bytes such as TLS 1.3 session tickets. No request has been sent yet, so the read must
- * find no data. Returns false if the connection is unusable.
+ * Attempts a read, so that libcurl regards the connection as in use. Before the first read, libcurl regards the
+ * connection as idle, and closes it if it has unread bytes such as TLS 1.3 session tickets. No request has been sent
+ * yet, so a working connection returns no data. Returns false if the connection is unusable.
  */
 static bool claim(struct connection *connection, CURLcode *ret_code)
 {

@@ -27,13 +27,13 @@ struct kube_websocket_pool {
 	struct kube_transport *transport;
 	struct kube_multi *multi;        /* Runs the connections to the API server. */
 	struct kube_multi *tunnel_multi; /* Runs the requests inside tunnels. NULL until it is first needed. */
-	uint32_t lane_count;             /* Counts all tunnel connections ever created, to give each a unique address. */
+	uint32_t lane_count;             /* The number of tunnel connections so far. Gives each a unique address. */
 	struct connection *warm;         /* The connections that were opened in advance and are unused. */
 	struct connection *queue;        /* The queue of connections that have not been started. */
 	size_t connecting_count;         /* The number of connections that are started but not ready. */
 	size_t opened_count;             /* The number of WebSockets opened since the last kube_tunnel_warm. */
 	size_t far_count;                /* The number of additional connections to open if latency is high. */
-	struct loop_timer *far_timer;    /* Fires if the first warm connection takes too long. */
+	struct loop_timer *far_timer;    /* Fires if the first connection opened in advance is slow. */
 	bool is_far;
 	char scratch[16 * 1024];         /* A read buffer with the size of one TLS record. */
 };
@@ -54,9 +54,9 @@ struct connection *connection_new(struct kube_websocket_pool *pool, connection_r
 void connection_free(struct connection *connection); /* Closes the connection. Accepts NULL. Safe in on_ready. */
 
 /*
- * Removes a warm connection from the pool and returns it, or returns NULL if there is none. Connections that the server
- * has closed or that use outdated credentials are discarded. If the returned connection is already ready, on_ready is
- * not called.
+ * Takes a connection that was opened in advance out of the pool, and returns it. Returns NULL if there is none. A
+ * pooled connection is discarded if the API server has closed it or if its credentials are outdated. If the returned
+ * connection is already ready, on_ready is not called.
  */
 struct connection *connection_take_warm(struct kube_websocket_pool *pool, connection_ready_fn *on_ready, void *context);
 

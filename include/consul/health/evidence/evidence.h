@@ -1,10 +1,11 @@
 /*
- * consul/health/evidence/evidence.h - the steps that assess runs after the checks. They link consequences to their
- * causes, and add observations to the remaining findings. They never change the verdict. This module sends no requests.
+ * consul/health/evidence/evidence.h - declares the steps that `assess` runs after the checks. The steps link each
+ * finding that results from another finding to that cause, and add evidence to the remaining findings. They never
+ * change the verdict. This module sends no requests.
  *
- * A finding states what is wrong, but can often only guess why. Evidence consists of what Kubernetes and the servers
- * report, and of recent changes, so collecting it requires no knowledge of the fault. If the evidence shows the cause
- * or contradicts the guess, the guess is removed.
+ * A finding states what is wrong, but its cause is often only a guess. Evidence consists of recent changes and of what
+ * Kubernetes and the servers report. It can therefore be collected without knowing what the fault is. If the evidence
+ * shows the cause or contradicts the guess, the guess is removed.
  */
 #ifndef CONSUL_HEALTH_EVIDENCE_H
 #define CONSUL_HEALTH_EVIDENCE_H
@@ -16,8 +17,8 @@ void causes_link(struct diagnosis *diagnosis);
 void evidence_of_pods(struct diagnosis *diagnosis);        /* Adds container logs and events. */
 void evidence_of_connections(struct diagnosis *diagnosis); /* Adds successful connection tests and advertised addresses. */
 void evidence_of_changes(struct diagnosis *diagnosis);     /* Adds how the broken servers differ from the others. */
-void evidence_of_logs(struct diagnosis *diagnosis);        /* Adds server log lines, in new findings if necessary. */
-void evidence_of_specs(struct diagnosis *diagnosis);       /* Adds what a running server's pod spec shows about its fault. */
+void evidence_of_logs(struct diagnosis *diagnosis);        /* Quotes server logs in existing or new findings. */
+void evidence_of_specs(struct diagnosis *diagnosis);       /* Adds causes that a running server's pod spec reveals. */
 
 /* Returns the first finding of severity degraded or worse that is about the server, or NULL. */
 struct finding *finding_of_server(const struct diagnosis *diagnosis, const struct server_info *info);

@@ -12,10 +12,14 @@ struct log_quote {
 	struct strv pods;               /* The pods whose logs have lines with this pattern. */
 	struct strv senders;            /* The client addresses in the recent lines. */
 	int64_t count;
-	struct log_times settled; /* When the lines appeared in all these logs, ignoring lines before the last server start. */
 	/*
-	 * Whether the lines keep appearing in at least one log. Lines about failed requests are also counted over all
-	 * logs together, because a Service distributes the requests among several agents.
+	 * When the lines appeared in any of the logs. Lines up to log_context.settled_at are ignored, because errors
+	 * are expected while servers stop or start.
+	 */
+	struct log_times settled;
+	/*
+	 * Whether the lines keep appearing in at least one log. For lines about failed requests, it is enough that they
+	 * keep appearing in all logs taken together, because a Service distributes the requests among several agents.
 	 */
 	bool goes_on;
 	size_t finding_id;        /* The ID of the finding that quotes the lines, or 0. */

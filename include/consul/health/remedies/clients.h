@@ -22,8 +22,8 @@ void remedy_restart_workload(const struct diagnosis *diagnosis, const struct inv
 			     struct finding *finding);
 
 /*
- * Suggests printing the log of the pod's failing container, running agent or controller. Suggests describing the pod if
- * there is no such log.
+ * Suggests printing a log of the pod. The log of a failing container is preferred, then the log of a running Consul
+ * agent, and then the pod's log if the pod runs a controller. If none of these applies, suggests describing the pod.
  */
 void remedy_inspect_client(const struct client_pod *pod, struct finding *finding);
 

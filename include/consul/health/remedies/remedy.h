@@ -73,16 +73,17 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /*
- * Suggests doubling the servers' CPU limit, to at least one whole CPU. Like remedy_memory, it may suggest describing
- * the pod instead.
+ * Suggests doubling the servers' CPU limit. The new limit is at least one CPU. Suggests `kubectl describe` for the pod
+ * instead if the container has no CPU limit, or if the limit cannot be changed safely (see remedy_memory).
  */
 void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /*
- * Suggests reverting the newest pod template. group contains the servers that this template has broken. The command
- * uses the tool that manages the servers. If there is no such tool, or if the change was made with kubectl, it uses
- * `kubectl rollout undo`. Suggests nothing if `kubectl rollout undo` would leave the change in place, as it does when
- * only a ConfigMap's checksum changed.
+ * Suggests reverting the newest pod template. group contains the servers that this template has broken.
+ *
+ * The suggested command normally uses the tool that manages the servers. It is `kubectl rollout undo` if there is no
+ * such tool, or if the template was changed with kubectl. In these two cases, nothing is suggested if only a
+ * ConfigMap's checksum changed, because `kubectl rollout undo` would not revert the ConfigMap.
  */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
@@ -130,33 +131,38 @@ void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, s
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
 
 /*
- * Suggests `deploy` to recreate a missing object if `deploy` created the cluster. Otherwise suggests listing the
- * Services.
+ * Suggests a command for a missing Service. If `deploy` created the cluster, the command is `deploy`, which recreates
+ * the Service. Otherwise, the command lists the Services.
  */
 void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
- * Suggests a command for NetworkPolicies in the servers' namespace that deny connections. `deploy` creates policies
- * that are named after the StatefulSet, with a suffix such as "servers". If the policy with own_suffix has been
- * deleted, adds that fact as evidence, suggests `deploy` and returns true. Otherwise suggests describing the policies
- * in `names`, and returns false. own_suffix may be NULL.
+ * Suggests a command for connections that NetworkPolicies in the servers' namespace deny. own_suffix identifies the
+ * policy that `deploy` creates to allow these connections, or is NULL. For example, "servers" identifies the policy
+ * SET-servers, where SET is the StatefulSet's name.
+ *
+ * If that policy has been deleted, adds this fact as evidence, suggests `deploy` and returns true. Otherwise suggests
+ * describing the policies in `names`, and returns false.
  */
 bool remedy_policies(const struct diagnosis *diagnosis, const struct strv *names, const char *own_suffix,
 		     struct finding *finding);
 
 /*
- * Suggests raising http_max_conns_per_client above limit, which is its current value, or 0 if that is unknown. Suggests
- * `explain` instead if the value is unknown, or if `deploy` did not create the cluster.
+ * Suggests a `deploy` command that raises http_max_conns_per_client. `limit` is the current value of that setting, or 0
+ * if the value is unknown. Suggests `explain` instead if the value is unknown, or if `deploy` did not create the
+ * cluster.
  */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
 #define CLIENTS_NAMED_MAX 8
 
 /*
- * Returns a command that removes these failed client agents, as a new string. The caller must ensure that no running
- * pod has one of the names. Up to CLIENTS_NAMED_MAX names are listed in the command. For more names, the command itself
- * looks up all failed agents and removes them. That is unsafe if a pod is using the name of any failed agent, so in
- * that case the command removes only the first CLIENTS_NAMED_MAX names.
+ * Returns a command that removes these failed client agents from the member list, as a new string. The caller must
+ * ensure that no running pod uses one of the names.
+ *
+ * The command lists at most CLIENTS_NAMED_MAX names. If there are more, the command looks up all failed agents when it
+ * runs, and removes them. However, if a pod uses the name of any failed agent, that lookup could remove a running
+ * agent. The command then lists only the first CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
@@ -165,20 +171,22 @@ void remedy_explain(struct finding *finding);
 
 /*
  * Suggests `kubectl consul reap` to remove servers that no longer exist. `names` contains node names, peer IDs or peer
- * addresses. The names are omitted from the command if a scale-down of this StatefulSet removed all of them, because
- * `reap` finds such servers by itself. Without a StatefulSet, suggests `consul force-leave`. If the removal could hit a
- * running server with the same name, suggests printing that server's log.
+ * addresses. The command omits the names if a scale-down of this StatefulSet removed all these servers, because `reap`
+ * finds such servers by itself.
+ *
+ * If the servers do not run in a StatefulSet, suggests `consul force-leave` instead. If a running server has the same
+ * name and might be removed by mistake, suggests printing that server's log instead.
  */
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
 /*
- * Suggests how to change an object that is managed by a tool such as Helm (its owner), which would revert a direct
- * change (consul/model/owners/owner_advice.h). `values` describes the change as Helm chart values, and may be NULL.
- * `field` describes it in words.
+ * Suggests making a change through the owner, which is the tool that manages the servers, such as Helm. The owner would
+ * revert a direct change (consul/model/owners/owner_advice.h). `values` describes the change as Helm chart values, and
+ * can be NULL. `field` describes the same change in words.
  *
- * If a command can make the change through the tool, it becomes the finding's command. Otherwise the advice is appended
- * to the finding's cause, so set the cause first; the command then becomes `explain helm` or `explain gitops`. Returns
- * false, and leaves the finding unchanged, if there is no owner.
+ * If a command can make the change through the owner, that command becomes the finding's command. Otherwise, the
+ * function appends instructions to the finding's cause, and suggests `explain helm` or `explain gitops`. The caller
+ * must therefore set the cause first. Returns false, and leaves the finding unchanged, if there is no owner.
  */
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);
 
@@ -203,9 +211,9 @@ char *remedy_scale_back(const struct cluster_state *state, const struct strv *po
 char *remedy_environment(const struct server *server);
 
 /*
- * Suggests running `consul join` with this address in a server that no longer tries to join by itself. With ACLs, that
- * command needs a token, which must not appear in argv. In that case, suggests deleting the pod, so that the new pod
- * tries to join again.
+ * Suggests running `consul join ADDRESS` in the container of a server that has stopped trying to join. With ACLs,
+ * suggests deleting the pod instead, so that the new pod tries to join again. The reason is that `consul join` would
+ * need a token, and a token must not appear on a command line.
  */
 void remedy_join(const struct diagnosis *diagnosis, const struct server_info *info, const char *address,
 		 struct finding *finding);

@@ -14,8 +14,8 @@
 const struct server *snapshot_source(const struct cluster_state *state);
 
 /*
- * Returns the command that saves or restores the snapshot SET.snap. verb is "save" or "restore". The caller frees the
- * string.
+ * Returns the command `kubectl consul snapshot VERB` for the file NAME.snap, where NAME is the StatefulSet's name.
+ * `verb` is "save" or "restore". The caller frees the string.
  */
 char *snapshot_save_command(const struct cluster_state *state, const char *verb) __attribute__((warn_unused_result));
 

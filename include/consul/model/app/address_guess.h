@@ -1,6 +1,6 @@
 /*
- * consul/model/app/address_guess.h - guesses the Consul address that an application uses if the plugin does not know
- * the names of its settings. Pure.
+ * consul/model/app/address_guess.h - guesses which Consul address an application uses. The guess is needed if the
+ * plugin does not know which flag or environment variable holds the address. Pure.
  */
 #ifndef CONSUL_MODEL_APP_ADDRESS_GUESS_H
 #define CONSUL_MODEL_APP_ADDRESS_GUESS_H

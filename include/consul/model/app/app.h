@@ -28,7 +28,7 @@ struct app_response {
  */
 struct app_probe {
 	struct app_response leader; /* /v1/status/leader, requested with the application's scheme (HTTP or HTTPS). */
-	bool has_other_scheme;      /* the port responds only to the scheme that the application does not use */
+	bool has_other_scheme;      /* the port responds to HTTPS but the application uses HTTP, or the reverse */
 	char *chain;                /* the certificates that the port presents, as PEM */
 	struct strv listeners;      /* the TCP addresses of the agent's APIs; empty if they are unknown */
 };
@@ -42,9 +42,9 @@ struct app_namespace {
 
 enum dns_path {
 	DNS_NOT_CONSUL, /* None of the pod's resolvers is known to forward queries to Consul. */
-	DNS_NAMESERVER, /* The route leads to the pod's first nameserver. */
-	DNS_FORWARDED,  /* The cluster DNS forwards Consul's domain to the route's address. */
-	DNS_ALL_FORWARDED, /* The cluster DNS forwards all non-Kubernetes names to the route's address. */
+	DNS_NAMESERVER, /* The pod has dnsPolicy None. app_dns.route describes its first nameserver. */
+	DNS_FORWARDED,  /* The cluster DNS forwards queries for Consul's domain to the address in app_dns.route. */
+	DNS_ALL_FORWARDED, /* The cluster DNS forwards all non-Kubernetes names to the address in app_dns.route. */
 };
 
 struct app_dns {
@@ -52,7 +52,8 @@ struct app_dns {
 	bool uses_cluster_dns;
 	bool knows_cluster_dns; /* True if the configuration of the cluster DNS could be read. */
 	/*
-	 * The ClusterIP of the Service kube-dns, or NULL if unknown. Read only for a pod that has its own nameserver.
+	 * The ClusterIP of the Service kube-dns, or NULL if it is unknown. The plugin looks it up only if the pod
+	 * specifies a custom nameserver.
 	 */
 	char *cluster_dns_ip;
 	enum dns_path path;
@@ -83,9 +84,10 @@ struct app {
 	char *log_container;
 	struct strv log; /* Recent lines about Consul from `log_container`, oldest first, redacted for printing. */
 	struct err log_err;
-	struct container_quote last_words; /* The last output of the container that has stopped or blocks the pod. */
+	struct container_quote last_words; /* A log excerpt from the container that keeps the pod unready. */
 
-	cJSON *services;         /* An array of the Services in the relevant namespaces. */
+	/* The Services in the namespaces of the servers, the application and its Consul address. */
+	cJSON *services;
 	struct err services_err; /* Why some Services could not be listed. */
 	struct app_route route;
 	/*
@@ -95,8 +97,8 @@ struct app {
 	cJSON *server_pod;
 	struct app_probe probe;
 	/*
-	 * The root CAs of the service mesh. Read only if a client agent presents a certificate that the application
-	 * might reject.
+	 * The root CAs of the service mesh. They are read only if the application connects to a client agent whose
+	 * certificate it might reject. These CAs can explain the rejection.
 	 */
 	struct app_response mesh_roots;
 	struct app_namespace source, destination;
@@ -112,12 +114,12 @@ struct app {
 };
 
 /*
- * Returns the Secret that contains the value if it is one of the plugin's client Secrets (see
- * client_secret_is_well_formed), or NULL. The result is borrowed.
+ * Returns the Secret from which `value` is read, provided that it is one of the plugin's client Secrets (see
+ * client_secret_is_well_formed). Otherwise returns NULL. The result is borrowed.
  */
 const cJSON *app_client_secret(const struct app *app, const struct app_value *value);
 
-/* Returns the status of the container that has the application's settings, or NULL. */
+/* Returns the status of the container in which the application's Consul settings were found, or NULL. */
 const struct kube_container *app_container_status(const struct app *app);
 
 /* Returns whether the workload's controller has not been able to create all its pods. */

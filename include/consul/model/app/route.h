@@ -60,7 +60,7 @@ char *route_consul_domain(const struct cluster_state *state) __attribute__((warn
  */
 void route_resolve(struct app_route *route, const cJSON *from, const cJSON *services, const struct cluster_state *state);
 
-/* Counts the pods in route->pods to which the address leads, and chooses one of them. */
+/* Counts the pods in route->pods that the route's address can reach, and stores the most suitable one in route->pod. */
 void route_choose(struct app_route *route, const cJSON *from, const struct cluster_state *state);
 
 /*

@@ -35,8 +35,9 @@ struct app_settings {
 };
 
 /*
- * Fills in ret_settings, which must be zeroed, from a pod or a pod template. Adds the Secrets and ConfigMaps that it
- * needs to objects. Call it again after reading the added objects.
+ * Reads the application's Consul settings from a pod or a pod template into ret_settings, which must be zeroed. If a
+ * setting refers to a Secret or ConfigMap that is not in `objects`, adds an entry for that object. The caller must then
+ * read the added objects, release the settings, and call this function again.
  */
 void app_settings_read(const cJSON *pod, struct app_objects *objects, struct app_settings *ret_settings);
 void app_settings_release(struct app_settings *settings);

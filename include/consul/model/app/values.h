@@ -1,6 +1,6 @@
 /*
  * consul/model/app/values.h - looks up the values that a container gets from its pod spec: environment variables,
- * flags, mounted files, and the settings in mounted configuration files. Pure.
+ * flags, mounted files, and the settings in mounted configuration files. This module sends no requests.
  *
  * A lookup adds each Secret or ConfigMap that it needs to a struct app_objects. The caller then reads the added objects
  * and repeats the lookup. This way, no unrelated Secret is read.

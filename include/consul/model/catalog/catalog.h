@@ -26,7 +26,10 @@
 enum entry_kind { ENTRY_INSTANCE, ENTRY_NODE, ENTRY_AGENT, ENTRY_TOKEN, ENTRY_KINDS };
 enum entry_verdict { ENTRY_UNKNOWN, ENTRY_ALIVE, ENTRY_DEAD, ENTRY_VERDICTS };
 
-/* Each reason implies one verdict, which entry_reason returns. */
+/*
+ * A reason explains why an entry is considered alive, dead or unknown. The function entry_reason returns the row that
+ * contains the verdict for a reason.
+ */
 enum entry_reason {
 	REASON_NOT_LISTED,
 	REASON_POD_UNCONFIRMED,
@@ -72,7 +75,7 @@ struct reason_row {
 	enum entry_verdict verdict;
 	const char *name;   /* The machine-readable name, such as "pod-gone". */
 	const char *text;   /* The text for users, such as "the pod exists". */
-	const char *advice; /* For an unknown entry, the options that would decide it. May be NULL. */
+	const char *advice; /* For ENTRY_UNKNOWN, the options with which the user can get a verdict, or NULL. */
 };
 
 /* The outcome records what `reap` has done with an entry. */
@@ -122,7 +125,7 @@ struct catalog_entry {
 	/* The instance has a passing or warning check that connects to the instance or runs a command. */
 	bool is_probed;
 	bool has_heartbeat;               /* The instance has a TTL check in the state passing or warning. */
-	bool is_shared;                   /* The token is global, and other datacenters may exist that share it. */
+	bool is_shared;                   /* The token is global, and the cluster may have other datacenters. */
 
 	enum entry_reason reason;
 	enum entry_outcome outcome;
@@ -139,12 +142,15 @@ struct catalog {
 	size_t node_count;
 	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
 	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
-	/* Why the nodes may have instances that the catalog response omits, for example because ACLs hide them. */
+	/* Set if the catalog response may omit some instances, for example because ACLs hide them. Holds the reason. */
 	struct err hidden;
 	struct strv unchecked;   /* A description of each thing that was not checked, with the reason. */
 
 	/* The following fields hold temporary data about the node that is being decoded. */
-	/* For each enum check_sign, the IDs of the instances that have the sign. "" stands for all instances. */
+	/*
+	 * signs[S] lists the IDs of the node's instances whose health checks show the sign S. The ID "" stands for all
+	 * instances on the node.
+	 */
 	struct strv signs[SIGNS];
 	size_t pending;           /* The number of the node's instances that were decoded so far. */
 	size_t pending_checks;
@@ -156,11 +162,14 @@ struct instance_counts {
 	size_t of[ENTRY_VERDICTS];
 	size_t dead_passing;
 	/*
-	 * The number of instances with the verdict "unknown" whose pod was not found in this cluster, or whose check
-	 * fails.
+	 * The number of instances that might be dead. These instances have the verdict "unknown", and either have a
+	 * failing check or refer to a pod that was not found in this Kubernetes cluster.
 	 */
 	size_t doubtful;
-	/* The services with dead instances. Those whose dead instances still pass their checks come first. */
+	/*
+	 * The services that have dead instances. Services with a dead instance that still passes its health checks come
+	 * first.
+	 */
 	struct strv dead_services;
 	struct strv doubtful_services;
 	struct err err; /* Why the counts are unknown or may be too low. */

@@ -17,9 +17,9 @@
 #include "consul/model/catalog/pod_index.h"
 
 /*
- * This struct holds facts that only the user knows, and has given on the command line. These facts can settle the
- * verdict of an entry that would otherwise be unknown. They never affect an entry that is alive or does not belong to a
- * pod.
+ * This struct holds facts that only the user knows and has specified on the command line. These facts can decide
+ * whether a catalog entry is dead when the plugin cannot determine that itself. They never affect an entry that is
+ * alive, or an entry that does not belong to a pod.
  */
 struct user_word {
 	bool is_only_cluster; /* no other Kubernetes cluster uses this datacenter */
@@ -37,15 +37,16 @@ struct user_word {
 };
 
 /*
- * Sets the reason of each entry, which also determines its verdict. word->names holds the arguments of --dead. Those
- * that caused no entry to be judged dead are added to the list `unused`, which may be NULL.
+ * Sets the reason of each entry. The reason determines the entry's verdict. word->names holds the arguments of --dead.
+ * If such a name causes no entry to be judged dead, the name is added to `unused`. `unused` may be NULL.
  */
 void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word, struct strv *unused);
 
 /*
- * Returns whether the verdict "dead" relies on the list of pods being complete. That is the case if the entry has no
- * reliable pod name. The only evidence is then that no listed pod has the entry's address or, for a token, that every
- * listed pod in its namespace is newer than the token.
+ * Returns whether the entry was judged dead only because a pod is absent from the list of pods, so that an incomplete
+ * list could make the verdict wrong. This applies to entries without a reliable pod name. Such an agent or service
+ * instance is judged dead if no listed pod has its address. Such a token is judged dead if every listed pod in its
+ * namespace is newer than the token.
  */
 bool catalog_relies_on_list(const struct catalog_entry *entry);
 

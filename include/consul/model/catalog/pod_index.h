@@ -55,7 +55,7 @@ struct pod_index {
 	struct indexed_namespace *spaces;
 	size_t space_count;
 	struct strv agents;    /* The Consul node names of the client agents in live pods. */
-	struct strv addresses; /* "IP" and "IP NAME" for each live pod. */
+	struct strv addresses; /* "IP" and "IP POD_NAME" for each address of each live pod. */
 	struct strv nodes;     /* "NAME", "IP" and "NAME IP" for each node, including nodes known only from a live pod. */
 	struct strv ingresses; /* The load balancer addresses of all Ingresses. */
 	struct strv networks;  /* The /16 or /48 ranges in which live pods have addresses. */

@@ -18,7 +18,7 @@
 enum not_ready_kind {
 	NOT_READY_STARTING, /* ContainerCreating, PodInitializing, or no reason */
 	NOT_READY_PULL,     /* The node cannot pull the image, and keeps retrying. */
-	NOT_READY_IMAGE,    /* The image cannot be used, for example because its name is invalid or it may not be pulled. */
+	NOT_READY_IMAGE,    /* The image is unusable, for example because of InvalidImageName or ErrImageNeverPull. */
 	NOT_READY_CONFIG,   /* the container cannot be created with its configuration */
 	NOT_READY_RUN,      /* The container was created but failed to start. The next attempt may succeed. */
 	NOT_READY_CRASHED,  /* CrashLoopBackOff */
@@ -35,7 +35,7 @@ enum not_ready_kind not_ready_kind_of(const char *reason);
 const char *not_ready_cause(const char *message);
 
 struct not_ready {
-	char *reason;        /* One escaped line, such as "cannot pull image: …" or "joined, not voting yet". Owned. */
+	char *reason;        /* One line, safe to print: "cannot pull image: ...", "joined, not voting yet". Owned. */
 	bool broken;         /* The server needs a repair, for example because of an image pull error or a crash loop. */
 	bool needs_events; /* Kubernetes events may have more details (not_ready_add_event). */
 };

@@ -27,7 +27,7 @@ struct ca_copy {
 	char *namespace_name;
 	struct kube_source source;
 	char *pem;          /* The certificates in that key of the object, without any other text. */
-	int64_t written_at; /* An upper bound for the time of the key's last write, or 0 if unknown. */
+	int64_t written_at; /* The key was last written at or before this time. 0 if unknown. */
 };
 
 /*
@@ -41,7 +41,7 @@ struct agent_certificate {
 };
 
 struct ca_copies {
-	struct strv certificates;  /* The certificates on the servers' ports, starting with RPC. Empty if unknown. */
+	struct strv certificates;  /* The servers' certificates, the RPC certificate first. Empty if unknown. */
 	char *authorities;         /* the CAs that the servers trust for RPC */
 	struct kube_source source; /* The object in the servers' namespace that contains `authorities`. */
 

@@ -2,8 +2,10 @@
  * consul/model/inventory/ca_holders.h - finds the parts of an installation that do not have the servers' CA. Pure.
  *
  * A holder is a workload or object that has a copy of the CA. A copy is outdated if it does not verify the servers'
- * certificate, so renewing the CA with the same key makes no copy outdated. A process is suspected of using an old CA
- * if the CA is known to have a new key, and the process started before its Secret or ConfigMap contained that CA.
+ * certificate. If the CA is renewed with the same key, the existing copies therefore remain current.
+ *
+ * If the CA is known to have a new key, a running process might still use the old CA. A process is suspected of this if
+ * it started before the new CA was written to its Secret or ConfigMap.
  */
 #ifndef CONSUL_MODEL_CA_HOLDERS_H
 #define CONSUL_MODEL_CA_HOLDERS_H
@@ -14,15 +16,16 @@
 enum ca_goal {
 	CA_GOAL_CURRENT, /* the CA of the servers' certificate */
 	CA_GOAL_NEXT,    /* The new CA of a paused rotation. Treated as CA_GOAL_FUTURE if that CA was not recorded. */
-	CA_GOAL_FUTURE,  /* a CA that no client has yet */
+	CA_GOAL_FUTURE,  /* a CA that has not been created or distributed yet */
 };
 
 /* This struct records in which ways a workload is out of date after a CA change. Several flags can be set. */
 struct ca_holder {
 	bool has_old_source;  /* The Secret or ConfigMap that provides the workload's CA is outdated. */
 	bool has_old_spec;    /* the CA that is copied into the spec of a pod is outdated */
-	bool has_old_process; /* A container started before the CA was available, but may have reloaded it since. */
-	bool may_be_old;      /* a container started before the CA was issued, but it is unknown whether the key changed */
+	/* A container started before the new CA was available. It may have reloaded the CA since. */
+	bool has_old_process;
+	bool may_be_old;      /* a container is older than the CA, and it is unknown whether the CA has a new key */
 	bool has_unknown_certificate;                    /* The plugin can neither renew nor find the agent's certificate. */
 	const struct agent_certificate *old_certificate; /* an agent's certificate that the CA does not verify, or NULL */
 };
@@ -32,7 +35,7 @@ struct ca_holders {
 	const struct cluster_state *state;
 	enum ca_goal goal;
 	bool has_new_key;        /* The servers' CA is known to have a different key from the previous CA. */
-	int64_t since;           /* The earliest time at which clients could have the CA, or 0 if unknown. */
+	int64_t since;           /* When the CA was issued or made available to clients, or 0 if unknown. */
 	struct ca_holder *items; /* one for each workload of the inventory, in the same order */
 
 	/*
@@ -42,7 +45,8 @@ struct ca_holders {
 	const cJSON **secrets; /* The outdated Secrets that `client` created. */
 	size_t secret_count;
 	/*
-	 * This array represents the remaining outdated Secrets and ConfigMaps, each by the first workload that uses it.
+	 * The outdated Secrets and ConfigMaps that are not in `secrets`. For each such object, this array has the first
+	 * workload that uses it. The workload's credentials.ca.source identifies the object.
 	 */
 	const struct inventory_workload **copies;
 	size_t copy_count;
@@ -62,7 +66,10 @@ const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const str
  */
 bool ca_holder_has_literal(const struct inventory_workload *workload);
 
-/* Adds the names of the alive client members that are neither known pods nor recorded machines. */
+/*
+ * Adds the names of the alive client agents in the leader's member list that run neither in a known pod nor on a
+ * machine that `client machine` has set up.
+ */
 void ca_holders_machines(const struct cluster_state *state, struct strv *names);
 
 void ca_holders_release(struct ca_holders *holders);

@@ -1,6 +1,6 @@
 /*
- * consul/model/inventory/ca_steps.h - the steps and commands that give the servers' current CA to outdated clients.
- * Pure.
+ * consul/model/inventory/ca_steps.h - builds the steps and commands that update clients with an outdated CA to the
+ * servers' current CA. Pure.
  *
  * The steps that update Secrets and ConfigMaps come before the restarts, because a restarted pod reads its CA and its
  * certificate from those objects.

@@ -46,8 +46,8 @@ struct client_pods {
 const cJSON *pod_agent_container(const cJSON *pod);
 
 /*
- * Returns true if the pod runs a client agent. An agent is considered a server if its arguments say so, or if it is the
- * only container in a StatefulSet's pod.
+ * Returns true if the pod runs a Consul agent that is not a server. An agent counts as a server if it has the argument
+ * -server or -dev, or if it is the only container in a StatefulSet's pod.
  */
 bool pod_runs_client_agent(const cJSON *pod);
 

@@ -2,8 +2,9 @@
  * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app`, `client prometheus` and `ui
  * --create-token` write, in any namespace. Pure.
  *
- * These Secrets are recognized by their labels, but anyone who can write a Secret can forge those labels. If the labels
- * are the only evidence, the plugin therefore writes only the public CA to the Secret.
+ * These Secrets are recognized by their labels, but any user who can write a Secret can forge those labels. If only the
+ * labels show that a Secret belongs to the plugin, the plugin therefore writes nothing confidential to it, only the CA
+ * certificate.
  */
 #ifndef CONSUL_MODEL_CLIENT_SECRETS_H
 #define CONSUL_MODEL_CLIENT_SECRETS_H
@@ -21,7 +22,10 @@
 /* Returns the name of the Secret that `client app` writes for an application, as a new string. */
 char *client_secret_app_name(const char *set_name, const char *application) __attribute__((warn_unused_result));
 
-/* Returns whether `client app` wrote the Secret for this application of this cluster. This function accepts any Secret. */
+/*
+ * Returns whether `client app` wrote the Secret for this application of this cluster. The Secret does not need to pass
+ * client_secret_is_well_formed.
+ */
 bool client_secret_is_of_app(const cJSON *secret, const char *namespace_name, const char *set_name, const char *application);
 
 /* Returns the label selector for the client Secrets of a cluster, as a new string. */
@@ -49,8 +53,8 @@ bool client_secret_is_edited(const cJSON *secret, const char *key);
 bool client_secret_needs_ca(const cJSON *secret);
 
 /*
- * Adds the Secret's keys that contain a token to `known`. Also adds the key with the CA if client_secret_needs_ca
- * returns true.
+ * Records in `known` which keys of the Secret contain an ACL token. Also records the key that contains the CA, if
+ * client_secret_needs_ca returns true.
  */
 void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
 

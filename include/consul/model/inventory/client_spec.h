@@ -36,8 +36,8 @@ void client_flag_values(const cJSON *container, const char *const *flags, struct
 void client_server_addresses(const cJSON *spec, struct strv *addresses);
 
 enum address_match {
-	ADDRESS_UNKNOWN, /* There is no address, or one is an IP address or localhost, or contains a variable. */
-	ADDRESS_HERE,    /* at least one address is a name of one of the Services */
+	ADDRESS_UNKNOWN, /* There are no addresses, or none matches and one is an IP, localhost or a variable. */
+	ADDRESS_HERE,    /* At least one address is the DNS name of a given Service. */
 	ADDRESS_ELSEWHERE,
 };
 

@@ -23,8 +23,8 @@ struct collector {
 };
 
 /*
- * Initializes the collector. Only the Secrets that are already in inventory.secrets are recognized as client Secrets
- * later.
+ * Initializes the collector. Fill state->inventory.secrets first, because the collector does not recognize client
+ * Secrets that are added to that array later.
  */
 void collector_init(struct collector *collector, struct cluster_state *state);
 
@@ -48,7 +48,10 @@ void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state
 /* Adds the items of a list of DaemonSets or Deployments. Call this before their pods are added. list may be NULL. */
 void collect_controllers(struct collector *collector, enum kube_workload kind, const cJSON *list);
 
-/* Adds the items of a list of pods. Applications are added only if inventory.has_holders is set. */
+/*
+ * Adds the pods in a pod list to the inventory. Application pods outside the service mesh are added only if
+ * inventory.has_holders is set, which means that the other namespaces are also searched for clients.
+ */
 void collect_pods(struct collector *collector, const cJSON *list);
 
 /* Sets inventory.unfinished_job from the list of the namespace's pods. Call this after collect_neighbors. */
@@ -62,7 +65,7 @@ struct webhook_input {
 	const cJSON *configurations;   /* the list of MutatingWebhookConfigurations */
 	const cJSON *deployments;      /* the list of the chart's Deployments */
 	const cJSON *services, *pods;  /* The lists of Services and pods in the servers' namespace. */
-	const cJSON *namespace_object; /* If not NULL, each webhook's `blocks_servers` is evaluated for the pods of `set`. */
+	const cJSON *namespace_object; /* The servers' Namespace, needed to compute `blocks_servers`. May be NULL. */
 	const cJSON *set;
 };
 

@@ -44,7 +44,10 @@ struct known_sources {
 	size_t count;
 };
 
-/* Adds one key of an object to known. kind must be the static string "secret" or "configmap". */
+/*
+ * Records in `known` that a key of a Secret or ConfigMap holds a token (if is_token is true) or a CA. kind must be the
+ * static string "secret" or "configmap".
+ */
 void known_sources_add(struct known_sources *known, const char *namespace_name, const char *kind, const char *name,
 		       const char *key, bool is_token);
 void known_sources_release(struct known_sources *known);

@@ -1,4 +1,7 @@
-/* consul/model/inventory/events.h - finds the Kubernetes events that explain a fault of a client workload. Pure. */
+/*
+ * consul/model/inventory/events.h - finds the Kubernetes events that explain a fault of a client workload. Performs no
+ * I/O.
+ */
 #ifndef CONSUL_MODEL_INVENTORY_EVENTS_H
 #define CONSUL_MODEL_INVENTORY_EVENTS_H
 
@@ -50,8 +53,9 @@ void rejections_release(struct rejections *rejections);
 bool workload_misses_pods(const cJSON *controller);
 
 /*
- * Adds the rejected workload's name to webhook->rejected. The first call also moves the Kubernetes event from
- * `rejection` to `webhook`.
+ * Records that the webhook rejected a pod, by adding the name of the pod's workload to webhook->rejected. The name
+ * includes the namespace if that differs from `home`. The first call also moves the Kubernetes event from `rejection`
+ * to `webhook`.
  */
 void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *rejection, const char *home);
 

@@ -22,8 +22,8 @@
 #include "util/str.h"
 
 /*
- * The component is the role of a workload. A component can depend on the components listed before it, so this is also
- * the order of restarts.
+ * A component is the role of a workload. Each component can depend on those listed before it, so workloads are
+ * restarted in the order of this enum.
  */
 enum component {
 	COMPONENT_AGENT,       /* runs a client agent, alone or beside an application */
@@ -92,7 +92,10 @@ struct inventory_workload {
 	char *failure; /* why the controller cannot create pods, from its status; safe to print */
 	int64_t created_at;
 
-	cJSON *template; /* The labels and spec of the pod template or first pod. NULL for mesh pods and applications. */
+	/*
+	 * The labels and spec of the workload's pod template, or of its first pod. NULL for mesh pods and applications.
+	 */
+	cJSON *template;
 	struct held_credentials credentials;
 
 	bool pods_known;
@@ -146,7 +149,7 @@ struct inventory {
 	struct chart_job unfinished_job;
 	char *release;                /* the Helm release of the servers, or NULL */
 	struct strv neighbors;        /* the Helm releases and Services of other Consul servers in the namespace */
-	struct client_pods inspected; /* A few pods in more detail, with their logs. */
+	struct client_pods inspected; /* Details and logs of a few client pods, both healthy and faulty. */
 	struct machines machines;     /* The machines that `client machine` has recorded. */
 
 	/*
@@ -193,8 +196,8 @@ const struct inventory_pod *inventory_unready_pod(const struct inventory_workloa
 bool inventory_is_unready(const struct inventory_workload *workload);
 
 /*
- * inventory_pod_is_member returns whether a client member has the address of the agent in this pod.
- * inventory_pod_has_name returns whether the member has the name of that agent, of the pod or of the pod's node.
+ * These functions test whether a gossip member is the client agent in this pod. inventory_pod_is_member compares the
+ * addresses. inventory_pod_has_name compares the member's name with the names of the agent, the pod and the pod's node.
  */
 typedef bool inventory_member_test(const struct inventory_pod *pod, const struct member *member);
 inventory_member_test inventory_pod_is_member, inventory_pod_has_name;
@@ -210,7 +213,10 @@ const struct inventory_pod *inventory_find_agent(const struct inventory *invento
 /* Returns whether the pods of every agent workload were read. If not, a member may have a pod that the inventory omits. */
 bool inventory_knows_agent_pods(const struct inventory *inventory);
 
-/* Adds the names of the alive client members that are neither known pods nor recorded machines. */
+/*
+ * Adds the names of the alive client agents in `view` that run neither in a pod of the inventory nor on a machine that
+ * `client machine` has set up.
+ */
 void inventory_members_without_pod(const struct inventory *inventory, const struct agent_view *view, struct strv *names);
 
 /*

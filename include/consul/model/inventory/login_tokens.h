@@ -1,10 +1,10 @@
 /*
- * consul/model/inventory/login_tokens.h - matches the ACL tokens that come from logins with the pods of the inventory.
- * Pure.
+ * consul/model/inventory/login_tokens.h - determines which pod of the inventory owns each ACL token that was created by
+ * a login through an auth method. This module sends no requests.
  *
  * The only link between a token and a pod is the metadata of the login, which Consul copies into the token's
- * description. Some clients do not identify a pod there: the sidecars of Deployments before consul-k8s 1.0.10, and
- * catalog sync. Such a token can belong to any pod whose namespace, component and age match.
+ * description. Some clients do not name their pod in that metadata: the sidecars of Deployments before consul-k8s
+ * 1.0.10, and catalog sync. Their tokens can belong to any pod whose namespace, component and age match.
  *
  * Sources: Consul's agent/consul/auth/login.go, and the tokens of consul-k8s 1.0.9.
  */
@@ -37,7 +37,10 @@ struct login_token *login_tokens_add(struct login_tokens *tokens, const char *ac
 /* Adds an item of /v1/acl/tokens, if it comes from a login. */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
 
-/* Sorts the tokens by owner. Call it after adding the last token and before calling the following functions. */
+/*
+ * Sorts the tokens by owner. Call this function after adding the last token, and before calling any function that is
+ * declared below.
+ */
 void login_tokens_sort(struct login_tokens *tokens);
 
 /*

@@ -75,7 +75,10 @@ char *machine_encode(const struct machine *machine) __attribute__((warn_unused_r
 int machine_set_certificates(struct machine *machine, const char *bundle_pem, const char *certificate_pem, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns whether the directory that `client machine` wrote for the machine has every CA of a PEM bundle. */
+/*
+ * Returns whether the machine was given every CA in the PEM bundle, according to the fingerprints that `client machine`
+ * recorded when it wrote the machine's files.
+ */
 bool machine_trusts(const struct machine *machine, const char *bundle_pem);
 
 /* Returns the machine with this name, or NULL. */
@@ -87,7 +90,7 @@ void machines_add_names(const struct machines *machines, struct strv *names);
 /* Returns the machine's entry in a server's member list, or NULL. */
 const struct member *machine_member(const struct machine *machine, const struct agent_view *view);
 
-/* Returns the `client machine` command that writes the machine's directory again, as a new string. */
+/* Returns the `client machine` command that regenerates the files for this machine, as a new string. */
 char *machine_renew_command(const struct machine *machine, struct command_target target) __attribute__((warn_unused_result));
 
 void machine_release(struct machine *machine);

@@ -18,8 +18,9 @@ struct repeated_line {
 
 struct controller_log {
 	struct repeated_line rejection; /* Consul or Kubernetes denies the controller's requests, or TLS fails */
-	struct repeated_line error;     /* Any other error. It must repeat more often to be reported. */
-	/* An identical line that repeats because the same service is deregistered again and again. */
+	/* Any other error. To be reported, it must repeat more often than a rejection. */
+	struct repeated_line error;
+	/* A line that repeats because the controller keeps deregistering the same service. */
 	struct repeated_line removal;
 	bool known;
 };

@@ -1,6 +1,7 @@
 /*
  * consul/model/logs/data_too_new.h - builds the message and the rollback command for a server that cannot read its data
- * because a newer Consul version or Consul Enterprise wrote it. The data is intact and must not be deleted. Pure.
+ * because a newer Consul version or Consul Enterprise wrote it. The data is intact and must not be deleted. This module
+ * sends no requests.
  */
 #ifndef CONSUL_MODEL_DATA_TOO_NEW_H
 #define CONSUL_MODEL_DATA_TOO_NEW_H

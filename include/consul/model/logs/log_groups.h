@@ -44,7 +44,7 @@ struct log_error_count {
 enum log_meaning {
 	LOG_FAULT,       /* A fault of the agent. This is also the default for unrecognized lines. */
 	LOG_CONSEQUENCE, /* An effect of a missing leader or server. The real fault is elsewhere. */
-	LOG_OF_CLIENT,   /* A client request, a health check or a connection from a non-agent failed. */
+	LOG_OF_CLIENT,   /* A failed client request, a failed health check, or a failed connection from a non-agent. */
 	LOG_ROUTINE,
 };
 
@@ -87,7 +87,10 @@ struct member_stay {
 	int64_t failed_at; /* 0 if the member has not failed since it joined. */
 };
 
-/* This struct summarizes the lines that report one symptom of one machine. These lines are not part of any group. */
+/*
+ * This struct summarizes the log lines that report one symptom of one machine outside Kubernetes. These lines are not
+ * counted in any struct log_group.
+ */
 struct machine_lines {
 	char *name;
 	enum machine_symptom symptom;
@@ -111,12 +114,13 @@ struct recent_log {
 struct log_context {
 	int64_t settled_at;             /* Until this time, errors are expected because servers were stopping or starting. */
 	/*
-	 * The addresses of all agents. An error that another address causes is blamed on that client, and not on
-	 * Consul. If this list is NULL, every address is assumed to belong to an agent.
+	 * The addresses of all agents. An error about a connection from any other address, such as a metrics scraper,
+	 * is attributed to that client and not to Consul. If this list is NULL, every address is assumed to belong to
+	 * an agent.
 	 */
 	const struct strv *agents;
 	const char *primary_datacenter; /* NULL if unknown. */
-	const struct strv *machines;    /* the names of the recorded machines; may be NULL */
+	const struct strv *machines;    /* the names of the known machines outside Kubernetes, or NULL */
 };
 
 /* Parses the log text into ret_log, which must be zeroed. */
@@ -124,8 +128,8 @@ void recent_log_read(const char *text, const struct log_context *context, struct
 void recent_log_release(struct recent_log *log);
 
 /*
- * Returns true if the lines are still recurring. There must be several bursts or a very large number of lines, and
- * log_times_are_over must be false.
+ * Returns true if the log lines are still recurring. This is the case if they came in several bursts or in very large
+ * numbers, and have not stopped since (see log_times_are_over).
  */
 bool log_times_go_on(const struct log_times *times, int64_t now_s);
 
@@ -135,12 +139,12 @@ bool log_times_go_on(const struct log_times *times, int64_t now_s);
  */
 bool log_times_are_over(const struct log_times *times, int64_t now_s);
 
-/* Adds the source addresses in the group's recent lines to addresses, without duplicates. */
+/* Adds the source addresses in the group's recent lines to `addresses`, without duplicates. */
 void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses);
 
 /*
- * Returns true if the group's lines after log_context.settled_at are still recurring, and no later line reports a
- * recovery.
+ * Returns true if the group's lines are still recurring, and no later line reports a recovery. Lines up to
+ * log_context.settled_at are ignored, because errors are expected while servers stop or start.
  */
 bool log_group_goes_on(const struct log_group *group, int64_t now_s);
 

@@ -22,16 +22,17 @@
 enum log_credential_fault {
 	LOG_FAULT_NONE,
 	LOG_FAULT_OWN_TOKEN,    /* Consul does not recognize the token of the agent that logs the line. */
-	LOG_FAULT_REVIEWER,     /* Kubernetes rejects the JWT of an auth method */
+	LOG_FAULT_REVIEWER,     /* Kubernetes rejects the JWT that an auth method uses to verify logins */
 	LOG_FAULT_TRUST_DOMAIN, /* an agent requests mesh certificates for a former trust domain */
 };
 
 struct log_pattern {
 	const char *words[2];             /* A line matches if it contains both strings. */
-	enum startup_error startup_error; /* The meaning if Consul fails to start. */
+	enum startup_error startup_error; /* The error that the line indicates if Consul fails to start. */
 	enum log_error_kind log_error;    /* The meaning if Consul is running. */
 	enum log_meaning meaning;
-	bool may_be_of_stranger;          /* If the line's source address belongs to no agent, its meaning is LOG_OF_CLIENT. */
+	/* The line counts as LOG_OF_CLIENT if its source address is not an agent's. */
+	bool may_be_of_stranger;
 	bool is_of_any_agent;             /* The cause is valid for client agents as well as for servers. */
 	const char *cause;                /* The cause of the error, or NULL if the line itself is all that is known. */
 	enum log_credential_fault credential_fault;

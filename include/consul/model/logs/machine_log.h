@@ -14,7 +14,7 @@ enum machine_symptom {
 	MACHINE_UDP_FAILS, /* a probe succeeded only over TCP */
 	MACHINE_TCP_FAILS, /* the periodic exchange of the member list over TCP failed */
 	MACHINE_IS_SILENT, /* a probe failed over both protocols */
-	MACHINE_ACCUSES,   /* The machine reported this agent as failed, so the machine is running and can send. */
+	MACHINE_ACCUSES,   /* The machine reported the logging agent as failed, so it is up and can send packets. */
 };
 
 /*

@@ -30,9 +30,10 @@ bool injector_is_webhook(const char *name);
 bool injector_skips(const cJSON *pod);
 
 /*
- * Returns true if the cluster's other pods should get the label app=consul because its servers have it. This applies
- * only to servers that deploy or HashiCorp's chart created. With other servers, a Service may select pods by that label
- * alone, and would then select the other pods too. set may be NULL.
+ * Returns true if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
+ * should get it too. Returns false unless deploy or HashiCorp's chart created the servers. In other installations, a
+ * Service might select pods by that label alone, and would then send traffic to pods that are not servers. `set` can be
+ * NULL.
  */
 bool injector_shares_label(const cJSON *set);
 

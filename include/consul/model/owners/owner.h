@@ -18,8 +18,9 @@
 #include <cjson/cJSON.h>
 
 /*
- * This annotation is on the StatefulSet while `restart` rolls out an update that a partition held back. `restart`
- * changes the updateStrategy for that time, and the annotation records what to restore afterward.
+ * `restart` sets this annotation on the StatefulSet while it rolls out an update that the partition in the
+ * updateStrategy was blocking. During that rollout, `restart` switches the strategy to OnDelete. The annotation stores
+ * the original strategy, so that it can be restored afterward.
  */
 #define OWNER_ANNOTATION_HELD "kubectl-consul/held-update"
 
@@ -31,14 +32,15 @@ struct owner {
 	char *title;   /* For example "Helm release m" or "Argo CD application shop". NULL with OWNER_NONE. */
 	char *release; /* The Helm release, even if Flux manages it, or NULL. */
 	char *release_namespace;
-	char *flux_namespace; /* The HelmRelease's namespace, where Flux stores the release by default, or NULL. */
+	/* The namespace of Flux's HelmRelease, or NULL. Flux stores the release there by default. */
+	char *flux_namespace;
 	bool applies;  /* The owner uses server-side apply, as Helm 4 does, so it conflicts with other field managers. */
 
 	bool replicas_known;
 	int64_t replicas;  /* The replica count that the owner has set and will set again. */
 	bool has_replicas; /* The owner is a field manager of spec.replicas. */
 	char *scaled_by;   /* Another field manager of spec.replicas, such as "kubectl", or NULL. */
-	bool is_rolling;   /* The StatefulSet has OWNER_ANNOTATION_HELD. Valid even with OWNER_NONE. */
+	bool is_rolling;   /* `restart` has set OWNER_ANNOTATION_HELD. Valid even with OWNER_NONE. */
 
 	/*
 	 * This flag is true if the StatefulSet comes from HashiCorp's chart, whose values and Secret names the plugin
@@ -65,7 +67,10 @@ struct owner {
 void owner_read(const cJSON *object, struct owner *ret_owner);
 void owner_release(struct owner *owner);
 
-/* Returns whether the owner is Argo CD or a Flux Kustomization, which can apply the manifests that `deploy` renders. */
+/*
+ * Returns whether the owner is Argo CD or a Flux Kustomization. These two tools can apply the plain manifests that
+ * `deploy` renders.
+ */
 bool owner_syncs_render(const struct owner *owner);
 
 /* Returns true if this entry of metadata.managedFields belongs to the owner. */

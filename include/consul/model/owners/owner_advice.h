@@ -24,8 +24,8 @@
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
 /*
- * Returns the `helm upgrade` command that changes no value but runs the chart's jobs again, or NULL. This function may
- * be called without an owner.
+ * Returns the `helm upgrade` command that runs the chart's jobs again without changing any value. Returns NULL in the
+ * same cases as owner_advice_command, for example if Helm does not manage the StatefulSet.
  */
 char *owner_advice_reapply(const struct cluster_state *state) __attribute__((warn_unused_result));
 
@@ -48,8 +48,8 @@ char *owner_advice(const struct cluster_state *state, const char *values, const 
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
 /*
- * Returns a warning that describes how the owner will revert the scaling of the cluster. `replicas` is the new number
- * of servers, which differs from the owner's replica count.
+ * Returns a warning that describes how the tool that manages the servers (the owner) will undo the scaling. `replicas`
+ * is the new number of servers. The warning does not apply if that tool already specifies this number.
  */
 char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
 
@@ -60,14 +60,14 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attrib
 char *owner_agents_warning(const struct cluster_state *state) __attribute__((warn_unused_result));
 
 /*
- * Adds lines that identify the owner, explain what will revert scaling to this number of replicas, and show how to make
- * the change permanent. Adds nothing if the owner already has that number.
+ * Adds advice for scaling to `replicas`. The lines name the StatefulSet's owner, explain what will revert the change,
+ * and show how to make the change permanent. Adds nothing if the owner already specifies that number of replicas.
  */
 void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines);
 
 /*
- * Adds lines that explain how `restart` changes the StatefulSet to roll out an update that a partition holds back. This
- * function may be called without an owner.
+ * Adds lines that explain how `restart` changes the StatefulSet to roll out an update that rollingUpdate.partition is
+ * blocking. This function also works if the StatefulSet has no owner.
  */
 void owner_advice_restart(const struct cluster_state *state, struct strv *lines);
 
@@ -84,8 +84,9 @@ void owner_advice_after_restart(const struct cluster_state *state, struct strv *
 void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines);
 
 /*
- * Adds the step that follows owner_advice_upgrade if the image has a different minor version. Each minor version of
- * Consul has its own release series of HashiCorp's chart.
+ * Adds the instruction to switch to the release series of HashiCorp's chart that matches the new Consul version. Each
+ * minor version of Consul has its own series. Call this function after owner_advice_upgrade if the upgrade changes the
+ * minor version.
  */
 void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
 
@@ -116,7 +117,10 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
  */
 void owner_advice_pause(const struct owner *owner, struct strv *lines);
 
-/* Adds a hint that says how to keep the owner from interfering with the next run. Returns -1. */
+/*
+ * Adds a hint to err on how to keep Helm, Argo CD or Flux from changing the StatefulSet while the user runs the command
+ * again. Returns -1.
+ */
 int owner_hint_pause(const struct owner *owner, struct err *err);
 
 /*

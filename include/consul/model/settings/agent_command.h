@@ -35,7 +35,7 @@ struct agent_command {
 	bool has_others;        /* The script has several agent commands, and only running it would show which one starts. */
 	/* The flags of `consul agent`, starting with the entrypoint's. Quotes and known variables are resolved. */
 	struct strv flags;
-	struct strv names;      /* The names of the environment variables, parallel to values. An unknown value is "$(NAME)". */
+	struct strv names;      /* The environment variables: names[i] has values[i], or "$(NAME)" if unknown. */
 	struct strv values;
 	struct strv missing; /* The ConfigMaps that provide variables but were not read. */
 
@@ -43,8 +43,8 @@ struct agent_command {
 	 * The following fields list words in the container's spec that the shell never passes to the agent. Like flags,
 	 * they may contain secrets.
 	 */
-	struct strv after_script;  /* the arguments after the script of `sh -c` that the script does not use */
-	struct strv after_command; /* lines of a script that begin with a flag and follow the agent's command */
+	struct strv after_script;  /* the unused arguments that follow the script in `sh -c SCRIPT` */
+	struct strv after_command; /* flags on the script lines after `consul agent`, where a backslash is missing */
 };
 
 #define AGENT_COMMAND_INIT                                                                                             \

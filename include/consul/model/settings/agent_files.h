@@ -50,8 +50,8 @@ struct agent_files {
 void agent_files_find(const struct agent_volumes *where, const char *path, struct agent_files *ret);
 
 /*
- * Adds a file that another program writes to the directory, and keeps the files sorted by name. An existing file with
- * the same name is replaced.
+ * Adds a file to the list, and keeps the list sorted by name. An existing file with the same name is replaced. The file
+ * can come from a ConfigMap, or be one that the image's entrypoint writes at startup. `place` describes its source.
  */
 void agent_files_add(struct agent_files *files, const char *name, const char *place, const char *text);
 

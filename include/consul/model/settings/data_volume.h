@@ -2,10 +2,11 @@
  * consul/model/settings/data_volume.h - finds the volume that contains a server's data, and determines whether the data
  * survives a container restart and the deletion of the pod. Pure.
  *
- * The data is the subdirectory raft/ of the server's data directory (data_volume_path), and may be a mount point
- * itself. An emptyDir belongs to the pod, so its files survive a container restart but not the replacement of the pod.
- * A VOLUME that the image declares belongs to the container. Sources: the Kubernetes documentation on volumes, and
- * containerd.
+ * The data is in the subdirectory raft/ of the server's data directory (data_volume_path). That subdirectory can be a
+ * separate mount point. An emptyDir belongs to the pod, so its files survive a container restart but not the
+ * replacement of the pod. A VOLUME that the image declares belongs to the container, so its files survive neither.
+ *
+ * Sources: the Kubernetes documentation on volumes, and containerd.
  */
 #ifndef CONSUL_MODEL_DATA_VOLUME_H
 #define CONSUL_MODEL_DATA_VOLUME_H

@@ -9,8 +9,9 @@
 #include "consul/model/settings/agent_command.h"
 
 /*
- * Adds one sentence to sentences for each way in which flags fail to reach Consul. The sentences contain the names of
- * flags but never their values, which can be secrets.
+ * Finds mistakes in the container's command that keep flags from reaching Consul, such as a flag without its value.
+ * Adds one sentence to `sentences` for each mistake. The sentences name the flags but never contain their values, which
+ * can be secrets.
  */
 void lost_flags_describe(const struct agent_command *command, struct strv *sentences);
 

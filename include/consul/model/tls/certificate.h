@@ -51,8 +51,9 @@ int certificate_fingerprint(const char *pem, char **ret_fingerprint, struct err 
 int64_t certificate_days_left(const struct certificate *certificate, int64_t now_s);
 
 /*
- * Returns how long before the certificate's expiry the warnings start. The period is at most a quarter of the lifetime,
- * because issuers renew a certificate during the last third.
+ * Returns the length of the warning period before the certificate expires, in seconds. The period is CERTIFICATE_WARN_S
+ * or a quarter of the lifetime, whichever is shorter. By default, cert-manager renews a certificate when a third of its
+ * lifetime remains, which is before the warnings start.
  */
 int64_t certificate_warning_s(const struct certificate *certificate);
 
@@ -78,12 +79,12 @@ struct certificate_chain {
 };
 
 /*
- * Builds the chain of certificates that must all be valid for the first certificate of leaf_pem to be valid. The chain
- * follows the issuers in leaf_pem up to the first issuer that is in bundle_pem, which may be NULL. If several issuers
- * have the same key, the issuer that expires last is used.
+ * Builds the chain of the first certificate in leaf_pem. That certificate is valid only if all certificates in the
+ * chain are valid. The chain follows the issuers in leaf_pem, and ends with the first issuer that is in bundle_pem. If
+ * several issuers have the same key, the one that expires last is used. bundle_pem may be NULL.
  *
- * If leaf_pem is NULL or has no issuer in the bundle, the bundle is assumed to be for other certificates. The bundle's
- * certificate that expires last is then added.
+ * If leaf_pem is NULL, or if the bundle contains none of the issuers, the bundle is assumed to verify other
+ * certificates. The chain then ends with the bundle's certificate that expires last.
  */
 int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certificate_chain *ret_chain, struct err *err)
     __attribute__((warn_unused_result));
@@ -91,9 +92,10 @@ int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certi
 void certificate_chain_release(struct certificate_chain *chain);
 
 /*
- * Returns in *ret_pem, as a new PEM text, the chain that a peer must present. It consists of the first certificate of
- * leaf_pem, followed in order by its issuers from leaf_pem. The chain ends at the first certificate that a CA in
- * bundle_pem has issued, or earlier if an issuer is missing.
+ * Builds the certificate chain that a TLS peer must present, and stores it in *ret_pem as a new PEM string. The chain
+ * starts with the first certificate in leaf_pem. Each further certificate is the issuer of the previous one, and also
+ * comes from leaf_pem. The chain ends at the first certificate that was issued by a CA in bundle_pem, or earlier if an
+ * issuer is missing.
  */
 int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **ret_pem, struct err *err)
     __attribute__((warn_unused_result));

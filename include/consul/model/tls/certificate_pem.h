@@ -1,7 +1,8 @@
 /*
  * consul/model/tls/certificate_pem.h - reads and writes OpenSSL's certificates and keys as PEM.
  *
- * Each function leaves OpenSSL's error queue empty: libcurl would report an old error as the cause of its next failure.
+ * Each function leaves OpenSSL's error queue empty. Otherwise, libcurl would report a leftover error as the cause of
+ * its next failure.
  */
 #ifndef CONSUL_CERTIFICATE_PEM_H
 #define CONSUL_CERTIFICATE_PEM_H

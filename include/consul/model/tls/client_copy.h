@@ -10,8 +10,9 @@
 #define AUTHORITY_CONFIGMAP_SUFFIX "-ca"
 
 /*
- * A copy of the CA is a Secret with the key MANIFEST_KEY_AUTHORITY, in any namespace. The following labels identify its
- * cluster. A copy must not have the labels from manifest_labels_of, which mark the cluster's own objects.
+ * A Secret in any namespace can hold a copy of the CA, under the key MANIFEST_KEY_AUTHORITY. The following labels
+ * identify the Consul cluster that the CA belongs to. Such a Secret must not have the labels from manifest_labels_of,
+ * because those labels mark the cluster's own objects.
  */
 #define CLIENT_LABEL_CLUSTER           "kubectl-consul/cluster"           /* the name of the StatefulSet */
 #define CLIENT_LABEL_CLUSTER_NAMESPACE "kubectl-consul/cluster-namespace" /* the namespace of the StatefulSet */

@@ -46,7 +46,10 @@ void early_expiry_find(struct early_expiry *expiry, const cJSON *secret, const c
  */
 void early_expiry_take_schedule(struct early_expiry *expiry, const cJSON *certificate);
 
-/* Returns whether the CA expires before the certificate is renewed. Call the following functions only if it does. */
+/*
+ * Returns whether the CA expires before the certificate is renewed. Call the functions below only if this function
+ * returns true.
+ */
 bool early_expiry_precedes_renewal(const struct early_expiry *expiry);
 
 /* Returns a new string with one sentence that states the CA, its expiry date and the renewal date. */

@@ -1,6 +1,6 @@
 /*
- * consul/model/tls/encryption.h - summarizes which connections of a cluster are encrypted, according to its servers.
- * Pure.
+ * consul/model/tls/encryption.h - summarizes which connections of a cluster are encrypted, based on the settings that
+ * the servers report. This module sends no requests.
  *
  * Servers that did not report their settings are ignored.
  */
@@ -20,9 +20,9 @@ const char *encrypted_name(enum encrypted encrypted); /* "unknown", "none", "par
 struct encryption {
 	enum encrypted gossip;
 	enum encrypted rpc;    /* ENCRYPTED_FULLY means mutual TLS between all servers. */
-	enum encrypted https;  /* Refers to the port that the plugin queries. Another port may be unencrypted. */
+	enum encrypted https;  /* Covers only the HTTP API port that the plugin uses. Others may be unencrypted. */
 	bool has_certificates; /* at least one certificate is known */
-	int64_t days_left;     /* For the certificate that expires first. Negative if it has expired. */
+	int64_t days_left;     /* Days left for the certificate that expires first. Negative if it has expired. */
 	int64_t warning_days;  /* That certificate's warning period (certificate_warning_s). */
 	const char *whose;     /* Which certificate that is: "servers", "authority" or "mesh authority". */
 };

@@ -35,12 +35,12 @@ bool tls_secret_is_own_ca(const char *certificate_pem, const char *bundle_pem);
 #define TLS_SECRET_OWN_CA_FIX    "use an issuer with a separate CA, such as cert-manager's CA issuer"
 
 /*
- * This struct holds the PEM files that a server reads at startup, and the requirements of the other servers. All
- * pointers are borrowed.
+ * This struct holds the PEM files that a server reads at startup. `name` and `needs_client_auth` specify what the other
+ * servers require of the certificate. All pointers are borrowed.
  */
 struct server_tls {
 	const char *certificate; /* Includes the intermediate certificates. */
-	const char *key;         /* If key or name is NULL, that part is not checked. */
+	const char *key;         /* If NULL, the key is not checked. The same applies to `name`. */
 	const char *authorities; /* If NULL, only the key is checked against the certificate. */
 	const char *name;        /* "server.dc1.consul" */
 	bool needs_client_auth;

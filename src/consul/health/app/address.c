@@ -89,8 +89,9 @@ static enum listening listening_of(const struct app *app)
 }
 
 /*
- * Returns whether the agent listens on the pod's IP address. The caller has already found the port closed through a
- * tunnel. A tunnel connects to the pod's loopback address, so such an agent may still be reachable for the application.
+ * Returns whether the agent listens on the pod's IP address. The caller has already failed to reach the port through a
+ * tunnel, but a tunnel connects only to the pod's loopback address. If the agent listens on the pod's IP address
+ * instead, the application may still be able to reach it.
  */
 static bool listens_only_on_pod_address(const struct app *app)
 {

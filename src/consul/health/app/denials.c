@@ -91,7 +91,10 @@ static char *missing_permission(const char *error)
 	return redact_quote(buf_text(&text));
 }
 
-/* The suggested commands read only policies, because `acl token read` would print the token's secret. */
+/*
+ * Advises how to grant the application a missing permission. The suggested commands show policies but never the token,
+ * because `acl token read` would print the token's secret.
+ */
 void advise_permission(const struct judge *judge)
 {
 	const char *policy = json_string_at(json_first(json_get(judge->app->token.json, "Policies")), "Name");

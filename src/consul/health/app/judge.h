@@ -15,7 +15,10 @@ struct judge {
 	const struct assessment *assessment;
 	const struct app_report *report; /* The report so far, with the results of the earlier steps. */
 	struct app_step *step;
-	/* The targets for commands in the servers' namespace and in the application's namespace. */
+	/*
+	 * The `command_target` values for suggested commands: `servers` for the servers' namespace, and `own` for the
+	 * application's namespace.
+	 */
 	struct command_target servers, own;
 	const char *workload;               /* The workload, such as "deployment/shop", quoted for a shell. */
 };
@@ -51,8 +54,8 @@ void next_restart(const struct judge *judge);
 void next_edit(const struct judge *judge, const struct app_value *value);
 
 /*
- * If `client app` created the Secret that contains the value, adds the commands that renew the Secret. Otherwise, adds
- * the `client app` command that creates such a Secret.
+ * Suggests commands that fix `value` with `client app`. If `value` comes from a Secret that `client app` created, the
+ * commands renew that Secret and restart the application. Otherwise, the command creates such a Secret.
  */
 void next_client_app(const struct judge *judge, const struct app_value *value);
 
@@ -91,10 +94,13 @@ judge_function judge_login;
  */
 judge_function judge_denials;
 
-/* Adds the commands that change the application's Consul address. It is defined in route.c. */
+/* Adds the suggested commands that change the application's Consul address. This function is defined in route.c. */
 void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port);
 
-/* Adds the cause and the commands for an agent that is not ready or has no leader. It is defined in route.c. */
+/*
+ * Adds the cause and the suggested commands for an agent that is not ready or has no leader. This function is defined
+ * in route.c.
+ */
 void explain_unready_agent(const struct judge *judge, const struct app_route *route);
 
 /*
@@ -103,7 +109,7 @@ void explain_unready_agent(const struct judge *judge, const struct app_route *ro
  */
 bool judge_broken_route(const struct judge *judge, const struct app_route *route);
 
-/* Returns the target for commands in the namespace of an object. */
+/* Returns the servers' target for printed commands, with the namespace replaced by the namespace of `object`. */
 struct command_target target_of_object(const struct judge *judge, const cJSON *object);
 
 #endif

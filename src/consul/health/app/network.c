@@ -69,7 +69,8 @@ static void judge_route(const struct judge *judge, const struct app_route *route
 
 /*
  * Reports NetworkPolicies that block the pod's queries to the cluster DNS. The labels of the DNS pods vary between
- * clusters, so a rule that allows any pod in another namespace is accepted.
+ * clusters, so the check cannot match them. It assumes that a rule that allows some pods in another namespace also
+ * allows the DNS pods.
  */
 static void judge_cluster_dns(const struct judge *judge)
 {

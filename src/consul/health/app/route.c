@@ -43,8 +43,8 @@ static bool offers_port(const cJSON *service, int64_t number)
 }
 
 /*
- * Lists the Services that select the servers. If one of them has the route's port, recommends its address and returns
- * true.
+ * Names the Services that select the server pods in the step's explanation. If one of these Services has the port that
+ * the application uses (route->port), recommends that Service's address and returns true.
  */
 static bool suggest_services(const struct judge *judge, const struct app_route *route)
 {

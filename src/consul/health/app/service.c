@@ -46,9 +46,10 @@ static bool has_earlier_failure(const struct judge *judge)
 }
 
 /*
- * Returns whether a critical health check is only a consequence of an earlier step that failed and left the pod
- * unready. This applies to the check in which consul-k8s mirrors the pod's readiness. It applies to every check if the
- * pod is waiting for an init container, or if the application's container is not running.
+ * Returns whether a critical health check is only a symptom of an earlier step of the report that failed. This requires
+ * that the pod is not ready. The check in which consul-k8s mirrors the pod's readiness is then a symptom. All other
+ * checks are symptoms too if the pod is waiting for an init container, or if the application's container is not
+ * running.
  */
 static bool follows_from_earlier_failure(const struct judge *judge, const char *check)
 {

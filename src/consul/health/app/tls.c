@@ -33,8 +33,8 @@ static bool judge_missing_file(const struct judge *judge)
 }
 
 /*
- * Returns whether the service mesh CA issued the agent's certificate. This is the case for client agents that use
- * auto_encrypt or auto_config.
+ * Returns whether the service mesh CA issued the agent's certificate. That CA issues the certificates of client agents
+ * that use auto_encrypt or auto_config.
  */
 static bool is_from_mesh_ca(const struct judge *judge)
 {
@@ -76,8 +76,8 @@ static char *volume_patch(const struct app *app, const char *secret)
 }
 
 /*
- * Advises storing the root certificates of the mesh CA in a new Secret, because the Secret with the servers' own CA
- * must not be overwritten.
+ * Explains that the application needs the root certificates of the mesh CA, and suggests storing them in a new Secret.
+ * A new Secret is used because the Secret with the servers' own CA must not be overwritten.
  */
 static void explain_mesh_ca(const struct judge *judge)
 {

@@ -10,8 +10,8 @@
 #include "util/mem.h"
 
 /*
- * The reason why a server could not be queried. Kubernetes, Consul, Go, curl and OpenSSL each word these errors
- * differently.
+ * This enum classifies why a server could not be queried. The same failure has different messages in Kubernetes,
+ * Consul, Go, curl and OpenSSL, so failure_of maps the messages to these values.
  */
 enum failure {
 	FAILURE_NONE,
@@ -35,7 +35,10 @@ static enum failure failure_of(const struct err *err)
 		                                 "certificate",
 		                                 "tls: ",
 		                                 NULL };
-	/* These are the TLS 1.3 and TLS 1.2 alerts, as OpenSSL and Go word them. */
+	/*
+	 * These TLS 1.3 and TLS 1.2 alerts mean that the server requires a valid client certificate. The texts come
+	 * from OpenSSL and Go.
+	 */
 	static const char *const certificate_words[] = { "certificate required", "alert bad certificate",
 		                                         "tls: bad certificate", NULL };
 	const char *message = err->message ? err->message : "";
@@ -181,8 +184,8 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 }
 
 /*
- * Reports that port forwarding was denied. Either exec was not tried, or exec was also denied, or exec was allowed but
- * failed for another reason.
+ * Reports that permission for port forwarding was denied. If exec was tried as a fallback and also failed, the
+ * finding's cause includes the missing exec permission or the exec error.
  */
 static void check_portforward_denied(struct diagnosis *diagnosis)
 {
@@ -304,8 +307,8 @@ static bool is_refused(const struct err *err)
 }
 
 /*
- * Returns a short description of the error, as a new string. After both the tunnel and exec have failed, the full error
- * may report the same problem twice in different words.
+ * Returns a short text that says why the server does not respond, as a new string. A known cause replaces the full
+ * error message, which can report the same problem twice if both the tunnel and exec failed.
  */
 static char *silence_of(const struct err *err)
 {
@@ -383,9 +386,11 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 /* ---------------------------------------------------------------------------- answers that are incomplete */
 
 /*
- * Returns whether ACLs limit what the server reports. A server temporarily rejects even a valid token while it has no
- * leader, or just after it has found one. A denial that the plugin worked around, by reading the data in another way,
- * therefore counts only if the same happened on the leader.
+ * Returns whether ACLs limit what the server reports.
+ *
+ * A server briefly rejects even a valid token while it has no leader, or just after it has found one. If a server
+ * rejects the token for its Raft peers, the plugin takes the peers from the server's own state instead. Such a
+ * rejection might be temporary, so it counts only if the leader rejected the token in the same way.
  */
 static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
 {

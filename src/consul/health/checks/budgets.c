@@ -9,8 +9,8 @@
 #include "util/mem.h"
 
 /*
- * Returns how many of the total pods the budget allows Kubernetes to evict at once if all are ready, or -1 if that is
- * unknown.
+ * Returns how many pods the PodDisruptionBudget allows Kubernetes to evict at once, assuming that there are `total`
+ * pods and all are ready. Returns -1 if the number is unknown.
  */
 static int64_t budget_allows(const struct kube_budget *budget, int64_t total)
 {

@@ -31,9 +31,9 @@ static void set_commands(struct finding *finding, const struct strv *commands)
 }
 
 /*
- * Sets the finding's command to a sequence that restarts the workloads for which `needs_restart` returns true. The
- * connect injector must restart before the workloads that follow it. If no command is available to restart the
- * injector, the sequence therefore omits those workloads.
+ * Sets the finding's command to a sequence of commands that restart the workloads for which `needs_restart` returns
+ * true. The workloads after the connect injector in that sequence must not restart before the injector does. If the
+ * injector needs a restart but no command can restart it, the sequence omits those workloads.
  */
 static void set_restarts(struct finding *finding, const struct ca_holders *holders, restart_test *needs_restart)
 {

@@ -102,8 +102,8 @@ static bool is_listed(const struct certificates *certs, const struct certificate
 
 /*
  * Reports a CA that expires before the servers' certificate is due for renewal. The finding is omitted if check_trust
- * already reports this CA with the same fix. That happens in the last weeks before the CA expires, if a server has
- * reported which files it uses.
+ * already reports the CA, because both findings have the same fix. check_trust reports the CA in the last weeks before
+ * it expires, but only if a server has reported which certificate files it uses.
  */
 static void check_early_expiry(struct diagnosis *diagnosis)
 {

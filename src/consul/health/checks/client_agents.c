@@ -1,5 +1,6 @@
 /*
- * Findings 322 and 606 come from comparing the client agents' pods with the gossip members, and from the agents' logs.
+ * This file reports the findings clients-failed (CON322) and agent-errors (CON606). It compares the client agents' pods
+ * with the gossip members, and examines the agents' logs.
  */
 #include "consul/health/evidence/log_quotes.h"
 
@@ -18,7 +19,7 @@ enum sighting {
 	SEEN_POD,     /* A pod has the agent's address. */
 	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
 	SEEN_JOINING, /* The agent failed soon after it joined. */
-	SEEN_GONE,    /* The agent's address is unused, or belongs to another agent or a lost node's pod. */
+	SEEN_GONE,    /* The agent's address is unused, reused by another agent, or held by a pod on a lost node. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };
@@ -33,8 +34,8 @@ static bool is_fault(const struct diagnosis *diagnosis, const struct log_group *
 }
 
 /*
- * Adds the log lines that indicate a fault to the finding. For an agent that is known to have failed, recent lines are
- * quoted even if they do not repeat.
+ * Quotes the log lines that indicate a fault as evidence in the finding. Normally, only lines that keep appearing are
+ * quoted. For the finding clients-failed, other recent lines are quoted too.
  */
 static void quote_logs(const struct diagnosis *diagnosis, struct log_quotes *quotes, struct finding *finding)
 {
@@ -77,7 +78,7 @@ static const struct member_stay *short_stay_of(const struct diagnosis *diagnosis
 
 /*
  * Returns whether the pod has logged recently, which shows that its agent is running. A running container does not
- * prove that, because the agent may have been started by a script that outlives it.
+ * prove that the agent is running, because a startup script can keep running after the agent has exited.
  */
 static bool still_logs(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
@@ -88,8 +89,8 @@ static bool still_logs(const struct diagnosis *diagnosis, const struct client_po
 }
 
 /*
- * Returns whether the pod that has the failed member's address now runs a server or another live agent. This happens
- * because pods reuse addresses.
+ * Returns whether `pod` runs a server or another live agent instead of the failed member. A pod that was matched with
+ * the member by address can run a different agent, because Kubernetes reuses pod IP addresses.
  */
 static bool has_successor(const struct diagnosis *diagnosis, const struct client_pod *pod, const struct member *member)
 {
@@ -101,7 +102,10 @@ static bool has_successor(const struct diagnosis *diagnosis, const struct client
 	return alive && (str_equal(alive->address, member->address) || str_equal(alive->address, pod->pod.ip));
 }
 
-/* Returns an inspected agent pod that has the member's name and whose node is not lost, or NULL if there is none. */
+/*
+ * Returns the inspected agent pod that has the same name as the member, or NULL if there is none. Pods on unreachable
+ * nodes (node_lost) are ignored.
+ */
 static const struct client_pod *namesake_of(const struct diagnosis *diagnosis, const struct member *member)
 {
 	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
@@ -291,9 +295,11 @@ struct agents {
 	struct log_quotes quotes;
 	size_t logging; /* The number of pods that log faults. */
 	/*
-	 * The names of the pods whose agent is running, but is not an alive member.
-	 * For a workload in the inventory, the list omits pods whose agent is a failed member, and pods that have just
-	 * started, are being deleted or are on a lost node. For other workloads, it contains only pods that log faults.
+	 * The names of the pods whose agent is running but is not an alive member.
+	 *
+	 * If the workload is in the inventory, all of its pods are considered, with some exceptions. A pod is omitted
+	 * if it has just started, is being deleted or is on a lost node, or if its agent is a failed member. If the
+	 * workload is not in the inventory, only the pods that log faults are considered.
 	 */
 	struct strv outside;
 	int64_t newest_start; /* The latest start time among the pods in `outside`. */
@@ -499,9 +505,9 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 }
 
 /*
- * Returns whether the pod may belong to this installation although it is not in the inventory. That is possible for a
- * pod in another namespace, or if not all pods in the servers' namespace were listed (mounts_unknown). Otherwise, a pod
- * that the inventory omits belongs to other servers.
+ * Returns true if the pod is not in the inventory, but might still belong to this installation. The inventory can miss
+ * a pod in another namespace. It can also miss a pod in the servers' namespace if not all pods there were listed
+ * (mounts_unknown). Any other pod that is not in the inventory belongs to another Consul cluster.
  */
 static bool is_outside_inventory(const struct cluster_state *state, const struct client_pod *pod)
 {

@@ -56,8 +56,10 @@ static enum listening listening_on(const struct agent_network *network, int64_t 
 
 /*
  * Returns the reason why a Service port does not reach the server, as a new string. Returns NULL if the port works, or
- * if that is unknown. The checks are cautious, because manifests often list disabled ports, and because another
- * container may listen on the port or forward connections.
+ * if that is unknown.
+ *
+ * Only clear faults are reported. Manifests often list ports that are disabled in Consul. Also, if the pod has other
+ * containers, one of them may listen on the port or forward connections.
  */
 static char *fault_of(const struct service_view *service, const struct service_port *port, const struct server *server)
 {
@@ -109,8 +111,8 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 }
 
 /*
- * Returns whether the Service selects a client workload. Such a Service has no endpoints only because the workload has
- * no pods, which another finding reports.
+ * Returns whether the Service selects a client workload, and so is not meant to select the servers. If such a Service
+ * has no endpoints, the cause is that the workload has no pods, and another finding reports that.
  */
 static bool selects_client_workload(const struct cluster_state *state, const struct service_view *service)
 {

@@ -73,9 +73,9 @@ static void check_stalled(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------------ stability */
 
 /*
- * Returns whether this server stepped down as leader because a non-voter had a newer Raft term. A voter with a newer
- * term is ignored, because that can be a mere consequence: a leader that has stalled also finds that the voters have
- * moved on to a newer term.
+ * Returns whether this server stepped down as leader because a non-voter had a newer Raft term. A newer term on a voter
+ * is ignored, because it can be a result of the leadership change instead of its cause. For example, if a leader
+ * stalls, the voters start a new election, and the old leader later sees their newer term.
  */
 static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
 {

@@ -74,8 +74,9 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 	                       "minutes before it tries to create the pod again");
 	finding->target.namespace_name = webhook->event_namespace;
 	/*
-	 * Only a Deployment is restarted. For a StatefulSet or DaemonSet, a restart would stop running pods while one
-	 * pod is still missing.
+	 * Both commands make Kubernetes try again to create the pod. A restart is suggested only for a Deployment.
+	 * Restarting a StatefulSet or DaemonSet would stop running pods while one pod is still missing, so these
+	 * workloads get an annotation instead.
 	 */
 	if (str_starts_with(webhook->event.object, "deployment/"))
 		finding_set_command(finding, "kubectl rollout restart %s {namespace}", word);

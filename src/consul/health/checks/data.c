@@ -7,8 +7,9 @@
 #include "util/mem.h"
 
 /*
- * Old PVCs that no pod mounts are reported as possibly holding the servers' former data, but only while the current
- * PVCs are younger than this. After that, the current data matters more than the old data.
+ * A finding reports older PVCs that no pod mounts, because they may hold the servers' former data. The finding appears
+ * only while the servers' current PVCs are younger than this limit. After that, the current data matters more than the
+ * old data.
  */
 #define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
 
@@ -109,8 +110,9 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	_cleanup_free_ char *list = NULL, *age = NULL, *words = NULL;
 	int64_t oldest_at = state->taken_at;
 	/*
-	 * Whether the older, unused PVCs include one with ordinal 0. A scale-down removes the highest ordinals, so
-	 * without ordinal 0 these PVCs are treated as leftovers of a scale-down.
+	 * Whether one of the older, unused PVCs has ordinal 0. If so, the StatefulSet or its PVC template was probably
+	 * renamed. If not, the PVCs are assumed to be left over from a scale-down, which removes the highest ordinals
+	 * first, and no finding is added.
 	 */
 	bool has_first = false;
 	struct finding *finding;

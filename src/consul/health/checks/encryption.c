@@ -181,8 +181,9 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 }
 
 /*
- * Reports servers that have not loaded the newer certificate in their Secret. It skips certificates that expire soon,
- * which the checks above report, and a partly completed rotation, which the next check reports.
+ * Reports servers that have not loaded the newer certificate from their Secret. Two cases are left to other checks. The
+ * checks above report a certificate that expires soon, and check_certificates_differ reports a partly completed
+ * rotation.
  */
 static void check_certificate_not_loaded(struct diagnosis *diagnosis)
 {
@@ -233,8 +234,8 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 }
 
 /*
- * Returns whether the certificate is valid for server.DC.consul. Any other domain is also accepted, because the servers
- * do not report their domain.
+ * Returns whether the certificate is valid for server.DC.consul, where DC is the datacenter. The name can also end in a
+ * domain other than "consul", because this check does not know which domain the servers use.
  */
 static bool names_server(const struct certificate *certificate, const char *datacenter)
 {
@@ -320,7 +321,7 @@ static void check_rpc(struct diagnosis *diagnosis)
 
 	encryption_of(diagnosis->state, &encryption);
 	if (has_certificates && is_rolling)
-		return; /* The finding rollout-unfinished reports this, with the same command. */
+		return; /* The finding rollout-unfinished already suggests the command that fixes this. */
 	if (encryption.rpc == ENCRYPTED_NONE && !has_certificates)
 		add_unencrypted(diagnosis, &encryption);
 	else if (encryption.rpc == ENCRYPTED_NONE || encryption.rpc == ENCRYPTED_PARTLY)

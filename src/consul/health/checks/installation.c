@@ -21,9 +21,9 @@
 #define CRASHES 2
 
 /*
- * The time after which a pod that has not started counts as stuck, if its workload already has ready pods. Such a pod
- * may be waiting for a new node or for its image. The shorter limits apply instead if the pod is initializing, has
- * restarted, or is scheduled and reports a problem.
+ * If a workload already has ready pods, a pod that has not started counts as stuck only after this time, because it may
+ * be waiting for a new node or for its image. This longer limit does not apply to a pod that is initializing, to a pod
+ * that has restarted, or to a scheduled pod that reports a problem.
  */
 #define SCALE_UP_S ((int64_t)5 * 60)
 
@@ -95,8 +95,8 @@ static void add_event(const struct diagnosis *diagnosis, const struct inventory_
 }
 
 /*
- * Searches the pod's spec for facts that explain the quoted error, and adds the result to the finding. A workload of a
- * Helm release gets no fix command, because the next upgrade would undo a direct change.
+ * Searches the pod's spec for the cause of the error in pod->quote, and adds the result to the finding. No fix command
+ * is suggested if the workload belongs to a Helm release, because the next `helm upgrade` would undo the fix.
  */
 static void look_up_quote(const struct inventory_workload *workload, const struct client_pod *pod,
                           struct finding *finding)

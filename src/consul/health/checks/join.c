@@ -14,15 +14,19 @@ static const char *node_id_of(const struct server_info *info)
 	return str_is_empty(id) ? NULL : id;
 }
 
-/* Returns whether the reference member list shows the server as alive at its current address. */
+/*
+ * Returns whether the member list of diagnosis->members_of, usually the leader, shows the server as alive at its
+ * current address.
+ */
 static bool has_joined(const struct server_info *info)
 {
 	return info->member && !server_has_former_entry(info) && info->member->status == MEMBER_ALIVE;
 }
 
 /*
- * Returns another server with the same node ID as `info`, or NULL. A server that has not joined the cluster is returned
- * only if it precedes `info` in diagnosis->infos, so that two such servers are reported only once.
+ * Returns another server with the same node ID as `info`, or NULL. If the other server has not joined the cluster, it
+ * is returned only if it precedes `info` in diagnosis->infos. This way, a pair of servers that have both not joined is
+ * reported only once.
  */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
 {

@@ -71,8 +71,9 @@ static void sort_place(const struct diagnosis *diagnosis, const struct server_in
 }
 
 /*
- * Adds to loss->scaled the pods whose PVCs remain after a scale-down, up to `nameless`, the number of dead voters whose
- * names are unknown. Each such PVC may belong to one of those voters.
+ * Guesses which servers the dead voters without a known name could be. `nameless` is the number of such voters. A PVC
+ * that remains after a scale-down may belong to one of them, so the name of its pod is added to loss->scaled. At most
+ * `nameless` names are added.
  */
 static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
 {
@@ -123,8 +124,8 @@ static void find_loss(const struct diagnosis *diagnosis, struct loss *ret_loss)
 }
 
 /*
- * Returns whether all voters that are treated as dead are in fact running and responding, which means that Raft still
- * has their old addresses.
+ * Returns whether every voter that is counted as dead is actually responding and still has its data. In that case, the
+ * servers have only changed their addresses, and Raft still has the old ones.
  */
 static bool only_moved(const struct diagnosis *diagnosis)
 {
@@ -228,8 +229,8 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		finding_set_cause(finding, "these servers crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
 		/*
-		 * Mark the command as an investigation, not a fix: `recover` reports whether the data causes the
-		 * crashes.
+		 * `recover` is suggested for diagnosis, and is not known to fix the problem. It reports whether the
+		 * servers' data causes the crashes.
 		 */
 		finding->is_lookup = true;
 	} else if (loss->back.count == loss->dead.count) {

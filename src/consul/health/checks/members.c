@@ -26,9 +26,10 @@ static bool is_servers_address(const struct diagnosis *diagnosis, const char *ad
 }
 
 /*
- * Returns whether the server started some time ago, sees no other server alive, and does not know the other servers'
- * addresses. Consul's retry_join stops after its first success, even if it joined only the server's own address or a
- * server that exited immediately afterwards.
+ * Returns whether the server is isolated and will not join the other servers by itself. That is the case if it has had
+ * time to join, sees no other server alive, and has no other server's current address in its member list. Consul's
+ * retry_join stops after its first success, even if the server joined only itself, or a server that exited immediately
+ * afterward.
  */
 static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info *info)
 {
@@ -55,8 +56,8 @@ static bool is_trying(const struct server_info *info)
 }
 
 /*
- * Explains a server that has stopped trying to join, and suggests a join command. Returns false if that is not the
- * cause.
+ * If the server has stopped trying to join the cluster, sets that as the finding's cause, suggests a join command, and
+ * returns true. Otherwise returns false.
  */
 static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
@@ -99,8 +100,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 }
 
 /*
- * Explains why other servers list this server as "left" although it did not leave, and suggests waiting or running
- * `scale`, which makes the server join again. Returns false if server_seen_left_by finds no such server.
+ * Explains why another server lists this server as "left" although it did not leave. Suggests waiting, or running
+ * `scale`, which makes the server join again. Returns false if no server wrongly lists it as "left"
+ * (server_seen_left_by).
  */
 static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
@@ -203,7 +205,10 @@ static bool is_other(const struct diagnosis *diagnosis, size_t i, unsigned int s
 	return member->is_server && !diagnosis->member_taken[i] && (statuses & 1u << member->status);
 }
 
-/* Adds "NAME (ADDRESS)" to ret_names for each server outside the observed pods that has one of the statuses. */
+/*
+ * Adds "NAME (ADDRESS)" to ret_names for each server in the member list that matches no observed pod and whose status
+ * is in the bit mask `statuses`.
+ */
 static void list_others(const struct diagnosis *diagnosis, unsigned int statuses, struct strv *ret_names)
 {
 	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -276,7 +281,7 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 }
 
 /*
- * Returns whether all servers outside the observed pods that have one of the statuses are named like pods of this
+ * Returns true if every member that is_other selects for `statuses` has a name of the form SET-N, like a pod of this
  * StatefulSet.
  */
 static bool are_of_this_set(const struct diagnosis *diagnosis, unsigned int statuses)

@@ -22,8 +22,8 @@
 /* ---------------------------------------------------------------------------------------- connections */
 
 /*
- * A summary of the connection tests from one server to another, filled in by count_tests. Passing NULL as that
- * function's `from` or `to` includes the tests from or to every server.
+ * This struct summarizes connection tests between servers. count_tests fills it with the tests from the server `from`
+ * to the server `to`. If either argument is NULL, it matches every server.
  */
 struct tally {
 	size_t tried, failed;
@@ -57,8 +57,9 @@ static void count_tests(const struct diagnosis *diagnosis, const char *from, con
 }
 
 /*
- * Returns the server that is at one end of every failed connection, or NULL if there is none. If two servers qualify,
- * prefers the one without a leader. Sets *ret_is_cut_off if all of that server's connections failed.
+ * Returns the server that is the source or the destination of every failed connection, or NULL if there is none. If two
+ * servers qualify, prefers the one that reports no leader. Sets *ret_is_cut_off if all tested connections to and from
+ * that server failed.
  */
 static struct server_info *find_center(const struct diagnosis *diagnosis, size_t failed, bool *ret_is_cut_off)
 {

@@ -28,9 +28,12 @@ static char *after_colon(const char *text)
 }
 
 /*
- * Adds one finding for all pods that have the same problem. The message is "pod NAME WHAT" or "pods NAMES WHAT".
- * what_of returns a pod's WHAT as a new string, or NULL if the pod does not have the problem. The search starts at
- * *info, and leaves *info at the first of the reported pods. Returns NULL if no remaining pod has the problem.
+ * Adds one finding for a group of pods that have the same problem. what_of describes a pod's problem in a new string,
+ * or returns NULL if the pod has no such problem. The finding's message is "pod NAME" or "pods NAMES", followed by that
+ * description. Servers that another finding already explains are skipped.
+ *
+ * The search starts at *info, and moves *info to the first pod of the group. Returns the finding, or NULL if no
+ * remaining pod has a problem.
  */
 static struct finding *add_alike(struct diagnosis *diagnosis, enum finding_id kind,
                                  char *(*what_of)(const struct server_info *info), struct server_info **info)
@@ -197,7 +200,10 @@ static const char *unscheduled_cause(const char *message)
 	return "no node meets the requirements of the pod";
 }
 
-/* Returns the pod's PVC whose volume is on the node with the worst state, or NULL if no PVC of the pod is known. */
+/*
+ * Returns the pod's PVC that is most likely to prevent scheduling, or NULL if no PVC of the pod is known. A PVC whose
+ * volume is on a deleted node is preferred, followed by a PVC whose volume is on a cordoned node.
+ */
 static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct cluster_state *state = diagnosis->state;

@@ -145,7 +145,10 @@ static const struct server_info *former_place(const struct diagnosis *diagnosis,
 	return NULL;
 }
 
-/* Suggests reaping the peer. The command identifies the peer by its name, ID or address, whichever is known first. */
+/*
+ * Suggests `reap` for the peer. The command identifies the peer by its name if that is known, otherwise by its ID, and
+ * otherwise by its address.
+ */
 static void reap_peer(const struct diagnosis *diagnosis, const struct peer *peer, struct finding *finding)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -329,8 +332,8 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	/*
-	 * The check uses live_voters instead of `tolerance`, which also subtracts the voters that autopilot considers
-	 * unhealthy. Those voters already have their own finding.
+	 * The check uses live_voters instead of `tolerance`, because `tolerance` excludes the voters that autopilot
+	 * considers unhealthy. A separate finding already reports those voters.
 	 */
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
 	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))

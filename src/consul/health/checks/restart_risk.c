@@ -32,7 +32,7 @@ static void check_objects(struct diagnosis *diagnosis)
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
-			remedy_explain(finding); /* The missing object may have to be restored from a running pod. */
+			remedy_explain(finding); /* A running pod may hold the only copy of the object's contents. */
 	}
 }
 
@@ -48,8 +48,9 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 static void check_rotations(struct diagnosis *diagnosis)
 {
 	/*
-	 * Only a paused rotation of the CA needs `rotate ca`. An interrupted one is finished by `rotate certs`, which
-	 * never starts a new rotation of the CA.
+	 * Suggest `rotate ca` only for a CA rotation that was paused with --pause. If a CA rotation was interrupted,
+	 * suggest `rotate certs`. That command also finishes the rotation, and cannot start a new CA rotation by
+	 * accident.
 	 */
 	if (diagnosis->state->pauses_authority)
 		add_rotation(

@@ -7,8 +7,9 @@
 #include "util/mem.h"
 
 /*
- * Sets the command that corrects the update strategy. `deploy` corrects the StatefulSets that it created. The user must
- * change other StatefulSets, either through their managing tool or with a patch.
+ * Sets the finding's command to one that corrects the update strategy. If a tool such as Helm manages the StatefulSet,
+ * the change must be made through that tool. Otherwise, the command is `deploy` if deploy created the StatefulSet, and
+ * `kubectl patch` if it did not.
  */
 static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, const char *values,
                                  struct finding *finding)

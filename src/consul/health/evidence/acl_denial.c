@@ -7,8 +7,8 @@
 #include "util/str.h"
 
 /*
- * A new token takes a moment to reach all servers, so some may not recognize it yet. The token is therefore treated as
- * known if any server that denied a query recognized it.
+ * The token counts as unknown only if every server that denied a query reported it as unknown. One such report is not
+ * enough, because a new token takes a moment to reach all servers.
  */
 bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis)
 {

@@ -10,12 +10,14 @@
 #include "consul/model/ports.h"
 #include "util/mem.h"
 
-/* If no server works, a change that is older than this is not suspected of causing the fault. */
+/*
+ * If no working server is available for comparison, only changes within this period are suspected of causing the fault.
+ */
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
 /*
- * A fault counts as older than a change only if the pod became unready more than this long before the change. A pod
- * that was unready for a shorter time may simply have been starting.
+ * An unready pod shows that a fault began before a change only if the pod became unready more than this many seconds
+ * before the change. A pod that was unready for a shorter time may simply have been starting.
  */
 #define START_SLACK_S ((int64_t)15)
 /*
@@ -25,8 +27,9 @@
 #define EVENT_REPEAT_S ((int64_t)6 * 60)
 
 /*
- * The data for comparing servers for one root-cause finding. `broken` holds the servers that have the finding's fault,
- * and `sound` holds the running servers that have no finding.
+ * Holds the data for comparing broken servers with healthy servers, in order to explain one root-cause finding.
+ * `broken` holds the servers that have the fault in that finding. `sound` holds the running servers that have no
+ * finding.
  */
 struct comparison {
 	struct diagnosis *diagnosis;
@@ -123,8 +126,10 @@ static bool has_worked(const struct comparison *comparison, const struct server 
 
 /*
  * Returns whether all servers reached each other after the change, and lost contact only later. The change is then
- * unlikely to be the cause. Always returns false for a change that affects scheduling (AFFECTS_PLACE), because that
- * category includes CPU and memory. Too little of either can cause a failure long after a server has started.
+ * unlikely to be the cause.
+ *
+ * Always returns false for a change with the effect AFFECTS_PLACE (scheduling), which includes changes to CPU and
+ * memory. Too little CPU or memory can cause a failure long after a server has started.
  */
 static bool fell_apart_later(const struct comparison *comparison)
 {
@@ -190,8 +195,9 @@ static int64_t fault_began_at(const struct comparison *comparison, int64_t chang
 }
 
 /*
- * If the fault is older than the change, adds that fact as evidence and returns true. The parameter `what` is "the pod
- * template" or the name of an object, and `made` is the result of when_and_who.
+ * Rules out a change as the cause of the fault if the fault began before the change. In that case, adds this fact as
+ * evidence and returns true. `what` names what was changed: "the pod template" or an object. `made` says when and by
+ * whom, as in " 5m ago by helm" (see when_and_who).
  */
 static bool rule_out(const struct comparison *comparison, const char *what, const char *made, int64_t changed_at)
 {
@@ -253,7 +259,10 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		                     group_names(sound));
 	if (fell_apart_later(comparison))
 		return;
-	/* Reverting to the template that works on the other servers is more reliable than any other fix. */
+	/*
+	 * Suggest a rollback if the finding has no fix yet. If the pod is crashing and the other servers work with the
+	 * old template, the rollback also replaces an existing fix, because it is more reliable.
+	 */
 	if (!finding_has_cure(comparison->finding) ||
 	    (sound->count > 0 && finding_is(comparison->finding, FINDING_POD_CRASHING)))
 		remedy_roll_back(comparison->diagnosis, &comparison->broken, comparison->finding);
@@ -272,8 +281,9 @@ static bool fails_own_rules(const struct comparison *comparison, const struct se
 }
 
 /*
- * Explains the finding, and returns true, if an outdated anti-affinity rule is the cause. A required anti-affinity rule
- * works in both directions, so a running pod that still has the old rule keeps the new pods off its node.
+ * Checks whether an outdated anti-affinity rule keeps the new pods from being scheduled. If so, sets the finding's
+ * cause and returns true. The scheduler also enforces the required anti-affinity of pods that are already running, so a
+ * pod that still has the old rule keeps the new pods off its node.
  */
 static bool blame_old_rule(struct comparison *comparison)
 {
@@ -381,9 +391,13 @@ static void compare_nodes(struct comparison *comparison)
 }
 
 /*
- * Divides the servers into the groups `broken` and `sound`. A server is broken if its root-cause finding is of the same
- * kind as comparison->finding. If comparison->finding is about the whole cluster, the servers without a finding of
- * their own also count as broken. In both cases, the problem must be more than brief downtime (see has_lasted).
+ * Sorts the servers into the groups `broken` and `sound`.
+ *
+ * A server is broken if its root-cause finding has the same kind as comparison->finding. If comparison->finding is
+ * about the whole cluster, a server without a finding also counts as broken. In both cases, the problem must be more
+ * than brief downtime (see has_lasted).
+ *
+ * Any other server is sound if it is running and has no finding. The remaining servers are in neither group.
  */
 static void sort_servers(struct comparison *comparison)
 {

@@ -6,7 +6,7 @@
 #include "consul/model/parse.h"
 #include "util/format.h"
 
-#define QUOTES_MAX     ((size_t)6) /* No more log groups are quoted once a finding has this many quotes. */
+#define QUOTES_MAX     ((size_t)6) /* finding_add_quote adds no more quotes once a finding has this many. */
 #define SAME_END_BYTES ((size_t)24)
 
 static struct log_quote *quote_of(struct log_quotes *quotes, const struct log_group *group)

@@ -1,6 +1,6 @@
 /*
- * This file quotes the servers' log lines. Each line goes under the finding that it may explain, or otherwise into the
- * finding log-errors.
+ * This file quotes the servers' log lines as evidence. A line is added to the finding that it might explain. Other
+ * warnings and errors can get a "log-errors" finding if they keep appearing.
  */
 #include "consul/health/evidence/evidence.h"
 
@@ -69,8 +69,9 @@ static bool is_among_servers(const struct diagnosis *diagnosis, const char *word
 }
 
 /*
- * Returns the finding if log lines may be quoted under it, and NULL otherwise. That depends on the finding's classes,
- * and on whether its cause has already been observed.
+ * Returns the finding if log lines can be added to it as evidence, and NULL otherwise. A finding with
+ * CLASS_ALWAYS_QUOTES always accepts log lines. A finding with CLASS_SYMPTOM or CLASS_MAY_QUOTE accepts them if its
+ * cause has not been observed (CAUSE_SEEN), or if it already quotes a log line.
  */
 static struct finding *if_open(struct finding *finding)
 {
@@ -82,8 +83,9 @@ static struct finding *if_open(struct finding *finding)
 }
 
 /*
- * Returns the finding that a quote belongs to, or NULL. It prefers the finding of a server that logs the line, then the
- * finding of a server that the line mentions, and then a finding about the whole cluster.
+ * Returns the finding to which a quoted log line is added as evidence, or NULL. The first choice is the finding of a
+ * server that logged the line. The second choice is the finding of a server that the line mentions. The last choice is
+ * a finding about the whole cluster.
  */
 static struct finding *finding_for(const struct diagnosis *diagnosis, const struct log_quote *quote)
 {

@@ -11,7 +11,7 @@
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define LOCAL_CONFIG "CONSUL_LOCAL_CONFIG"
 
-/* The context of one lookup. It owns command, and borrows all other fields. */
+/* This struct holds the context of one lookup. It owns the `command` field, and borrows all other fields. */
 struct search {
 	const struct kube_pod *pod;
 	const struct kube_container *container;
@@ -117,7 +117,10 @@ static void look_up_mount(const struct search *search, const struct kube_mount *
 	strv_add(&search->lookup->facts, buf_text(&fact));
 }
 
-/* Adds the fact that the path is not on a volume, if the error is about a missing file or about access to the path. */
+/*
+ * Handles an error that names a path outside all of the container's volumes. Adds "PATH is not on a volume" to the
+ * facts, but only if the error reports a missing file, denied access, or a write to a read-only root file system.
+ */
 static void look_up_unmounted(const struct search *search, const char *path)
 {
 	_cleanup_strv_ struct strv mounted = STRV_INIT;
@@ -270,8 +273,8 @@ static char *flag_with(const struct search *search, const char *text)
 }
 
 /*
- * Explains an unexpanded variable. Consul's error can contain "$(NAME)" or "$NAME" only if nothing has expanded the
- * reference.
+ * Explains an error that is caused by an unexpanded environment variable in a flag. If Consul's error contains the
+ * literal text "$(NAME)" or "$NAME", neither Kubernetes nor a shell has expanded that variable.
  */
 static void look_up_variable(const struct search *search)
 {

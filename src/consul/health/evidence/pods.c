@@ -173,12 +173,12 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 		remedy_edit_object(diagnosis, lookup.config_map, finding);
 	else if (lookup.fix == SPEC_FIX_TEMPLATE)
 		remedy_edit_set(diagnosis, "the corrected arguments or volumes", finding);
-	finding->is_lookup = true; /* This lets advice to roll back a recent change replace the command. */
+	finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
 }
 
 /*
- * Quotes the log of the Consul container. Only Consul's own exit message becomes the cause, because other lines may be
- * unrelated to the exit.
+ * Adds an excerpt from the log of the Consul container to the finding as evidence. The excerpt also becomes the
+ * finding's cause only if it is Consul's own exit message, because other lines may be unrelated to the exit.
  */
 static void quote_consul(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
@@ -237,7 +237,7 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
 	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
-		finding->is_lookup = true; /* This lets advice to roll back a recent change replace the command. */
+		finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
 }
 
 void evidence_of_pods(struct diagnosis *diagnosis)

@@ -470,7 +470,10 @@ static void begin(struct buf *out, enum nagios_status status)
 	buf_addf(out, "CONSUL %s - ", words[status]);
 }
 
-/* Adds the worst finding if the cluster is not HEALTHY, and otherwise the first client fault. */
+/*
+ * Adds the worst finding if the cluster is not HEALTHY. Otherwise, adds the first finding that reports failing clients,
+ * if there is one.
+ */
 static void add_reason(struct buf *out, const struct assessment *assessment)
 {
 	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count) {

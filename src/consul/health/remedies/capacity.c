@@ -113,9 +113,9 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 }
 
 /*
- * Returns a command suffix that deletes the pods that were killed for lack of memory, or an empty string. Without the
- * deletion, the pods might never get a raised limit, because Kubernetes may not replace pods while other pods are not
- * ready. Pods whose data would be deleted with them are omitted.
+ * Returns text to append to a command that raises a resource limit. The text deletes the OOM-killed pods, and is empty
+ * if there are none to delete. Without the deletion, these pods might never get the new limit, because Kubernetes can
+ * stop a rolling update while pods are not ready. A pod is omitted if deleting it would also delete its data.
  */
 static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_statefulset *set)
 {
@@ -135,9 +135,9 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 }
 
 /*
- * Suggests raising a resource limit through the tool that manages the StatefulSet. If the cluster is working, the
- * command leaves the replacement of the pods to `kubectl consul restart`. It sets the update strategy's partition so
- * that Kubernetes does not replace them first. Returns false if no tool manages the StatefulSet.
+ * Suggests a command that raises a resource limit through the tool that manages the StatefulSet, such as Helm. If the
+ * cluster is working, the command also sets the update strategy's partition, so that Kubernetes does not replace the
+ * pods. It then runs `kubectl consul restart` to replace them. Returns false if no tool manages the StatefulSet.
  */
 static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
                                 struct finding *finding)

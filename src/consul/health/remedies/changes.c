@@ -180,7 +180,7 @@ void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *findi
 		    "kubectl patch statefulset %s {namespace} --type=merge -p "
 		    "'{\"spec\":{\"template\":{\"spec\":{\"affinity\":{\"podAntiAffinity\":null}}}}}'%s",
 		    diagnosis->set_word, then);
-	finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
+	finding->is_lookup = true; /* Not a certain fix, so a later check can suggest a rollback instead. */
 }
 
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding)

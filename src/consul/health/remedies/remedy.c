@@ -158,7 +158,7 @@ static bool force_leave(const struct diagnosis *diagnosis, const struct strv *wo
 
 /*
  * Returns whether the name belongs to a server that a scale-down removed from this StatefulSet. `reap` finds such a
- * server without being given its name.
+ * server automatically, so the suggested command does not have to name it.
  */
 static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
 {

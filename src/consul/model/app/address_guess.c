@@ -42,8 +42,9 @@ static bool is_host_or_url(const char *text)
 }
 
 /*
- * Returns true if the setting seems to hold Consul's address. A bare host name looks like any other word, so either the
- * setting's name or a port in its value must indicate an address.
+ * Returns true if the setting seems to hold Consul's address. A value that looks like a host name is not enough,
+ * because almost any word does. In addition, either the setting's name must suggest an address, or the value must
+ * include a port of Consul's API.
  */
 static bool is_address(const struct app_container *scope, const char *name, bool is_in_spec)
 {

@@ -75,8 +75,8 @@ bool app_may_send_token(const struct app *app, const struct cluster_state *state
 	if (app_may_use_other_cluster(app, state))
 		return false;
 	/*
-	 * An agent that reports a leader belongs to this cluster. If that leader were not one of these servers,
-	 * app_may_use_other_cluster would have returned true.
+	 * If the application's agent reports a leader, the agent belongs to this cluster. The check above has already
+	 * ruled out a leader that is not one of this cluster's servers.
 	 */
 	if (route_leads_to_member(&app->route, state) || !str_is_empty(cJSON_GetStringValue(app->probe.leader.json)))
 		return true;

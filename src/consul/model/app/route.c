@@ -101,8 +101,8 @@ static bool try_service(struct app_route *route, const cJSON *services, const ch
 }
 
 /*
- * Returns true if the pod has its own search domains or host aliases, with which it can resolve names that no Service
- * has.
+ * Returns true if the pod spec sets DNS search domains or host aliases. Such a pod can resolve names that do not belong
+ * to any Service.
  */
 static bool has_own_names(const cJSON *from)
 {
@@ -200,8 +200,8 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 		route->service = route->service_port = NULL;
 		resolve_name(route, alias, from, services, state->namespace_name);
 		/*
-		 * The Service may exist after all, because the Services outside the servers' namespace may not have
-		 * been listed.
+		 * The ExternalName can point to a Service outside the servers' namespace. Those Services might not have
+		 * been listed, so a failed lookup does not prove that the Service is missing.
 		 */
 		if (route->kind == ROUTE_NO_SERVICE && !str_equal(route->namespace_name, state->namespace_name))
 			route->kind = ROUTE_UNKNOWN;
@@ -211,8 +211,8 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 /* ------------------------------------------------------------------------------------------------ pods */
 
 /*
- * Returns the number of the container port in which the field named `key` has the value `wanted`, or 0 if there is
- * none.
+ * Finds the pod's container port whose field `key` equals `wanted`, and returns its port number. Returns 0 if there is
+ * no such port.
  */
 static int64_t container_port(const struct app_route *route, const cJSON *pod, const char *key, const cJSON *wanted)
 {

@@ -32,8 +32,8 @@ enum field {
 struct library {
 	const char *names[FIELDS]; /* separated by spaces */
 	/*
-	 * If not NULL, this lists settings that only this kind of client uses, and the row applies only if one of them
-	 * exists. It is needed where other clients use the same `names`.
+	 * The settings that only this kind of client uses, or NULL. If it is not NULL, the row applies only to an
+	 * application that has one of these settings. This distinguishes clients that use the same `names`.
 	 */
 	const char *markers;
 	int default_port; /* 0 means the default port of the URL scheme. */
@@ -42,7 +42,10 @@ struct library {
 	bool is_java;        /* The client expands ${NAME}, and reads CAs from a trust store. */
 };
 
-/* The names come from each program's documentation. The first library whose address setting exists is used. */
+/*
+ * This table lists the names of the settings that each Consul client library or program reads, according to its
+ * documentation. The order matters: find_library chooses the first row whose address setting the pod defines.
+ */
 /* clang-format off */
 static const struct library libraries[] = {
 	{ /* the injector's init container, the controllers of consul-k8s, and consul-dataplane */
@@ -219,8 +222,9 @@ static bool has_address(const struct app_container *scope, const struct library 
 }
 
 /*
- * Returns the first library whose address is set in a container, and sets scope->container to that container. Init
- * containers are searched last. If no address is set, returns the entry for the Consul CLI.
+ * Determines which Consul client library the pod uses. Returns the first entry of `libraries` whose address setting is
+ * present in one of the containers, and sets scope->container to that container. Init containers are searched last. If
+ * no container has an address setting, returns the entry for the Consul CLI.
  */
 static const struct library *find_library(struct app_container *scope)
 {

@@ -23,8 +23,8 @@ const struct app_object *app_objects_find(const struct app_objects *objects, con
 }
 
 /*
- * Returns the object with this kind and name, and adds it as unread if it is missing. The result is valid until the
- * next call.
+ * Returns the entry in `objects` with this kind and name. If there is none, adds an empty entry, so that the object is
+ * read from Kubernetes later. The result is valid until the next call.
  */
 static const struct app_object *want_object(struct app_objects *objects, const char *kind, const char *name)
 {

@@ -38,8 +38,8 @@ static bool can_be_name(const char *text)
 }
 
 /*
- * Records the entry's pod if the names are valid. Otherwise an unexpanded variable such as $(POD_NAME) would be
- * mistaken for a deleted pod.
+ * Records the entry's pod, but only if `namespace_name` and `pod` are valid Kubernetes names. Without this check, an
+ * unexpanded variable such as $(POD_NAME) would be mistaken for the name of a deleted pod.
  */
 static void set_pod(struct catalog_entry *entry, const char *namespace_name, const char *pod, const char *uid)
 {
@@ -75,8 +75,8 @@ static bool is_maintenance(const char *check_id)
 }
 
 /*
- * Records what a health check reveals about its instance or node (enum check_sign). The only node check that marks
- * instances as failing is serfHealth, which is critical if their agent has failed.
+ * Records what a health check reveals about its instance or node (enum check_sign). Of the node checks, only serfHealth
+ * can set SIGN_FAILING, because a critical serfHealth check means that the node's agent has failed.
  */
 static void take_check(struct catalog *catalog, const cJSON *json)
 {

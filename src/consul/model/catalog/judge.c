@@ -9,7 +9,7 @@ struct judge {
 	struct catalog *catalog;
 	const struct pod_index *index;
 	const struct user_word *word;
-	struct strv used; /* The entries of word->names that have decided something. */
+	struct strv used; /* The names in word->names that have decided the verdict of a catalog entry. */
 };
 
 static bool is_in_range(const struct judge *judge, const char *address)
@@ -78,9 +78,9 @@ static bool is_other_pod(const struct catalog_entry *entry, const struct indexed
 }
 
 /*
- * Judges an entry by the pod to which it refers. is_of_here is true if that pod is known to have been in this
- * Kubernetes cluster. A listed pod with the entry's UID proves the same. An entry is judged dead only with such proof.
- * Without it, the function returns the argument `doubt` instead.
+ * Judges an entry by the pod to which it refers. The entry is judged dead only with proof that the pod ran in this
+ * Kubernetes cluster. There is proof if the caller sets is_of_here, or if the index contains a pod with the entry's
+ * UID. If the entry looks dead but there is no proof, the function returns the argument `doubt`.
  */
 static enum entry_reason judge_pod(const struct judge *judge, const struct catalog_entry *entry, bool is_of_here,
                                    enum entry_reason doubt)
@@ -103,8 +103,8 @@ static enum entry_reason judge_pod(const struct judge *judge, const struct catal
 }
 
 /*
- * Returns true if the instance ID contains the pod name that the instance's metadata states. The ID is more reliable,
- * because a pod's annotations can overwrite the metadata but not the ID.
+ * Returns true if the instance ID matches the pod name in the instance's metadata. The ID is more reliable than the
+ * metadata, because a pod's annotations can overwrite the metadata but not the ID.
  */
 static bool id_has_pod(const struct catalog_entry *entry)
 {
@@ -129,8 +129,8 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 	if (pod_index_has_pair(&index->addresses, entry->address, entry->pod))
 		return REASON_ADDRESS_IN_USE;
 	/*
-	 * A passing check proves nothing if another pod has taken over the address, because that pod could pass the
-	 * check too.
+	 * A passing check suggests that the instance is still alive, but only if no other pod has the instance's
+	 * address. Otherwise, the other pod could be the one that responds to the check.
 	 */
 	if (entry->is_probed && entry->node->has_live_agent && !is_address_used)
 		return REASON_CHECK_PASSES;
@@ -142,9 +142,11 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 }
 
 /*
- * Returns true if the Kubernetes node that catalog sync recorded for the pod is known to exist or known to be deleted.
- * Otherwise the instance's address could be that node's address, which catalog sync registers for a NodePort Service.
- * If no node was recorded, returns true if all nodes were listed.
+ * Returns true if the plugin knows whether the pod's Kubernetes node, as recorded by catalog sync, still exists. If no
+ * node was recorded, returns true if all nodes were listed.
+ *
+ * For a NodePort Service, catalog sync registers the node's address. If the node is unknown, the instance's address
+ * could therefore belong to the node instead of the pod.
  */
 static bool knows_synced_node(const struct pod_index *index, const struct catalog_entry *entry)
 {
@@ -154,11 +156,12 @@ static bool knows_synced_node(const struct pod_index *index, const struct catalo
 }
 
 /*
- * Judges an instance that catalog sync registered. `reason` is the result of judging the instance by its pod, and must
- * not be a reason with the verdict "alive".
+ * Decides whether an instance that catalog sync registered still exists. `reason` is the earlier result, which is based
+ * only on the instance's pod. The function must not be called if that result has the verdict ENTRY_ALIVE.
  *
- * Catalog sync also registers the address of a node, a load balancer or an Ingress, and may record one of the pods
- * behind that address. Such an instance keeps working after that pod is deleted.
+ * A deleted pod is not enough to show that such an instance is dead. Catalog sync can register the address of a node, a
+ * load balancer or an Ingress, and record one of the pods behind that address. The address keeps working after that pod
+ * is deleted.
  */
 static enum entry_reason judge_synced(const struct judge *judge, const struct catalog_entry *entry,
                                       enum entry_reason reason)
@@ -199,12 +202,12 @@ static enum entry_reason judge_instance(const struct judge *judge, const struct 
 }
 
 /*
- * Judges a token whose login identifies only a namespace. A pod exists before it logs in, so the token is dead if every
- * pod in that namespace is newer than the token.
+ * Judges a login token that records its pod's namespace but not the pod's name. A pod exists before it logs in, so the
+ * token is dead if every pod in that namespace is newer than the token.
  *
  * The token's creation time comes from Consul's clock, and the pods' creation times come from the API server's clock.
- * To allow for Consul's clock being behind, lag_s is added to the token's time. lag_s is at least the real lag, because
- * it also includes the time between reading the tokens and counting the pods.
+ * Consul's clock may be behind, so the difference between the clocks (lag_s) is added to the token's time. lag_s never
+ * underestimates that difference, because it also includes the time between reading the tokens and counting the pods.
  */
 static enum entry_reason judge_nameless_token(const struct judge *judge, const struct catalog_entry *entry,
                                               bool is_of_here)
@@ -252,8 +255,9 @@ static bool has_id(const struct catalog_entry *entry, const char *name)
 }
 
 /*
- * Returns true if the entry's verdict is unknown and the user's options, such as --dead, are allowed to decide it. The
- * options never apply to an entry that evidently does not belong to a pod, such as an external service.
+ * Returns true if the plugin cannot tell whether the entry is alive, and options such as --dead can therefore declare
+ * it dead. Returns false for an entry that clearly does not belong to a pod, such as an external service, because these
+ * options never apply to such an entry.
  */
 static bool is_undecided(const struct catalog_entry *entry)
 {
@@ -262,9 +266,9 @@ static bool is_undecided(const struct catalog_entry *entry)
 }
 
 /*
- * Returns true if name, which was passed to --dead, selects the instance. A pod that is missing from the list may still
- * be running until the API server confirms that it is gone. An instance of such a pod is selected only by its exact
- * NODE/ID.
+ * Returns true if `name`, which the user passed to --dead, selects the service instance. If the instance's pod is
+ * missing from the pod list but the API server has not confirmed that the pod is gone, the pod might still be running.
+ * For such an instance, this function accepts only the exact name NODE/ID.
  */
 static bool names_instance(const struct catalog_entry *entry, const char *name)
 {
@@ -301,9 +305,9 @@ static void take_name(struct judge *judge, const char *name)
 /* ------------------------------------------------------------------------------------- what follows from it */
 
 /*
- * Returns whether a sidecar proxy counts as dead once the instance that it serves is dead. This applies to a proxy
- * whose own verdict is still undecided. The exception is a proxy whose pod is not listed but was not confirmed to be
- * gone.
+ * Returns whether a sidecar proxy is considered dead when the instance that it serves is dead. This is the case if the
+ * proxy's own verdict is undecided (is_undecided). The exception is REASON_POD_UNCONFIRMED: the proxy's pod is missing
+ * from the pod list, but the API server has not confirmed that the pod is gone.
  */
 static bool follows_instance(const struct catalog_entry *proxy)
 {
@@ -332,14 +336,18 @@ static void judge_proxy(const struct judge *judge, struct catalog_entry *entry)
 }
 
 /*
- * Judges a failed client agent. Only the agents of HashiCorp's chart have metadata that shows that they ran in a pod.
+ * Determines whether a failed client agent is gone for good, and returns the reason for that verdict. The node's
+ * metadata shows whether the agent ran in a pod, but only the agents of HashiCorp's chart set that metadata.
  */
 static enum entry_reason judge_agent(const struct judge *judge, const struct catalog_node *node)
 {
 	const bool was_pod = node->pod && node->host_ip;
 	const enum entry_reason reason = judge_address(judge, node->address, was_pod && judge->word->is_only_cluster);
 
-	/* Consul removes an agent by name, and a new pod with a different address may now use that name. */
+	/*
+	 * Consul removes an agent by name. If a new pod with a different address now uses that name, the removal would
+	 * affect the new pod's agent.
+	 */
 	if (strv_search(&judge->index->agents, node->name))
 		return REASON_NAME_IN_USE;
 	if (reason == REASON_ONLY_ADDRESS && was_pod)
@@ -432,9 +440,9 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 }
 
 /*
- * Removing the dead instances of a virtual node can also remove the evidence that the node belonged to this Kubernetes
- * cluster. A later read then finds the node empty, and judges it as REASON_OTHER_NODE. Such a node therefore also
- * counts as still dead.
+ * An empty node with REASON_OTHER_NODE also counts as still dead. The addresses of a virtual node's instances can be
+ * the only evidence that the node belonged to this Kubernetes cluster. After those dead instances have been removed,
+ * the next read lacks that evidence, and assigns REASON_OTHER_NODE to the node.
  */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
 {

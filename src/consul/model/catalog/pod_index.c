@@ -9,8 +9,8 @@
 #include "util/json.h"
 
 /*
- * Addresses in networks beyond this limit are not recognized as pod addresses. That is safe, because it only causes
- * more entries to be kept.
+ * The index records at most this many pod networks. An address in any further network is not recognized as a pod
+ * address. That is safe, because the catalog entry with that address is then kept instead of removed.
  */
 enum { NETWORKS_MAX = 256 };
 

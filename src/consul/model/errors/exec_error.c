@@ -8,8 +8,8 @@
 #define SHOWN_BYTES 200 /* The maximum length of a program's output in a message. */
 
 /*
- * This function matches the container runtime's message for a missing program. "executable file not found" alone is not
- * enough, because the runtime crun inserts the program's name, as in "executable file `sh` not found".
+ * Matches the container runtime's message for a missing program. The second pattern is needed for the runtime crun. Its
+ * message has the program's name in the middle ("executable file `sh` not found"), so the first pattern does not match.
  */
 bool exec_error_is_no_shell(const struct err *err)
 {

@@ -44,8 +44,8 @@ static char *certificates_in(const cJSON *object, bool is_secret, const char *ke
 }
 
 /*
- * Returns an upper bound for the time when the key was last written, or 0. Kubernetes records only when each field
- * manager last changed any of its fields.
+ * Returns the latest time at which the key can have been written, or 0 if that is unknown. The exact time is not
+ * available, because Kubernetes records only when each field manager last changed any of its fields.
  */
 static int64_t last_write_of(const cJSON *object, const char *key)
 {

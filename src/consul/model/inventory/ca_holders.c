@@ -188,7 +188,7 @@ static void judge_certificate(const struct judge *judge, const struct inventory_
 	const char *authorities = goal == CA_GOAL_NEXT ? judge->copies->new_ca : judge->copies->authorities;
 
 	/*
-	 * The agents created by `client agent` are checked only against the current CA, because a rotation to a new CA
+	 * Agents created by `client agent` are skipped if the goal is a new CA, because the rotation to that CA also
 	 * renews their certificate.
 	 */
 	if (!needs_certificates(judge->state) || (workload->is_ours && goal != CA_GOAL_CURRENT))
@@ -219,8 +219,9 @@ static int64_t newest_outdated_pod(struct judge *judge, const struct inventory_w
 }
 
 /*
- * Checks those CA copies and certificates of the workload that could be read. For a mesh workload, returns the creation
- * time of the newest pod with an outdated CA. Returns 0 if there is no such mesh pod.
+ * Checks whether the workload's CA copies and agent certificates are outdated, and records the result in `holder`. For
+ * a mesh workload, returns the creation time of the newest pod that has an outdated CA in its spec. Returns 0 if there
+ * is no such pod, or for any other workload.
  */
 static int64_t judge_contents(struct judge *judge, const struct inventory_workload *workload, struct ca_holder *holder)
 {
@@ -252,9 +253,10 @@ static bool started_before(const struct inventory_workload *workload, int64_t ti
 /*
  * Returns the earliest time at which the workload's Secret or ConfigMap could have contained the CA.
  *
- * If another tool issues the certificates, the result may be the CA's issue time, because the other two known times can
- * be too late. The time in CA_CHANGE_ANNOTATION is too late because the tool changes the servers' Secret before the
- * plugin records the change. The Secret's write time is too late because the tool rewrites the Secret at each renewal.
+ * The result is normally the time in CA_CHANGE_ANNOTATION, or the time at which the object was last written if that is
+ * earlier. If another tool issues the certificates, both times can be too late: the tool changes the servers' Secret
+ * before the plugin writes the annotation, and it rewrites the Secret at each renewal. The CA's issue time is then used
+ * instead, provided that the workload reads the CA from the servers' Secret or that its copy is unknown.
  */
 static int64_t available_since(const struct judge *judge, const struct inventory_workload *workload)
 {
@@ -268,9 +270,9 @@ static int64_t available_since(const struct judge *judge, const struct inventory
 }
 
 /*
- * Estimates from start times whether the workload's processes still use an old CA. Agents created by `client agent` are
- * skipped, because the plugin makes them reload their files. Pods with the CA in their spec are skipped too, because
- * that CA can be checked directly.
+ * Uses start times to estimate whether the workload's processes still use an old CA. Two kinds of workloads are
+ * skipped. Agents created by `client agent` are skipped because the plugin makes them reload their CA file. Pods whose
+ * spec contains a copy of the CA are skipped because that copy can be checked directly.
  */
 static void judge_process(const struct judge *judge, const struct inventory_workload *workload, int64_t injected_at,
                           struct ca_holder *holder)
@@ -279,7 +281,10 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 
 	if (workload->is_ours || workload->credentials.ca.kind == CREDENTIAL_COPIED || !holds_ca(workload))
 		return;
-	/* If the injector has copied an outdated CA into a pod, the injector itself still uses that CA. */
+	/*
+	 * injected_at is the creation time of the newest mesh pod that received an outdated CA. An injector that
+	 * started before that time still uses the outdated CA.
+	 */
 	if (holders->goal == CA_GOAL_FUTURE ||
 	    (workload->component == COMPONENT_INJECTOR && started_before(workload, injected_at))) {
 		holder->has_old_process = true;

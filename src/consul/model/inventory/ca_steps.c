@@ -34,8 +34,8 @@ static char *read_command(const struct cluster_state *state)
 }
 
 /*
- * The printed command uses a patch in order to keep the object's other keys, and writes nothing if the CA cannot be
- * read.
+ * The returned command copies the cluster's CA into the workload's Secret or ConfigMap. It uses a patch, so that the
+ * object's other keys are kept. It writes nothing if the CA cannot be read.
  */
 char *ca_steps_copy_command(const struct cluster_state *state, const struct inventory_workload *workload)
 {

@@ -77,7 +77,10 @@ static bool is_own_agent(const cJSON *pod)
 	       str_equal(json_string_at(pod, LABEL("app.kubernetes.io/component")), "client");
 }
 
-/* An agent is recognized by its labels too, so that it is found even if its command is broken. */
+/*
+ * A client agent is recognized by its command or by its pod's labels. The labels identify the agent even if its command
+ * is broken.
+ */
 bool collect_classify(const cJSON *pod, enum component *ret_component)
 {
 	const char *label = chart_component(pod);
@@ -345,8 +348,8 @@ static bool classify_pod(const struct collector *collector, const cJSON *pod, co
 }
 
 /*
- * Returns false for terminated pods and for the pods of Jobs. A Job's pod exits by itself, and the next pod starts with
- * the current credentials.
+ * Returns false for terminated pods and for the pods of Jobs. A Job's pod never needs a restart to get new credentials,
+ * because it exits by itself, and the next pod starts with the current credentials.
  */
 static bool is_long_lived(const struct kube_pod *pod)
 {

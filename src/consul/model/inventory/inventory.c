@@ -93,8 +93,9 @@ bool inventory_pod_is_member(const struct inventory_pod *pod, const struct membe
 }
 
 /*
- * The pod name and the Kubernetes node's name also count as a match. A configuration file can override the agent name
- * from the pod spec, and usually sets it to one of these two names.
+ * A client member matches if it has the Consul node name from the pod spec, the pod's name, or the Kubernetes node's
+ * name. The last two are accepted because a configuration file can override the name from the pod spec, and usually
+ * sets it to one of them.
  */
 bool inventory_pod_has_name(const struct inventory_pod *pod, const struct member *member)
 {

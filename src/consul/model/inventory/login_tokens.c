@@ -166,9 +166,9 @@ static bool may_own(const struct login_token *token, const struct inventory_work
 }
 
 /*
- * Returns whether any token may belong to the pod. If is_lost is true, only the tokens that a planned change removes
- * are searched, and otherwise only the remaining tokens. If `owned` is not NULL, sets owned[i] for each matching token
- * i, and skips tokens whose flag is already set.
+ * Returns whether any token might belong to the pod. If is_lost is true, searches only the tokens that a planned change
+ * removes. If is_lost is false, searches only the other tokens. `owned` is NULL, or has one flag for each token. The
+ * function skips the tokens whose flag is already set, and sets the flag of every other matching token.
  */
 static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
                         const struct inventory_pod *pod, bool is_lost, bool *owned)

@@ -3,7 +3,10 @@
 #include "consul/model/owners/injector.h"
 #include "util/format.h"
 
-/* This keeps a command well below the 4,096 characters that a terminal accepts in one line. */
+/*
+ * A printed command names at most this many workloads, so that it stays well below the 4,096 characters that a terminal
+ * accepts in one line.
+ */
 #define WORKLOADS_PER_COMMAND 12
 
 /*

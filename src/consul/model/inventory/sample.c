@@ -8,8 +8,8 @@
 /* In addition to the sample, up to this many agents are inspected if they appear to be broken. */
 #define SUSPECTS ((size_t)5)
 /*
- * At most this many pods of the injector and of catalog sync are inspected. Any other inspected pod that runs no agent
- * also counts toward the limit.
+ * Pods of the injector and of catalog sync are chosen for inspection only while fewer than this many pods without an
+ * agent have been chosen.
  */
 #define CONTROLLERS ((size_t)8)
 

@@ -5,8 +5,9 @@
 #include "util/clock.h"
 
 /*
- * A line is ignored if its last occurrence is older than this. The limit is three times the default interval at which
- * catalog sync writes to Consul (30 seconds), so an ongoing conflict is logged again in time.
+ * A log line is ignored if its last occurrence is older than this. By default, catalog sync writes to Consul every 30
+ * seconds, and an ongoing conflict between two syncs is logged again each time. The limit covers three of those
+ * intervals.
  */
 #define RECENT_S     ((int64_t)90)
 #define REPEATS_MIN  3
@@ -27,8 +28,8 @@ struct tallies {
 };
 
 /*
- * Counts one occurrence of a line. Lines within one burst are counted once, because one failure is often logged by
- * several layers.
+ * Counts one occurrence of a log line. A line with the same key is not counted again for BURST_S seconds, because
+ * several layers of a program often log the same failure.
  */
 static void count_line(struct tallies *tallies, const char *key, const char *words, int64_t at)
 {
@@ -72,8 +73,8 @@ static const char *without_time(const char *line)
 }
 
 /*
- * Returns the line without its "@timestamp" field, so that lines in the JSON format can be compared. The result is a
- * new string.
+ * Returns the key under which repetitions of a log line about a removal are counted, as a new string. The key is the
+ * line without its JSON field "@timestamp", which differs in every repetition.
  */
 static char *removal_key(const char *words)
 {
@@ -93,8 +94,8 @@ static bool is_rejection(const char *words)
 }
 
 /*
- * Returns true if the line is an error. klog starts an error with "E" and the date. Update conflicts are ignored,
- * because they resolve themselves.
+ * Returns true if the line reports an error. In the klog format, an error line starts with "E" and the date, as in
+ * "E0612". Kubernetes update conflicts ("has been modified") are ignored, because a retry resolves them.
  */
 static bool is_error(const char *words)
 {

@@ -62,8 +62,9 @@ static bool awaits_template(const struct cluster_state *state, const struct serv
 }
 
 /*
- * Returns the command that recreates the pod from the current template. Deleting the pod is not enough if a partition
- * is set, because a pod below the partition gets its old template again.
+ * Returns the command that recreates the pod from the current template. Deleting the pod is not enough if
+ * rollingUpdate.partition is set, because a pod whose ordinal is below the partition is recreated from the old
+ * template.
  */
 static char *renew_pod(const struct cluster_state *state, const struct server *server)
 {

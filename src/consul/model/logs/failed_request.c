@@ -82,9 +82,9 @@ static void classify(const char *url, struct failed_request *request)
 }
 
 /*
- * Returns true for a read of an object that does not exist. "Not found" from /v1/acl/ also counts as such a read,
- * because it is normal after a login: consul-k8s polls for its new token until the token has been replicated to a
- * follower.
+ * Returns true if the request failed because it read an object that does not exist. For /v1/acl/, this applies even if
+ * "not found" was classified as an ACL error. That error is normal after a login, because consul-k8s polls for its new
+ * token until the token has been replicated to a follower.
  */
 static bool is_absent(const char *url, const struct failed_request *request)
 {

@@ -12,8 +12,8 @@
 #define SENDERS_MAX ((size_t)8)  /* The maximum number of source addresses in one group. */
 
 /*
- * Lines within BURST_S form one burst. An error is considered recurring if it has at least REPEATS bursts that span at
- * least REPEATS_OVER_S.
+ * A burst is a log line together with the repetitions that follow it in less than BURST_S seconds. An error is
+ * considered recurring if it has at least REPEATS bursts that span at least REPEATS_OVER_S seconds.
  */
 #define BURST_S        ((int64_t)2)
 #define REPEATS        3
@@ -261,8 +261,9 @@ static void read_information(const char *line, int64_t at, int64_t settled_at, s
 }
 
 /*
- * Returns the text of a warning or error as a new string, or NULL for other lines. A canceled request is included,
- * because Consul logs a request's error at level INFO if the client has closed its side of the connection.
+ * Returns the text of a warning or error as a new string, or NULL for other lines. A "Request cancelled" line also
+ * counts as an error, although its level is INFO. Consul logs a failed request in this way if the client has closed its
+ * side of the connection.
  */
 static char *words_of(const char *line)
 {
@@ -394,9 +395,10 @@ void recent_log_release(struct recent_log *log)
 }
 
 /*
- * The time to wait for the next line is based on the last pause or the second-longest pause, whichever is longer. The
- * last pause matters because Consul doubles the delay between some retries. The second-longest pause is used instead of
- * the longest, because one long pause in the past does not predict the next line.
+ * The next line is overdue when the log has been silent for much longer than the expected pause between lines. The
+ * expected pause is the last pause or the second-longest pause, whichever is longer. The last pause matters because
+ * Consul doubles the delay between some retries. The longest pause is not used by itself, because a single long pause
+ * in the past does not predict the next one.
  */
 bool log_times_are_over(const struct log_times *times, int64_t now_s)
 {

@@ -27,8 +27,8 @@ static const char *after_level(const char *line)
 }
 
 /*
- * Skips the prefix of an error's continuation line. Consul starts such lines with markers, and writes a tab there as
- * the two characters \t.
+ * Skips the prefix of a continuation line in a multiline error. The prefix can contain spaces, tabs, "|", "*", and the
+ * two characters \t, which Consul writes for a tab.
  */
 static const char *after_marks(const char *line)
 {
@@ -123,8 +123,8 @@ char *log_words_pattern(const char *words)
 {
 	char *pattern = xcalloc(strlen(words) + 1, 1), *end = pattern;
 	/*
-	 * Adjacent numbers, as in 10.0.0.7:8300, share one "#". This points just past the last "#" while only
-	 * separators follow it, and is NULL otherwise.
+	 * Adjacent numbers, as in 10.0.0.7:8300, are replaced by a single "#". number_end points just past the last "#"
+	 * in the pattern. It is reset to NULL when anything other than a number, ".", ":" or "-" follows that "#".
 	 */
 	char *number_end = NULL;
 

@@ -32,10 +32,11 @@ void injector_add_label(cJSON *metadata)
 }
 
 /*
- * The command switches the update strategy to OnDelete, so that Kubernetes only creates the missing pods. With
- * RollingUpdate, Kubernetes could create a missing pod from the old template, which lacks the label, and could stop a
- * running server in the meantime. When the new pods have restored the quorum, deploy replaces the other pods and
- * restores the update strategy.
+ * Returns a command that adds the label app=consul to the servers' pod template. The command also switches the update
+ * strategy to OnDelete, so that Kubernetes only creates the missing pods. With RollingUpdate, Kubernetes could create a
+ * missing pod from the old template, which lacks the label, and could stop a running server in the meantime. When the
+ * new pods have restored the quorum, the command runs deploy, which replaces the other pods and restores the update
+ * strategy.
  */
 char *injector_label_command(struct command_target target)
 {

@@ -111,8 +111,9 @@ static void read_replicas(const cJSON *object, struct owner *owner)
 }
 
 /*
- * Detects HashiCorp's chart and finds the Secret with the management token. That is the user's own Secret if the
- * servers reference one in a variable, and otherwise the Secret that the chart's job creates.
+ * Detects HashiCorp's chart and finds the Secret with the management token. If the servers' variable
+ * ACL_BOOTSTRAP_TOKEN refers to a Secret, that Secret is used. Otherwise, the token is in the Secret that the chart's
+ * job creates.
  */
 static void read_chart(const cJSON *object, struct owner *owner)
 {

@@ -28,8 +28,9 @@ bool owner_takes_helm(const struct cluster_state *state)
 }
 
 /*
- * Returns the `helm upgrade` command that sets values, which may be NULL. The command includes --version, because Helm
- * would otherwise switch to the newest chart, and therefore to another Consul version.
+ * Returns a `helm upgrade` command that sets the chart values in `values`, or NULL if no Helm command can be suggested.
+ * `values` can be NULL. The command includes --version, because Helm would otherwise switch to the newest chart, and
+ * therefore to another Consul version.
  */
 static char *helm_upgrade(const struct cluster_state *state, const char *values)
 {
@@ -317,8 +318,9 @@ static void add_client_steps(const struct cluster_state *state, struct strv *lin
 }
 
 /*
- * Adds the steps that rotate the CA. The chart signs with the first certificate in caCert, so step 4 moves the new CA
- * to the front. The chart's agents get their certificates when they start, so step 5 restarts them.
+ * Adds the numbered instructions for rotating the CA to `lines`. The Helm chart signs with the first certificate in
+ * caCert, so step 4 moves the new CA to the front. The chart's client agents get their certificates only when they
+ * start, so step 5 restarts them.
  */
 static void rotate_authority(const struct cluster_state *state, struct strv *lines)
 {

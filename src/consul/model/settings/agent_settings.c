@@ -132,7 +132,10 @@ static bool take_number(const cJSON *config, const char *path, int64_t *target)
 	return str_to_int64(value->valuestring, target) == 0;
 }
 
-/* Reads bootstrap_expect. The value 0 is equivalent to unset, and the setting "bootstrap" then applies. */
+/*
+ * Reads bootstrap_expect. The value 0 counts as not set. If bootstrap_expect is not set, "bootstrap": true counts as
+ * the value 1.
+ */
 static void take_expect(const cJSON *config, const char *place, struct agent_config *ret)
 {
 	int64_t expect = 0, alone = 0;
@@ -213,7 +216,10 @@ static bool has_file(const struct agent_files *files, const char *name)
 	return false;
 }
 
-/* Merges the files at path, including the files that the entrypoint writes there. */
+/*
+ * Merges the configuration files at `path` into `ret`. This includes the files that the image's entrypoint writes there
+ * when the container starts.
+ */
 static void take_files(const struct agent_volumes *where, const struct agent_command *command, const char *path,
                        struct agent_config *ret)
 {
@@ -591,7 +597,10 @@ static int rank_of(const struct agent_source *source, const struct agent_setting
 	return rank;
 }
 
-/* The container with the highest score is chosen. If there is a tie, the agent's container is unknown. */
+/*
+ * Reads the settings of the container that most likely runs the agent, which is the container with the highest rank_of.
+ * If several containers share the highest rank, ret->container is NULL.
+ */
 void agent_settings_read(const struct agent_source *source, struct agent_settings *ret)
 {
 	int highest = -1;

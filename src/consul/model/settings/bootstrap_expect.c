@@ -32,8 +32,8 @@ int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err)
 }
 
 /*
- * Reads the value from the ConfigMap. Returns false if the ConfigMap has no value, and also sets expect->err if it
- * cannot be parsed.
+ * Reads bootstrap_expect from the ConfigMap into `expect`. Returns false if the setting is missing or the configuration
+ * cannot be parsed. A parse error is stored in expect->err.
  */
 static bool read_config_map(const cJSON *config_map, struct expect_state *expect)
 {
@@ -111,8 +111,8 @@ static bool read_tags(const struct server *leader, struct expect_state *expect)
 }
 
 /*
- * Reads the value for a cluster that deploy created. Returns true if no other source should be tried, even if the value
- * is unknown.
+ * Reads bootstrap_expect from the ConfigMap of a cluster that deploy created. Returns true if the result is final,
+ * which can also be an error. Returns false if the caller should try the pod template and the gossip tags next.
  */
 static bool read_ours(const struct kube_call *config_map, struct expect_state *expect)
 {

@@ -36,9 +36,10 @@ static bool has_writable_volume(const struct server *server)
 }
 
 /*
- * Decides where the data is stored when no volume is mounted at the assumed data directory. If the agent or its
- * complete configuration confirms that directory, the data is in the container. Otherwise the real directory may be on
- * any writable volume, so the kind is unknown if the container mounts one.
+ * Decides where the data is stored when no volume is mounted at the expected data directory. If the agent reports its
+ * data directory, or its fully read configuration sets one, the path is certain, and the data is in the container's own
+ * file system. Otherwise the path is a guess, and the data could be on any writable volume. The result is then
+ * DATA_VOLUME_UNKNOWN if the container mounts such a volume.
  */
 static enum data_volume_kind judge_unmounted(const struct server *server)
 {

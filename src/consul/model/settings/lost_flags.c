@@ -71,7 +71,10 @@ static void describe_operand(const struct strv *flags, size_t index, const char 
 	add_lost(flags, index, reason, sentences);
 }
 
-/* Parses the agent's arguments in the same way as Consul, and reports the flags that are lost. */
+/*
+ * Parses the agent's arguments in the same way as Consul, and adds a sentence for each mistake that hides flags from
+ * Consul. For example, if a flag lacks its value, Consul reads the next flag as that value.
+ */
 static void describe_arguments(const struct strv *flags, struct strv *sentences)
 {
 	_cleanup_free_ char *previous = NULL;

@@ -227,9 +227,9 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 /* --------------------------------------------------------------------------------------------- chains */
 
 /*
- * Returns true if issuer issued the certificate. A renewed CA may have the old name but a different key, so the
- * signature is needed to choose among several candidates. If is_only_one is true, there is only one candidate, and the
- * signature is not checked.
+ * Returns true if `issuer` issued `certificate`. A renewed CA can have the same name as the old CA but a different key,
+ * so only the signature shows which of them is the issuer. The signature check is skipped if is_only_one is true, which
+ * means that there is no other candidate.
  */
 static bool has_issued(X509 *issuer, X509 *certificate, bool is_only_one)
 {
@@ -263,8 +263,9 @@ void certificate_chain_release(struct certificate_chain *chain)
 }
 
 /*
- * Follows the chain of issuers in `own` until an issuer is found in `bundle`. Stores that issuer, or NULL, in
- * *ret_anchor. Returns the number of certificates stored in `links`.
+ * Builds the certificate chain in `links`. It starts with the first certificate in `own`, and follows the issuers in
+ * `own` until it reaches a certificate whose issuer is in `bundle`. Sets *ret_anchor to that issuer from `bundle`, or
+ * to NULL if there is none. Returns the number of certificates in `links`.
  */
 static size_t follow_issuers(STACK_OF(X509) * own, STACK_OF(X509) * bundle, X509 *links[static CERTIFICATE_CHAIN_MAX],
                              X509 **ret_anchor)

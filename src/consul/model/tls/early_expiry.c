@@ -77,7 +77,10 @@ char *early_expiry_text(const struct early_expiry *expiry, int64_t now_s)
 	                 expires, expiry->secret_name, expiry->is_scheduled ? "not" : "probably not", renewal);
 }
 
-/* Setting the condition Issuing starts a renewal. `cmctl renew` sets it too, but users may not have cmctl. */
+/*
+ * The command starts a renewal by setting the Certificate's condition "Issuing". `cmctl renew` does the same, but users
+ * might not have cmctl.
+ */
 char *early_expiry_command(const struct early_expiry *expiry, struct command_target target)
 {
 	_cleanup_free_ char *name = expiry->certificate_name ? shell_quote(expiry->certificate_name) : NULL;

@@ -35,8 +35,8 @@ enum encrypted encryption_rpc(const struct server *server)
 }
 
 /*
- * Returns the encryption of the port on which the server was queried. If exec was used, this is the port that a tunnel
- * would have used.
+ * Returns whether the HTTP API port on which the server was queried is encrypted. If the server was queried through
+ * exec, the result is for the port that a tunnel would have used.
  */
 static enum encrypted https_of(const struct server *server)
 {
@@ -118,7 +118,8 @@ bool encryption_has_our_certificates(const struct kube_statefulset *set)
 /* ---------------------------------------------------------------------------------------- in words */
 
 /*
- * Returns the label that the summary line shows for a value of encryption.whose. JSON output prints the value itself.
+ * Returns the label for a value of encryption.whose, such as "CA" for "authority". The label is used only in the
+ * summary line. JSON output uses the original value.
  */
 static const char *certificate_title(const char *whose)
 {

@@ -13,9 +13,10 @@ const char *tls_secret_certificate_name(const cJSON *secret)
 }
 
 /*
- * Without cert-manager's annotation, a Secret that the plugin created counts as taken over if another field manager has
- * written its certificate. There are two exceptions. A kubectl field manager stands for a user. A manager that has also
- * written the plugin's labels has merely copied the whole Secret, as a backup restore does.
+ * Another tool can take over the renewal of a Secret that the plugin created. If the Secret has no cert-manager
+ * annotation, a takeover is recognized by another field manager that has written the certificate. Two kinds of field
+ * manager are ignored. A manager whose name starts with "kubectl" is a user or this plugin. A manager that has also
+ * written the managed-by label has only copied the whole Secret, for example while restoring a backup.
  */
 const char *tls_secret_renewer(const cJSON *secret)
 {

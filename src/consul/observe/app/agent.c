@@ -38,7 +38,7 @@ static int take_response(long status, const struct buf *body, struct err *failur
 	return 0;
 }
 
-/* ---------------------------------------------------------------------------- the agent at the address */
+/* ------------------------------------------------------- querying the agent at the application's Consul address */
 
 struct pod_request {
 	const char *path;
@@ -186,8 +186,9 @@ int app_read_mesh_roots(const struct app_observer *observer, struct err *err)
 	if (!app->probe.chain || route_server(&app->route, observer->state))
 		return 0;
 	/*
-	 * The mesh's root CAs can explain why the application rejects the agent's certificate. They are requested only
-	 * in that case, because a server without a mesh logs the request as an error.
+	 * The mesh's root CAs are requested only if the application might reject the agent's certificate, because they
+	 * can explain the rejection. An unnecessary request is avoided because a server without a mesh logs it as an
+	 * error.
 	 */
 	if (app->settings.skips_verification ||
 	    (app->settings.ca.text &&

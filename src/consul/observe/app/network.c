@@ -81,7 +81,9 @@ int app_follow_route(const struct app_observer *observer, struct app_route *rout
 	path = pods_path(app, route);
 	if (path)
 		call = kube_batch_get(&batch, path);
-	/* The agents usually run in the servers' namespace, which the user may read even without cluster-wide access.
+	/*
+	 * Also list the pods in the servers' namespace, where the agents usually run. This request can succeed even if
+	 * the user is not allowed to list the pods of all namespaces.
 	 */
 	if (path && route->kind == ROUTE_NODE)
 		kube_batch_get(&batch, kube_list_path(KUBE_PODS, observer->state->namespace_name, NULL));

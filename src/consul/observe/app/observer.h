@@ -44,13 +44,16 @@ int app_read_server_pod(const struct app_observer *observer, struct err *err) __
 /* Fails and sets reason if the user has disabled tunnels with --via exec. Defined in agent.c. */
 int app_check_tunnels(const struct app_observer *observer, struct err *reason) __attribute__((warn_unused_result));
 
-/* These functions in agent.c query the agent that the application's Consul address leads to, and the servers. */
+/*
+ * These functions send queries to the servers, or to the agent at the application's Consul address. They are defined in
+ * agent.c.
+ */
 int app_probe_agent(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_mesh_roots(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_instances(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
-/* Follows the pod's DNS queries to Consul. Defined in dns.c. */
+/* Determines whether and how the pod's DNS queries reach Consul. Defined in dns.c. */
 int app_read_dns(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
 #endif

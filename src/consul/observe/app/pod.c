@@ -79,7 +79,7 @@ static bool is_about_consul(const struct app *app, const char *line)
 		                             NULL };
 	static const char *const failed_lookups[] = { "can't find", "no such host", "server misbehaving", NULL };
 
-	/* The pod's own nameserver may be Consul. */
+	/* If the pod sets its own nameservers, one of them could be Consul, so failed DNS lookups are relevant. */
 	if (json_at(app->pod, "spec.dnsConfig.nameservers") && str_has_any(line, failed_lookups))
 		return true;
 	/* Everything that the injector's init container logs concerns Consul. */
