@@ -463,8 +463,9 @@ static int read_item(struct reader *reader, cJSON *object)
 	do {
 		if (keys.count == HCL_DEPTH_MAX)
 			return err_set(reader->err, ERR_TOO_LARGE,
-			               "line %zu: more than %d names in a row without = or {", reader->line,
-			               HCL_DEPTH_MAX);
+			               "line %zu: found more than %d keys or block labels in a row; check for a "
+			               "missing \"=\" or \"{\"",
+			               reader->line, HCL_DEPTH_MAX);
 		if (add_key(reader, &keys) < 0 || skip_space(reader) < 0)
 			return -1;
 	} while (!peek(reader) || !strchr("={", peek(reader)));

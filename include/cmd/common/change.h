@@ -200,7 +200,7 @@ extern const char *const change_dry_run_choices[]; /* "none", "client" */
 
 #define CHANGE_OPTION_SKIP_PREFLIGHT(type_, member_)                                                                   \
 	{ .name = "skip-preflight", .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                    \
-	  .help = "Skip the check that new pods can start. Use this option if, for example, nodes will be added later." }
+	  .help = "Skip the check that new pods can start. Use this option if, for example, you will add nodes later." }
 
 #define CHANGE_OPTION_DRY_RUN(type_, member_)                                                                          \
 	{ .name = "dry-run", .kind = OPTION_CHOICE, OPTION_AT(type_, member_), .choices = change_dry_run_choices,      \

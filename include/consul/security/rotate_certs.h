@@ -59,9 +59,10 @@ struct renew_result {
 /*
  * Renews the certificates. `state` must be recent, and ret_result may be NULL.
  *
- * Fails with ERR_REFUSED if a server is missing, if TLS is disabled, or if deploy did not create the Secret NAME-ca. It
- * also refuses if a new certificate is needed but another tool manages the certificate, or if neither the Secret nor
- * the request contains the current CA's key.
+ * Fails with ERR_REFUSED if a server is missing or does not respond, or if TLS is disabled. Unless `only_loads` is set,
+ * it also refuses if deploy created the servers' TLS Secret but not the Secret NAME-ca. It also refuses if a new
+ * certificate is needed but another tool manages the certificate, or if neither the Secret nor the request contains the
+ * current CA's key.
  *
  * Fails with ERR_TIMEOUT if a server still presents the old certificate. Running the command again then continues the
  * renewal. Errors from `progress` are returned unchanged.

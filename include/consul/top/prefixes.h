@@ -3,9 +3,9 @@
  * of keys. This module sends no requests.
  *
  * A prefix ends with one of the characters "/", ":", "_", "-" and ".". Consul writes the keys of a snapshot in sorted
- * order, so all keys of a prefix arrive together, and the prefix's total is final when the next prefix starts. The tree
- * keeps only the prefixes that hold at least a thousandth of the bytes. Smaller prefixes are included in the totals of
- * their parents.
+ * order, so all keys of a prefix arrive together, and the prefix's total is final when the next prefix starts. By
+ * default, the tree keeps only the prefixes that hold at least a thousandth of the bytes (see prefix_tree_keep_small).
+ * Smaller prefixes are included in the totals of their parents.
  */
 #ifndef CONSUL_TOP_PREFIXES_H
 #define CONSUL_TOP_PREFIXES_H
@@ -14,7 +14,8 @@
 
 /*
  * A key prefix that holds more than this percentage of all bytes always appears in the result. Either it has its own
- * row, or a longer prefix that starts with it has a row.
+ * row, or a longer prefix that starts with it has a row. If two snapshots are compared, the percentage refers to growth
+ * instead (see prefix_tree_rows).
  */
 #define PREFIX_ALWAYS_PERCENT 5
 

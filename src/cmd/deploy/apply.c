@@ -47,6 +47,9 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 /*
  * Prints one line that says how the object was changed. If the output is a terminal and this is not a dry run, created
  * and unchanged objects are only counted, and print_numbers prints the totals later.
+ *
+ * Does nothing with -o. An unchanged object is skipped if the run has already applied its objects, or if it is listed
+ * in run->written.
  */
 static void print_change(struct deploy_run *run, const char *resource, enum apply_change change)
 {

@@ -89,9 +89,9 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 	_cleanup_free_ char *next =
 	    upgrade->refusal ? deploy_next_versions(cluster_target(run->cluster), run->options, upgrade) : NULL;
 	/*
-	 * at_least is the number of problems at which the checks fail. A refused upgrade counts as one problem. If it
-	 * is the only problem, the checks pass, because the caller reports the refusal with a shorter message. With
-	 * --preflight, any problem makes the checks fail.
+	 * The checks fail if they find at_least problems. If a refused upgrade is the only problem, the caller reports
+	 * it with a shorter message, so the checks must fail only if there is a second problem. The exception is
+	 * --preflight, which always reports the refusal as a failed check.
 	 */
 	const size_t at_least = upgrade->refusal && run->options->mode != DEPLOY_PREFLIGHT ? 2 : 1;
 

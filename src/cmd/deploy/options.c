@@ -24,11 +24,10 @@ static const struct option cluster_options[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
 	                      "`kubectl consul explain values`."),
-	DEPLOY_OPTION(
-	    config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	    .help = "Additional Consul settings in HCL or JSON. Specify a file, - for standard input, or the text "
-	            "itself, such as 'log_level = \"DEBUG\"'. These settings replace all earlier additional settings; "
-	            "to remove them all, specify {}. Consul validates the settings before the servers restart."),
+	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
+	                      "('log_level = \"DEBUG\"'). Replaces all earlier additional settings; {} removes them. "
+	                      "Consul validates them before any restart."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
 	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
@@ -63,10 +62,8 @@ static const struct option run_options[] = {
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster, the output includes "
 	                      "its keys and tokens. Existing Secrets are omitted."),
 	DEPLOY_OPTION(secrets, OPTION_CHOICE, "secrets", .choices = secrets_choices, .default_text = "all",
-	              .help =
-	                  "How to handle Secrets, for GitOps. With \"none\", -o prints the objects without keys, so "
-	                  "the output is reproducible. With \"only\", deploy creates the missing Secrets and renews "
-	                  "certificates, but does not deploy the servers. See `kubectl consul explain gitops`."),
+	              .help = "For GitOps. With \"none\", -o prints objects without Secrets. \"only\" creates and "
+	                      "renews them. See `kubectl consul explain gitops`."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voters, then show their health. Without --timeout, wait as "
 	                      "long as the servers make progress. Replacing running servers requires --wait."),
@@ -78,9 +75,8 @@ static const struct option run_options[] = {
 	                      "settings that users or other tools have made."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
-	              .help = "Only print the cluster's values, in the file format that --values accepts. With "
-	                      "--show-values=all, also print the number of servers, the image, the TLS, ACL and volume "
-	                      "settings, and the snapshot schedule."),
+	              .help = "Only print the cluster's values, as a file for --values. With \"all\", include the "
+	                      "replicas, image, TLS, ACLs, volumes and snapshot schedule."),
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 

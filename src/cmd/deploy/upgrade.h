@@ -11,8 +11,8 @@
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err);
 
 /*
- * Prints a warning if the upgrade would be refused. Runs that change nothing, such as a dry run, call this function
- * instead of failing.
+ * Prints a warning if the upgrade would be refused. `deploy -o` and `deploy --diff` call this function instead of
+ * failing.
  */
 void deploy_warn_of_image(const struct deploy_run *run, const struct upgrade *upgrade);
 

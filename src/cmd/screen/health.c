@@ -310,7 +310,7 @@ static void add_disagreements(const struct cluster_state *state, const struct se
 	else if (answered == 1)
 		buf_addf(out, "\nthis list is from %s\n", source->name);
 	else
-		buf_addf(out, "\nall %zu servers report the same member list\n", answered);
+		buf_addf(out, "\nall %zu servers report the same members\n", answered);
 }
 
 void health_screen_members(const struct cluster_state *state, const struct assessment *assessment,

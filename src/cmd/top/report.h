@@ -8,7 +8,7 @@
 #include "consul/top/writes.h"
 
 #define TOP_GAP_UNPARSED                                                                                               \
-	"the last part of the snapshot: it is damaged or has an unknown encoding, so it is counted under unknown records"
+	"the last part of the snapshot: it is damaged or has an unknown encoding, so it counts as unknown records"
 
 enum top_source { TOP_NO_DATA, TOP_FILE, TOP_VOLUME, TOP_NEW_SNAPSHOT };
 

@@ -600,9 +600,8 @@ bool query_token_is_unknown(const struct agent_view *view)
  * Replaces `view` with `second`, the result of a retry with the recovery token or without a token. Keeps `view` if the
  * server did not respond to the retry.
  *
- * The recovery token cannot read the Raft configuration, so the retry may have taken the peers from the `self` query
- * instead. In that case, peers_err receives the error of the first attempt, which states that the server does not know
- * the original token.
+ * The retry may have been unable to read the Raft configuration (PEERS_SELF). The underlying reason is that the server
+ * does not know the original token, so the new view reports that error in peers_err.
  */
 static void take_second(struct agent_view *view, struct agent_view *second)
 {

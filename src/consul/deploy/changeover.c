@@ -118,8 +118,9 @@ bool deploy_changes_addresses(const struct deploy_existing *existing, const stru
 }
 
 /*
- * Returns whether this deploy replaces the server pods itself. If so, it can apply the objects a second time after the
- * rollout, to remove the ports that only the old pods used.
+ * Returns whether this deploy finishes a changeover: it changes the addresses of running servers, or continues an
+ * unfinished rollout (OnDelete). It can then apply the objects a second time after the rollout, to remove the ports
+ * that only the old pods used. Returns false for a rollback, and if the objects are only rendered.
  */
 static bool finishes_changeover(const struct deploy_existing *existing, const struct deploy_wanted *wanted)
 {

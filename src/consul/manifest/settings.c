@@ -31,7 +31,8 @@ static const char *const policies[] = { "allow", "deny", NULL };
 const struct setting settings_table[] = {
 	{ WITH_OPTION("replicas", replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
 	              .shown_default = "3",
-	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled in the same way as with `kubectl consul scale`, after all other changes are applied."),
+	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled last, in "
+	                      "the same way as with `kubectl consul scale`."),
 	  .default_text = "3" },
 	{ WITH_OPTION("image", image, OPTION_STRING, "image", .value_name = "IMAGE",
 	              .shown_default = MANIFEST_IMAGE,
@@ -117,7 +118,8 @@ const struct setting settings_table[] = {
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.imagePullSecrets", .is_inherited = true },
 	{ .field = { .name = "securityContext", .kind = VALUES_OBJECT, .fields = values_pod_security,
 	             .keeps_null = true,
-	             .help = "Security context of the pods: user, groups and profiles. Each key that you set overrides the default for that key. Set a key to null to remove its default." },
+	             .help = "Security context of the pods: user, groups and profiles. Each key that you set overrides "
+	                     "the default for that key. Set a key to null to remove its default." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS | SETTING_AGENTS, .path = "spec.securityContext",
 	  .merge = SETTING_ADD_ENTRIES, .is_inherited = true },
 	{ .field = { .name = "containerSecurityContext", .kind = VALUES_OBJECT, .fields = values_container_security,
@@ -172,7 +174,8 @@ const struct setting settings_table[] = {
 	                     "certificate." },
 	  .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_TLS_SECRET, .kind = VALUES_TEXT,
-	             .help = "Name of a Secret that contains tls.crt, tls.key and ca.crt for the servers. Another tool must renew the certificate in this Secret." },
+	             .help = "Name of a Secret that contains tls.crt, tls.key and ca.crt for the servers. Another tool "
+	                     "must renew the certificate in this Secret." },
 	  .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NODE_ADDRESSES, .kind = VALUES_FLAG,
 	             .help = "Make the servers and client agents reachable at their nodes' addresses, through host ports, "
@@ -182,7 +185,8 @@ const struct setting settings_table[] = {
 	             .help = "The port numbers for " VALUES_NODE_ADDRESSES "." },
 	  .targets = SETTING_SERVER_POD | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NETWORK_POLICY, .kind = VALUES_OBJECT, .fields = values_network_policy,
-	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key \"clients\" lists the NetworkPolicy peers (pods, namespaces or IP blocks) that are allowed to connect." },
+	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key \"clients\" lists "
+	                     "the NetworkPolicy peers (pods, namespaces or IP blocks) that are allowed to connect." },
 	  .merge = SETTING_CUSTOM },
 	{ .field = { .name = "config", .kind = VALUES_SETTINGS,
 	             .help = "Additional Consul settings, as with --set-config: either a map of keys and values, or "

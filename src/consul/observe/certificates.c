@@ -429,8 +429,8 @@ static void take_renewal(struct kube_batch *batch, struct cluster_state *state, 
 		return;
 	certs->is_own_ca = tls_secret_is_own_ca(text_of(&leaf), text_of(&authorities));
 	/*
-	 * An early expiry of the CA is checked only if the CA is in the same object as the certificate, because a
-	 * renewal of the certificate does not update a CA that is stored elsewhere.
+	 * Check whether the CA expires before the certificate is renewed. The renewal date matters only if both are in
+	 * the same object, because only then does the renewal also replace the CA.
 	 */
 	if (leaf.source == authorities.source)
 		early_expiry_find(&certs->early_expiry, leaf.source, text_of(&leaf), text_of(&authorities));

@@ -794,9 +794,9 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Starts reading the inventory. For `health`, the search for clients can be skipped if there is no sign of a client,
- * such as a Service for agents. A client can exist without any such sign, so commands that plan a change always search
- * (is_thorough).
+ * Starts reading the inventory. With OBSERVE_CLIENTS, as in `health`, the search for clients can be skipped if there is
+ * no sign of a client, such as a Service for agents. A client can exist without any such sign, so the search always
+ * runs (is_thorough) with OBSERVE_HOLDERS or without OBSERVE_CLIENTS.
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {

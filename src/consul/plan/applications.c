@@ -141,9 +141,10 @@ static void note_duplicates(const struct cluster_state *state, const enum agent_
 static void note_only_server(const struct cluster_state *state, const struct server *server, struct strv *notes)
 {
 	if (cluster_state_size(state) == 1 && agent_view_has_client(&server->view))
-		strv_add(notes, "while the only server is down, applications that use client agents cannot reach a "
-		                "server and may lose their locks; afterward, you may need to restart agents that were "
-		                "not created by `kubectl consul client agent`");
+		strv_add(
+		    notes,
+		    "while the only server is down, applications that use client agents cannot reach a server and may "
+		    "lose their locks; afterward, you may need to restart agents that the plugin did not deploy");
 }
 
 /* Adds one note for each distinct error that prevented reading a server's registrations. */

@@ -291,8 +291,8 @@ static bool is_at_agent(const struct catalog_entry *entry)
 }
 
 /*
- * Returns whether two entries can be removed in the same batch. A sidecar and its service must be in separate batches,
- * because removing the service through its agent also removes the sidecar.
+ * Returns whether two entries can be removed in the same batch. If they are removed through their agent, a sidecar and
+ * its service must be in separate batches, because removing the service also removes the sidecar.
  */
 static bool go_together(const struct catalog_entry *first, const struct catalog_entry *other)
 {

@@ -300,8 +300,7 @@ static int read_secret(struct rotation *rotation, struct err *err)
 			return -1;
 		err->kind = ERR_REFUSED;
 		return err_hint(
-		    err,
-		    "the plugin can change the gossip key only for a cluster that `kubectl consul deploy` created");
+		    err, "the plugin can change the gossip key only for a cluster that its deploy command created");
 	}
 	if (!manifest_is_ours(rotation->secret))
 		return err_set(err, ERR_REFUSED,

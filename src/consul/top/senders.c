@@ -68,7 +68,7 @@ int senders_identify(const struct consul_cluster *cluster, struct writes *writes
 		return -1;
 	if (!err_is_set(&failure))
 		return 0;
-	strv_addf(gaps, "the pods of senders in other namespaces: %s",
+	strv_addf(gaps, "which pods in other namespaces sent the writes: %s",
 	          failure.kind == ERR_FORBIDDEN ? "permission denied (list pods in all namespaces)" : failure.message);
 	return look_up(cluster, cluster->namespace_name, writes, &failure, err);
 }

@@ -44,9 +44,11 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 
 /*
  * Returns whether the entry was judged dead only because a pod is absent from the list of pods, so that an incomplete
- * list could make the verdict wrong. This applies to entries without a reliable pod name. Such an agent or service
- * instance is judged dead if no listed pod has its address. Such a token is judged dead if every listed pod in its
- * namespace is newer than the token.
+ * list could make the verdict wrong.
+ *
+ * This happens if the entry's pod cannot be looked up by name. In that case, an agent or a service instance is judged
+ * dead if no listed pod has its address, and a token is judged dead if every listed pod in its namespace is newer than
+ * the token.
  */
 bool catalog_relies_on_list(const struct catalog_entry *entry);
 

@@ -397,7 +397,8 @@ static void compare_nodes(struct comparison *comparison)
  * about the whole cluster, a server without a finding also counts as broken. In both cases, the problem must be more
  * than brief downtime (see has_lasted).
  *
- * Any other server is sound if it is running and has no finding. The remaining servers are in neither group.
+ * If comparison->finding is about specific servers, a running server without a finding is sound. The remaining servers,
+ * and all servers that the StatefulSet should not run, are in neither group.
  */
 static void sort_servers(struct comparison *comparison)
 {
