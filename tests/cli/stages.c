@@ -84,8 +84,8 @@ Test(stages, diff_lists_every_stage_in_order)
 {
 	static const char *const lines[] = {
 		"Stages:\n",
-		"1. restart the servers to accept TLS (step 1 of 3), and to enable ACLs with the default policy "
-		"allow\n",
+		("1. restart the servers to accept TLS (step 1 of 3), and to enable ACLs with the default policy "
+		 "allow\n"),
 		"secret/consul-tls",
 		"secret/consul-acl-bootstrap",
 		"configmap/consul-record\n",

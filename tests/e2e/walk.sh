@@ -306,8 +306,8 @@ works() { app_works "$1" mesh "$($dns && echo dns)"; }
 
 # Each loss that was named for it takes a restart of the application.
 follow_plans() {
-	local lost='(; these registrations will be lost|: these registrations cannot be copied, so they are lost)'
-	was_said "has the services? [^:]*$1[^:]*$lost|rollout restart deployment/$1" ||
+	local is_lost='(; these registrations will be lost|: these registrations cannot be copied, so they are lost)'
+	was_said "has the services? [^:]*$1[^:]*$is_lost|rollout restart deployment/$1" ||
 		{ [ "$1" = direct ] && was_said 'sessions that applications registered with [^:]* will not be recovered'; } || return 0
 	echo "$1 restarts, as the plan has said" >>"$scratch/notes"
 	lost_locks[$1]=0
