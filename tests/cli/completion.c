@@ -408,6 +408,6 @@ Test(completion, takes_install_and_uninstall_only)
 	cli_assert_says(&result, "install");
 	run_result_release(&result);
 	cli_run(NULL, RUN_ARGV("completion"), &result);
-	cli_assert_error(&result, 1, "error: install|uninstall is required");
+	cli_assert_error(&result, 1, "error: the argument install|uninstall is required");
 	run_result_release(&result);
 }

@@ -101,7 +101,7 @@ static int check_operands(const struct command *command, const struct strv *oper
 	_cleanup_free_ char *list = NULL;
 
 	if (operands->count < command->operands_min)
-		return err_set(err, ERR_USAGE, "%s is required", command->operands);
+		return err_set(err, ERR_USAGE, "the argument %s is required", command->operands);
 	if (operands->count <= command->operands_max)
 		return 0;
 	for (size_t i = command->operands_max; i < operands->count; i++)

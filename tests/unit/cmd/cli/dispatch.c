@@ -185,7 +185,7 @@ Test(dispatch, errors_point_to_the_help_of_the_command)
 	expect_error("probe --bogus", "unknown flag: --bogus", "See 'kubectl consul probe --help' for usage.");
 	expect_error("--bogus", "unknown flag: --bogus", "See 'kubectl consul --help' for usage.");
 	expect_error("probe a b c", "extra arguments: [b c]", "See 'kubectl consul probe --help' for usage.");
-	expect_error("strict", "NAME is required", "See 'kubectl consul strict --help' for usage.");
+	expect_error("strict", "the argument NAME is required", "See 'kubectl consul strict --help' for usage.");
 	expect_error("probe fail", "no", "See 'kubectl consul probe --help' for usage.");
 	expect_error("probe --dry-run=x", "Invalid dry-run value (x). Must be \"none\", \"server\", or \"client\".",
 	             "See 'kubectl consul probe --help' for usage.");
