@@ -80,7 +80,13 @@ int data_dir_read_exits(struct kube_client *client, struct cluster_state *state,
 int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Fills startup_error and exit_message from the last lines of a log. */
+/* Many log lines are needed because, after a panic, the reason is followed by the stack traces of all goroutines. */
+#define STARTUP_LOG_LINES 400
+
+/*
+ * Fills startup_error and exit_message from the last lines of a log. If the text has STARTUP_LOG_LINES lines or more,
+ * the function assumes that the beginning of the log is missing.
+ */
 void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs);
 
 #endif

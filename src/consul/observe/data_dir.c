@@ -12,8 +12,6 @@
 #include "util/str.h"
 
 #define NODE_ID_LENGTH 36
-/* Many log lines are needed because, after a panic, the reason is followed by the stack traces of all goroutines. */
-#define LOG_LINES 400
 
 /* These are the exit codes that inspect_script defines. */
 enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
@@ -182,7 +180,7 @@ static void start_log(struct inspection *inspection, bool previous)
 	const struct server *server = inspection->server;
 	const struct kube_log_query query = { .container = server->container->name,
 		                              .previous = previous,
-		                              .tail_lines = LOG_LINES };
+		                              .tail_lines = STARTUP_LOG_LINES };
 
 	kube_batch_add(&inspection->log, kube_log_path(server->pod.namespace_name, server->pod.name, &query),
 	               (struct kube_call){ .wants_text = true });

@@ -110,6 +110,7 @@ static const char *const stores[] = { "boltdb/bolt.", "/bbolt.", "raft-boltdb", 
 struct reading {
 	struct data_dir *dir;
 	bool has_run;
+	bool is_partial;   /* Whether the beginning of the log may be missing. */
 	bool in_panic;     /* Whether the rest of the log consists of stack traces. */
 	size_t goroutines; /* The number of stack traces so far. The first trace shows the cause. */
 };
@@ -220,6 +221,17 @@ static bool takes_error_of_list(struct data_dir *dir, const char *line)
 	return true;
 }
 
+/*
+ * Returns whether the line reports an error during startup. A partial log does not show whether Consul was already
+ * running. In such a log, only the messages about a failed start count, because even a normal stop logs errors.
+ */
+static bool is_startup_error(const struct reading *reading, const char *line)
+{
+	if (reading->has_run || !str_has_any(line, log_errors))
+		return false;
+	return !reading->is_partial || str_starts_with(line, "==> ") || strstr(line, "Error starting agent");
+}
+
 static void read_line(struct reading *reading, const char *line)
 {
 	struct data_dir *dir = reading->dir;
@@ -235,15 +247,24 @@ static void read_line(struct reading *reading, const char *line)
 		reading->goroutines = 2; /* Skip the stack traces, which do not show why Consul was killed. */
 	} else if (strstr(line, "Consul agent running!")) {
 		begin_running(reading);
-	} else if (!take_pattern(dir, line) && !reading->has_run && str_has_any(line, log_errors) &&
+	} else if (!take_pattern(dir, line) && is_startup_error(reading, line) &&
 	           (dir->startup_error == STARTUP_FINE || dir->startup_error == STARTUP_OTHER)) {
 		take_message(dir, STARTUP_OTHER, line);
 	}
 }
 
+static size_t count_lines(const char *text, size_t length)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < length; i++)
+		count += text[i] == '\n' || i == length - 1;
+	return count;
+}
+
 void startup_log_read(const char *text, size_t length, struct data_dir *dir)
 {
-	struct reading reading = { .dir = dir };
+	struct reading reading = { .dir = dir, .is_partial = count_lines(text, length) >= STARTUP_LOG_LINES };
 	const char *end = text + length;
 
 	dir->startup_error = STARTUP_FINE;

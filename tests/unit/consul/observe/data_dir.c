@@ -7,6 +7,7 @@
 #include <criterion/criterion.h>
 
 #include "unit/consul/fixture.h"
+#include "util/buf.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -248,6 +249,31 @@ Test(remains, recognizes_a_log_entry_of_a_newer_consul)
 Test(remains, a_log_without_a_reason_is_fine)
 {
 	expect_log("1.8.7/log-term.txt", STARTUP_FINE, NULL);
+}
+
+/* Checks the end of a long log, which no longer includes the line "Consul agent running!". */
+static void expect_tail(const char *last_line, enum startup_error startup_error, const char *message)
+{
+	_cleanup_buf_ struct buf log = BUF_TEXT;
+
+	for (int i = 1; i < STARTUP_LOG_LINES; i++)
+		buf_adds(&log, "[DEBUG] agent.http: Request finished\n");
+	buf_adds(&log, last_line);
+	expect_text(buf_text(&log), startup_error, message);
+}
+
+Test(remains, an_ordinary_error_at_the_end_of_a_long_log_is_not_the_reason_for_the_exit)
+{
+	/* Consul 1.14.11 logged this error during a normal stop. */
+	expect_tail("[ERROR] agent.server.raft: failed to flush response: error=\"write: broken pipe\"\n", STARTUP_FINE,
+	            NULL);
+}
+
+Test(remains, a_failed_start_or_a_panic_at_the_end_of_a_long_log_is_the_reason_for_the_exit)
+{
+	expect_tail("[ERROR] agent: Error starting agent: error=\"no such host\"\n", STARTUP_OTHER, "no such host");
+	expect_tail("==> Error parsing config\n", STARTUP_OTHER, "Error parsing config");
+	expect_tail("panic: oh\n", STARTUP_OTHER, "panic: oh");
 }
 
 Test(remains, logs_of_any_form_are_read)
