@@ -19,12 +19,12 @@ check 'a key is written' in_pod consul-0 consul kv put greeting hello
 
 before=$(expected_in_config)
 plugin scale 3 -n "$namespace" --dry-run
-expect 'scale --dry-run shows what is changed first' 0 'bootstrap_expect 1 -> 3' 'replicas 1 -> 2'
+expect 'scale --dry-run shows what is changed first' 0 'change bootstrap_expect from 1 to 3' 'replicas 1 -> 2'
 unchanged() { [ "$(expected_in_config)" = "$before" ]; }
 check 'and does not change it' unchanged
 
 plugin scale 3 -n "$namespace" --yes --timeout 6m
-expect 'scale 1 -> 3' 0 'bootstrap_expect 1 -> 3'
+expect 'scale 1 -> 3' 0 'change bootstrap_expect from 1 to 3'
 check '3 voters, nobody failed' exactly 3
 check 'the new servers are in the same cluster' same_cluster
 check 'consul-1 never bootstrapped nor led' never_led consul-1
