@@ -14,11 +14,11 @@ check 'and says so once' test "$(grep -c 'ACL token in secret/m-consul-bootstrap
 every_command_finds
 
 kc upgrade registry.example/consul:latest
-expect "upgrade prints the owner's way" 4 'Helm release m owns' \
+expect "upgrade prints the owner's way" 4 'Helm release m manages' \
 	'helm upgrade m .* --version 0.1.0 .*server.image=registry.example/consul:latest,server.updatePartition=3' \
 	'2. kubectl consul restart' 'server.updatePartition=0'
 kc rotate certs
-expect "rotate prints the owner's way" 4 'Helm release m owns' 'helm upgrade m '
+expect "rotate prints the owner's way" 4 'Helm release m manages' 'helm upgrade m '
 kc deploy --image "$E2E_IMAGE" --dry-run
 expect 'deploy names the release' 0 'Helm release m runs Consul servers' 'a second, empty cluster'
 
@@ -33,7 +33,7 @@ kc scale 4 --force --yes --timeout 8m
 expect 'scale names the owner' 0 'Helm release m owns the StatefulSet and specifies replicas: 3' 'fails partway through'
 check 'before and after its steps' test "$(grep -c 'server.replicas=4,server.updatePartition=4' <<<"$out")" = 2
 kc_until 0 health
-expect 'health warns of the other number' 0 'CON542 .*replicas: 4, but Helm release m has 3'
+expect 'health warns of the other number' 0 'CON542 .*replicas: 4, but Helm release m specifies 3'
 fails_with_conflict() { ! set_values server.replicas=3 >"$scratch/helm.out" 2>&1 && grep conflict "$scratch/helm.out"; }
 check 'Helm 4 fails with a conflict, as the note says' fails_with_conflict
 major=3

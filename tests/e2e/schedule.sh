@@ -62,7 +62,7 @@ expect "and fails with Consul's words for a file that it cannot load" 1 'cannot 
 
 head -c 400000 /dev/urandom | base64 | head -c 400000 | "$KUBECTL_CONSUL" exec -n "$namespace" kv put large - >/dev/null
 plugin snapshot schedule -n "$namespace" --keep 1000
-expect 'it warns of snapshots that do not fit' 0 'Warning: the PVC.s size is 100.* MiB, but 1000 snapshots'
+expect 'it warns of snapshots that do not fit' 0 'Warning: the PVC is too small. Its size is 100.* MiB, but 1000 snapshots'
 
 is_among_all() { plugin health -A; grep -E "^HEALTHY +$namespace " <<<"$out"; }
 until_true 300 is_among_all

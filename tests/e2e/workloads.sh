@@ -64,7 +64,7 @@ new_namespace zones
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'a cluster in three StatefulSets is found' 0 'HEALTHY'
 plugin_until 0 health -n "$namespace" --name registry-a -o wide
-expect 'health of one names the servers of the others' 0 '3/3 voters' 'registry-b-0' 'registry-c-0' 'in 3 StatefulSets'
+expect 'health of one names the servers of the others' 0 '3/3 voters' 'registry-b-0' 'registry-c-0' 'across 3 StatefulSets'
 in_pod registry-a-0 consul kv put kept yes >/dev/null
 
 plugin scale 2 --name registry-a -n "$namespace" --dry-run
