@@ -16,7 +16,7 @@
  * Returns the current command's arguments as a new string, for example "scale 5 --force --yes". The string is quoted
  * for a shell, and can be passed to printed_command. It contains the command's name, its operands, and its options in
  * the order of the command line. If an operand begins with a dash, the operands come last, after "--". `omitted` is a
- * NULL-terminated list of option names to leave out, or NULL.
+ * NULL-terminated list of option names to omit, or NULL.
  */
 char *resume_arguments(const struct cmd_context *context, const char *const *omitted) __attribute__((warn_unused_result));
 

@@ -25,8 +25,8 @@ enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
  *
  * The function uses these fields of `request`: connection, namespace_name, name and now_s. It also uses `authority` if
  * the user holds the CA's key. Fails with ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy
- * did not create the cluster, or if the cluster lacks something that the client needs: the service mesh or the CA's
- * key.
+ * did not create the cluster, or if the cluster is missing something that the client needs: the service mesh or the
+ * CA's key.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
 		 struct agent_choices choices, const struct cluster_state *state, struct access *access,

@@ -98,7 +98,7 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 		add_version(&version, running);
 		/*
 		 * Compare the version with the image tag only if the server itself reported that version. A version
-		 * from a member list might still be that of the server's previous pod.
+		 * from a member list might still describe the server's previous pod.
 		 */
 		if (server->view.self_known)
 			compare_with_tag(server, &version, new_image, running);

@@ -6,7 +6,7 @@
 #include "util/json.h"
 
 /*
- * A snapshot job derives its CPU and memory resources from those of the servers. `request` is the most that the job
+ * A snapshot job derives its CPU and memory from the servers' resources. `request` is the most that the job
  * normally requests. `limit` is used if a ResourceQuota requires a limit and the servers have none. If the servers
  * request more than `limit`, their request becomes the job's limit.
  */

@@ -442,7 +442,7 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 /*
  * An empty node with REASON_OTHER_NODE also counts as still dead. The addresses of a virtual node's instances can be
  * the only evidence that the node belonged to this Kubernetes cluster. After those dead instances have been removed,
- * the next read lacks that evidence, and assigns REASON_OTHER_NODE to the node.
+ * the next read no longer has that evidence, and assigns REASON_OTHER_NODE to the node.
  */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
 {
