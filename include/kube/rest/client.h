@@ -1,9 +1,9 @@
 /*
  * kube/rest/client.h - sends REST requests to one API server. Concurrent requests share one HTTP/2 connection.
  *
- * GET requests are retried after a connection reset. All requests are retried after a 429 or 5xx response that has an
- * integer Retry-After header. Retries stop after ten retries, or at the call's deadline. Credentials are sent only over
- * HTTPS.
+ * GET requests, dry runs and access reviews are retried after a connection reset. All requests are retried after a 429
+ * or 5xx response that has an integer Retry-After header. Retries stop after ten retries, or at the call's deadline.
+ * Credentials are sent only over HTTPS.
  */
 #ifndef KUBE_CLIENT_H
 #define KUBE_CLIENT_H
@@ -24,6 +24,9 @@
 #define KUBE_BODY_MAX ((size_t)64 * 1024 * 1024)
 /* This is the maximum total size of a response's headers, in bytes. */
 #define KUBE_HEADER_MAX ((size_t)64 * 1024)
+
+/* A POST to this path asks whether the user has a permission, and changes nothing. */
+#define KUBE_ACCESS_REVIEWS_PATH "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 
 struct kube_client;
 

@@ -82,7 +82,7 @@ struct kube_call *kube_batch_review(struct kube_batch *batch, const struct kube_
 	    "apiVersion", json_string("authorization.k8s.io/v1"), "kind", json_string("SelfSubjectAccessReview"),
 	    "spec", json_object("resourceAttributes", attributes, NULL), NULL));
 
-	return kube_batch_add(batch, xstrdup("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"),
+	return kube_batch_add(batch, xstrdup(KUBE_ACCESS_REVIEWS_PATH),
 	                      (struct kube_call){ .method = KUBE_POST, .body = body });
 }
 

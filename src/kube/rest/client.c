@@ -226,6 +226,15 @@ static bool is_broken(CURLcode code, const char *detail)
 	return (is_transfer || is_handshake) && !strstr(detail, "alert") && !strstr(detail, "certificate required");
 }
 
+/* Returns whether the request changes nothing, so that it can be repeated even if the server may have received it. */
+static bool is_read_only(const struct kube_call *call)
+{
+	const char *query = strchr(call->path, '?');
+
+	return call->method == KUBE_GET || str_equal(call->path, KUBE_ACCESS_REVIEWS_PATH) ||
+	       (query && (strstr(query, "?dryRun=All") || strstr(query, "&dryRun=All")));
+}
+
 /* Returns the delay before the next attempt, or -1 if the request must not be retried. */
 static int64_t retry_delay_ms(const struct kube_request *request, CURLcode code)
 {
@@ -239,7 +248,7 @@ static int64_t retry_delay_ms(const struct kube_request *request, CURLcode code)
 			return -1;
 		return request->retry_after_s * 1000;
 	}
-	if (call->method != KUBE_GET || !is_broken(code, request->detail))
+	if (!is_read_only(call) || !is_broken(code, request->detail))
 		return -1;
 	if (call->retries == 0)
 		return 0;

@@ -329,6 +329,15 @@ Test(client, a_get_survives_a_broken_connection)
 	kube_call_release(&cut);
 }
 
+Test(client, a_dry_run_survives_a_broken_connection)
+{
+	struct kube_call call = { .method = KUBE_POST, .path = "/reset-once?fieldManager=a&dryRun=All", .body = "{}" };
+
+	expect_success(client, &call);
+	cr_expect_eq(apiserver_count(server, "POST", "/reset-once"), 2);
+	kube_call_release(&call);
+}
+
 Test(client, a_write_is_not_repeated_after_a_broken_connection)
 {
 	struct kube_call call = { .method = KUBE_POST, .path = "/reset-once", .body = "{}" };
