@@ -111,8 +111,8 @@ static int check_volumes(const struct deploy_round *round, struct err *err)
 	    !volumes_differ(&template, &(struct volume_spec){ definition->storage_size, definition->storage_class }))
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "the requested volume settings differ from those of statefulset.apps/%s, and applying a manifest "
-	        "cannot change its PVC template",
+	        "the requested volume settings differ from the PVC template of statefulset.apps/%s, and applying a "
+	        "manifest cannot change that template",
 	        round->wanted.request.name);
 	return err_hint(
 	    err,

@@ -317,7 +317,7 @@ static int check_former(const struct deploy_existing *existing, struct deploy_wa
 	if (existing->known_by_pod && !request->values)
 		strv_add(&wanted->losses,
 		         "any custom values and edits to the pod template (to keep the values, specify --values FILE; "
-		         "if you lack permission to list controllerrevisions, obtaining it may let deploy keep both)");
+		         "deploy may be able to keep both if you have permission to list controllerrevisions)");
 	return 0;
 }
 

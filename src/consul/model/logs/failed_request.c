@@ -17,7 +17,7 @@ static const struct {
 	{ "ACL not found", REQUEST_DENIED, "Consul does not recognize the token of these requests" },
 	{ "anonymous token", REQUEST_DENIED, NO_TOKEN },
 	{ "AccessorID '00000000-0000-0000-0000-000000000002'", REQUEST_DENIED, NO_TOKEN },
-	{ ":write'", REQUEST_MAY_NOT_WRITE, "the ACL token of these requests lacks the required write permission" },
+	{ ":write'", REQUEST_MAY_NOT_WRITE, "the ACL token of these requests does not allow the write" },
 	{ "Permission denied", REQUEST_DENIED, NULL },
 	{ "Unknown service", REQUEST_NOT_REGISTERED, NULL },
 	{ "Unknown check", REQUEST_NOT_REGISTERED, NULL },
