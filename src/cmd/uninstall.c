@@ -7,8 +7,10 @@
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/keep_claims.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/backup/schedule.h"
+#include "consul/deploy/claim_retention.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/labels.h"
@@ -214,8 +216,7 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 
 	if (kind == &kinds[0] && str_equal(name, set_name)) {
 		uninstall->set = cJSON_Duplicate(item, true);
-		uninstall->owns_claims =
-		    str_equal(json_string_at(item, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"), "Delete");
+		uninstall->owns_claims = claim_retention_is_at_risk(item);
 	}
 	if (kind->resource == KUBE_CRONJOBS && str_equal(name, schedule_name))
 		uninstall->schedule = cJSON_Duplicate(item, true);
@@ -680,6 +681,8 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 		status = save_record(uninstall, err);
 	if (status == 0)
 		status = save_schedule(uninstall, err);
+	if (status == 0 && uninstall->owns_claims && !uninstall->options->data)
+		status = keep_claims(base->context, base->cluster, uninstall->set, base->deadline_ms, err);
 	if (status == 0)
 		status = delete_all(uninstall, err);
 	if (status == 0)

@@ -10,6 +10,8 @@
 
 #include "kept.h"
 #include "cmd/deploy.h"
+#include "consul/deploy/record_configmap.h"
+#include "consul/model/labels.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/security/ca.h"
 #include "util/base64.h"
@@ -23,7 +25,7 @@
 #define SET    APPS "statefulsets/consul"
 #define RECORD CORE "configmaps/consul-record"
 
-enum { WORDS_MAX = 16, REFUSED = 4 };
+enum { WORDS_MAX = 16, REFUSED = 4, TIMED_OUT = 124 };
 
 /* ------------------------------------------------------------------------------------------- the scene */
 
@@ -467,21 +469,84 @@ Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 	}
 }
 
+static void set_when_deleted(struct kept *kept, const char *policy)
+{
+	json_set(json_member(json_member(kept->objects, SET), "spec"), "persistentVolumeClaimRetentionPolicy",
+	         json_object("whenDeleted", json_string(policy), NULL));
+}
+
+static void expect_recorded_policy(const struct kept *kept, const char *policy)
+{
+	_cleanup_json_ cJSON *set = record_read(json_get(kept->objects, RECORD));
+
+	cr_expect(str_equal(json_string_at(set, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"), policy));
+}
+
 Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
 {
 	struct kept kept;
+	bool is_retained = false;
 	size_t orphaning = 0;
 
 	begin(&kept, "");
-	json_set(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept.objects, SET), "spec"),
-	         "persistentVolumeClaimRetentionPolicy", json_object("whenDeleted", json_string("Delete"), NULL));
+	kept.merges = true;
+	set_when_deleted(&kept, "Delete");
 	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 	for (size_t i = 0; i < apiserver_request_total(kept.server); i++) {
 		const struct apiserver_request *request = apiserver_request_at(kept.server, i);
 
-		orphaning += str_equal(request->method, "DELETE") && str_equal(request->path, SET) &&
+		if (!str_equal(request->path, SET))
+			continue;
+		is_retained |=
+		    str_equal(request->method, "PATCH") && strstr(request->body, "\"whenDeleted\":\"Retain\"");
+		orphaning += is_retained && str_equal(request->method, "DELETE") &&
 		             strstr(request->body, "\"propagationPolicy\":\"Orphan\"");
 	}
 	cr_expect_eq(orphaning, 1);
+	expect_recorded_policy(&kept, "Delete");
+	kept_end(&kept);
+}
+
+/* An interrupted run has already changed the policy, but the controller has not seen that generation yet. */
+Test(remembered, uninstall_waits_until_the_controller_has_seen_the_policy)
+{
+	struct kept kept;
+	cJSON *metadata;
+
+	begin(&kept, "");
+	set_when_deleted(&kept, "Retain");
+	metadata = json_member(json_member(kept.objects, SET), "metadata");
+	json_set(metadata, "generation", json_int(2));
+	json_set(metadata, "annotations", json_object(MANIFEST_ANNOTATION_RETAINED, json_string("2"), NULL));
+	json_set(json_member(kept.objects, SET), "status", json_object("observedGeneration", json_int(1), NULL));
+	expect_run(&kept, "uninstall --yes --timeout 3s", TIMED_OUT, "");
+	cr_assert_not_null(json_get(kept.objects, SET));
+
+	json_set(json_member(kept.objects, SET), "status", json_object("observedGeneration", json_int(2), NULL));
+	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	expect_recorded_policy(&kept, "Delete");
+	kept_end(&kept);
+}
+
+static void forbid_policy_changes(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	if (!str_equal(request->method, "PATCH") || !str_equal(request->path, SET) ||
+	    !strstr(request->body, MANIFEST_ANNOTATION_RETAINED)) {
+		kept_answer_list(context, request, answer);
+		return;
+	}
+	answer->status = 403;
+	answer->body = STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden");
+}
+
+Test(remembered, uninstall_warns_if_it_may_not_change_the_policy)
+{
+	struct kept kept = { .lists = true, .answer = forbid_policy_changes };
+
+	kept_start(&kept);
+	expect_run(&kept, "deploy --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
+	set_when_deleted(&kept, "Delete");
+	expect_run(&kept, "uninstall --yes", 0, "Warning: cannot change the PVC retention policy");
+	cr_expect_null(json_get(kept.objects, SET));
 	kept_end(&kept);
 }

@@ -86,6 +86,9 @@ check 'the volumes have it' test "$(volumes)" = "2Gi $namespace"
 check 'all servers have the data' until_true 120 all_have_key
 measured 'another class'
 
+retention() { kube get statefulset consul -o jsonpath='{.spec.persistentVolumeClaimRetentionPolicy.whenDeleted}'; }
+kube patch statefulset consul -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"}}}' >/dev/null 2>&1
+retention_before=$(retention) # This is empty on a Kubernetes that has no such policy.
 before=$(uids pods,pvc)
 drive 3Gi &
 ours deploy --storage-size 3Gi --yes
@@ -93,6 +96,7 @@ wait $!
 done_well 'a class that expands' 'no data is moved'
 check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
 check 'pods and claims are the same' diff <(echo "$before") <(uids pods,pvc)
+check 'the PVC retention policy is kept' test "$(retention)" = "$retention_before"
 measured 'another size, by expansion'
 measure_stop
 check 'the settings are kept' eval 'kube get pod consul-0 -o yaml | grep -q r7'

@@ -69,6 +69,12 @@
 #define MANIFEST_ANNOTATION_MIGRATION "kubectl-consul/upgrade-migration"
 
 /*
+ * This annotation records that the plugin changed the StatefulSet's PVC retention policy from Delete to Retain. Its
+ * value is the generation that the change created (consul/deploy/claim_retention.h).
+ */
+#define MANIFEST_ANNOTATION_RETAINED "kubectl-consul/claims-retained-at"
+
+/*
  * These annotations are on the StatefulSet while `rotate` is unfinished, so that `health` can see them without
  * permission to read Secrets.
  */

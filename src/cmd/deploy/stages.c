@@ -7,9 +7,11 @@
 #include "check.h"
 #include "clients.h"
 #include "cmd/common/confirm.h"
+#include "cmd/common/keep_claims.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/screen/deploy.h"
+#include "consul/deploy/claim_retention.h"
 #include "consul/deploy/exposure.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_agents.h"
@@ -167,6 +169,9 @@ static int delete_set(struct deploy_run *run, const struct deploy_existing *exis
 	const int64_t deadline_ms =
 	    clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
 
+	if (claim_retention_is_at_risk(existing->set) &&
+	    keep_claims(run->context, run->cluster, existing->set, deadline_ms, err) < 0)
+		return -1;
 	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;
 	if (kube_delete_alone(run->cluster->client, set->path, json_string_at(existing->set, "metadata.uid"),

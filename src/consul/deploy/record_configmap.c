@@ -1,5 +1,6 @@
 #include "consul/deploy/record_configmap.h"
 
+#include "consul/deploy/claim_retention.h"
 #include "consul/model/labels.h"
 #include "kube/rest/batch.h"
 #include "kube/rest/patch.h"
@@ -33,8 +34,9 @@ static cJSON *managers_of(const cJSON *set)
 	return managers;
 }
 
-static char *record_text(const cJSON *set)
+static char *record_text(const cJSON *live)
 {
+	_cleanup_json_ cJSON *set = claim_retention_original(live);
 	cJSON *annotations = copy_at(set, "metadata.annotations"), *spec = copy_at(set, "spec");
 
 	if (annotations)

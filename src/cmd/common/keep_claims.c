@@ -1,0 +1,24 @@
+#include "cmd/common/keep_claims.h"
+
+#include "consul/deploy/claim_retention.h"
+#include "consul/observe/cluster.h"
+
+int keep_claims(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *set,
+                int64_t deadline_ms, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (claim_retention_deletes(set))
+		cmd_notify(context, "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
+	if (claim_retention_retain(cluster, deadline_ms, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
+		return 0;
+	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_INVALID) {
+		err_move(err, &failure);
+		return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
+	}
+	cmd_notify(context,
+	           "Warning: cannot change the PVC retention policy, so there is a small risk that Kubernetes deletes "
+	           "a PVC: %s",
+	           failure.message);
+	return 0;
+}
