@@ -59,7 +59,7 @@ kc_until 0 health
 lose_two() {
 	kubectl -n "$namespace" delete pvc "data-$namespace-$servers-"{1,2,3} --ignore-not-found --wait=false >/dev/null
 	delete_pods "$servers-"{1,2} --grace-period=1
-	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
+	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without Raft data" health
 	expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
 	kc_until 0 recover
 	expect 'recover knows that they are empty' 0 "these servers have no data, and will join automatically: $servers-1 and $servers-2"
@@ -68,7 +68,7 @@ lose_two() {
 
 recovers() {
 	until_true 120 now_says 'next +kubectl consul recover' health
-	expect 'health still advises recover' 2 '^CRITICAL' 'run without data' 'next +kubectl consul recover'
+	expect 'health still advises recover' 2 '^CRITICAL' 'run without Raft data' 'next +kubectl consul recover'
 	check 'and does not blame the token' lacks 'was deleted|were reset|by itself'
 	kc recover --yes --timeout 12m
 	expect 'recover needs no --force' 0 'write raft/peers.json' '^HEALTHY .*3/3 voters'
