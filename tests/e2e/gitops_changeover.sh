@@ -40,7 +40,7 @@ plugin rotate gossip-key -n "$namespace" --timeout 10m
 expect 'the gossip key is rotated' 0
 check 'a reconciliation keeps the new key, although git has the old key' survive_reconciliation "${keys[@]}"
 plugin deploy -n "$namespace" -f "$committed" --yes
-expect 'deploy -f keeps the new key, and says so' 0 'secret/consul-gossip keeps its current gossip.json'
+expect 'deploy -f keeps the new key, and says so' 0 'secret/consul-gossip keeps its current data for gossip.json'
 check 'the Secret does not have the old key' test "$(secret_of consul-gossip 'gossip\.json')" != "$old_key"
 check 'Flux reconciles' reconcile
 

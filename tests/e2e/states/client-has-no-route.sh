@@ -3,7 +3,7 @@
 # Adapted. A client agent joins through a Service, but has no route to the addresses that the servers advertise.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON322 .* runs an agent at the address of outside' 'guess the network' 'next kubectl logs outside')
+says=(0 'CON322 .* runs an agent at the address of the failed member outside' 'guess the network' 'next kubectl logs outside')
 
 make_state() {
 	apply_foreign . && until_true 300 is_settled consul && kube expose service consul --name exposed --port 8301 &&

@@ -3,7 +3,7 @@
 # Servers that ran as root get another user, on volumes whose owner Kubernetes does not change.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'cause Consul reports: .*permission denied' 'only consul-2 has the pod template .* by kubectl-patch: securityContext.runAsUser 0 -> 100' 'next kubectl rollout undo')
+says=(3 'cause Consul reports: .*permission denied' 'only consul-2 has the new pod template, which was changed .* by kubectl-patch: securityContext.runAsUser 0 -> 100' 'next kubectl rollout undo')
 
 make_state() {
 	apply_foreign 'pod.securityContext = {runAsUser: 0} | container.command = ["consul"]' && until_true 300 is_settled consul &&
