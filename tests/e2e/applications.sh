@@ -49,7 +49,7 @@ expect 'its plan names services and sessions' 0 'consul-1 has the services? .*sh
 change 'scale 5' scale 5 --yes
 register 4 >/dev/null && until_true 300 is_listed direct shop4 && shops+=(shop4)
 change 'scale 3' scale 3 --yes
-expect 'its plan names the loss' 0 'consul-4 has the service shop4: lost'
+expect 'its plan names the loss' 0 'consul-4 has the service shop4; these registrations will be lost'
 unset 'shops[3]'
 change replace replace consul-1 --yes
 check 'the service of that server is back' is_listed direct shop1
