@@ -528,25 +528,34 @@ Test(remembered, uninstall_waits_until_the_controller_has_seen_the_policy)
 	kept_end(&kept);
 }
 
-static void forbid_policy_changes(void *context, const struct apiserver_request *request, struct http_answer *answer)
+static struct http_answer rejection;
+
+static void reject_policy_changes(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	if (!str_equal(request->method, "PATCH") || !str_equal(request->path, SET) ||
 	    !strstr(request->body, MANIFEST_ANNOTATION_RETAINED)) {
 		kept_answer_list(context, request, answer);
 		return;
 	}
-	answer->status = 403;
-	answer->body = STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden");
+	answer->status = rejection.status;
+	answer->body = rejection.body;
 }
 
-Test(remembered, uninstall_warns_if_it_may_not_change_the_policy)
+static void expect_warning_for(int status, const char *body)
 {
-	struct kept kept = { .lists = true, .answer = forbid_policy_changes };
+	struct kept kept = { .lists = true, .answer = reject_policy_changes };
 
+	rejection = (struct http_answer){ .status = status, .body = body };
 	kept_start(&kept);
 	expect_run(&kept, "deploy --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
 	set_when_deleted(&kept, "Delete");
 	expect_run(&kept, "uninstall --yes", 0, "Warning: cannot change the PVC retention policy");
 	cr_expect_null(json_get(kept.objects, SET));
 	kept_end(&kept);
+}
+
+Test(remembered, uninstall_warns_if_it_may_not_change_the_policy)
+{
+	expect_warning_for(403, STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden"));
+	expect_warning_for(400, STATUS_FAILURE(400, "", "admission webhook \\\"a.example\\\" denied the request: no"));
 }

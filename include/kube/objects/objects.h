@@ -179,6 +179,7 @@ struct kube_statefulset {
 	char *selector;        /* spec.selector.matchLabels as a selector string, such as "a=b,c=d". */
 	bool selector_exact;   /* False if spec.selector also has matchExpressions, which `selector` omits. */
 	bool claims_go;        /* True if persistentVolumeClaimRetentionPolicy.whenScaled is Delete (since 1.23). */
+	bool owns_claims;      /* True if persistentVolumeClaimRetentionPolicy.whenDeleted is Delete. */
 	int64_t created_at;
 	int64_t generation;
 	int64_t observed_generation;

@@ -2,6 +2,15 @@
 
 #include "consul/deploy/claim_retention.h"
 #include "consul/observe/cluster.h"
+#include "kube/objects/webhook.h"
+
+/* A webhook chooses the HTTP status of its rejection, so only the message identifies such an error. */
+static bool is_rejection(const struct err *failure)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(failure->message);
+
+	return failure->kind == ERR_FORBIDDEN || failure->kind == ERR_INVALID || rejection.name;
+}
 
 int keep_claims(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *set,
                 int64_t deadline_ms, struct err *err)
@@ -12,7 +21,7 @@ int keep_claims(const struct cmd_context *context, struct consul_cluster *cluste
 		cmd_notify(context, "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
 	if (claim_retention_retain(cluster, deadline_ms, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
 		return 0;
-	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_INVALID) {
+	if (!is_rejection(&failure)) {
 		err_move(err, &failure);
 		return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
 	}

@@ -29,7 +29,9 @@ bool claim_retention_is_at_risk(const cJSON *set)
 
 cJSON *claim_retention_original(const cJSON *set)
 {
-	_cleanup_free_ char *generation = xasprintf("%lld", (long long)generation_of(set));
+	/* The API server also increments the generation when it marks an object for deletion. */
+	const int64_t deletions = json_at(set, "metadata.deletionTimestamp") ? 1 : 0;
+	_cleanup_free_ char *generation = xasprintf("%lld", (long long)(generation_of(set) - deletions));
 	const char *retained_at = json_string_at(set, RETAINED_AT);
 	cJSON *original = cJSON_Duplicate(set, true);
 	cJSON *policy = json_member(json_member(original, "spec"), POLICY);

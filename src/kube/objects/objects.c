@@ -868,6 +868,8 @@ static int decode(const cJSON *json, struct kube_statefulset *set, struct err *e
 		set->update_strategy = xstrdup("RollingUpdate");
 	set->claims_go =
 	    str_equal(json_string_at(json, "spec.persistentVolumeClaimRetentionPolicy.whenScaled"), "Delete");
+	set->owns_claims =
+	    str_equal(json_string_at(json, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"), "Delete");
 	return 0;
 }
 

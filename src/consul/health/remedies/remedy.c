@@ -342,6 +342,20 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (remedy_owner(diagnosis, NULL, "podManagementPolicy: Parallel", finding))
 		return;
+	/* Even with --cascade=orphan, this policy can make Kubernetes delete a PVC (consul/deploy/claim_retention.h).
+	 */
+	if (diagnosis->state->set.owns_claims) {
+		finding_set_cause(finding,
+		                  "%s; the StatefulSet must be re-created, so first protect its PVCs with the next "
+		                  "command, then run health again",
+		                  finding->cause);
+		finding_set_command(
+		    finding,
+		    "kubectl patch statefulset %s {namespace} -p "
+		    "'{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"Retain\"}}}'",
+		    diagnosis->set_word);
+		return;
+	}
 	finding_set_command(finding,
 	                    "kubectl get statefulset %s {namespace} -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
 	                    "kubectl replace --force --cascade=orphan -f - {context}",

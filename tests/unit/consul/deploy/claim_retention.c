@@ -39,3 +39,12 @@ Test(claim_retention, only_the_plugins_own_change_is_undone)
 		cr_expect_eq(claim_retention_is_at_risk(set), rows[i].is_at_risk, "row %zu", i);
 	}
 }
+
+Test(claim_retention, the_deletion_is_not_a_change_by_someone_else)
+{
+	_cleanup_json_ cJSON *set = make_set(5, "Retain", "4"), *original = NULL;
+
+	json_set(json_member(set, "metadata"), "deletionTimestamp", json_string("2026-01-01T00:00:00Z"));
+	original = claim_retention_original(set);
+	cr_expect_str_eq(json_string_at(original, WHEN_DELETED), "Delete");
+}

@@ -152,6 +152,33 @@ Test(assess, ordered_pods_wait_for_the_first_that_is_not_ready)
 	sample_expect(&snapshot, "CRITICAL quorum-lost pods-waiting pod-crashing(consul-1)");
 }
 
+static void expect_deadlock_command(bool owns_claims, const char *words)
+{
+	struct cluster_state snapshot;
+	struct assessment assessment;
+	const char *command;
+
+	sample_init(&snapshot, 3);
+	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
+	snapshot.set.owns_claims = owns_claims;
+	sample_lose_pod(&snapshot, 1);
+	sample_lose_pod(&snapshot, 2);
+	sample_no_leader(&snapshot);
+	snapshot.servers[0].pod.ready = false;
+	assess(&snapshot, &assessment);
+	command = sample_finding(&assessment, "pods-waiting")->command;
+	cr_expect_not_null(strstr(command, words), "%s", command);
+	cr_expect_eq(strstr(command, "replace --force") == NULL, owns_claims, "%s", command);
+	assessment_release(&assessment);
+	cluster_state_release(&snapshot);
+}
+
+Test(assess, a_statefulset_that_owns_its_claims_is_not_advised_to_be_deleted)
+{
+	expect_deadlock_command(false, "--cascade=orphan");
+	expect_deadlock_command(true, "\"whenDeleted\":\"Retain\"");
+}
+
 Test(assess, pods_that_do_not_run_say_why)
 {
 	static const struct {
