@@ -63,7 +63,17 @@ Test(nodes, a_server_that_the_others_report_as_failed_is_not_waited_for)
 	run_result_release(&result);
 }
 
-/* The others have answered before they notice that the leader is gone. */
+static void wait_for_next_query(struct cluster *cluster, const char *path)
+{
+	const size_t count = apiserver_count(cluster_api(cluster), "GET", path);
+
+	cr_assert(apiserver_wait(cluster_api(cluster), "GET", path, count + 1, PATIENCE_LONG_MS), "%s", path);
+}
+
+/*
+ * The others have answered before they notice that the leader is gone. They report it as failed only after a new query
+ * has begun, so that no response that is still in progress can name the old leader.
+ */
 Test(nodes, the_leader_is_cut_off_while_health_runs)
 {
 	static const struct cluster_server silent = { .agent = AGENT_HANGS },
@@ -79,8 +89,10 @@ Test(nodes, the_leader_is_cut_off_while_health_runs)
 	cr_assert(apiserver_wait(cluster_api(cluster), "GET", "*/pods/consul-2/portforward", 1, PATIENCE_LONG_MS));
 	cr_assert(apiserver_wait(cluster_api(cluster), "GET", "*/pods/consul-0/portforward", 2, PATIENCE_LONG_MS),
 	          "it is not asked again");
-	cluster_set_server(cluster, 2, &lost);
 	cluster_set_leader(cluster, 1);
+	wait_for_next_query(cluster, "*/pods/consul-0/portforward");
+	wait_for_next_query(cluster, "*/pods/consul-1/portforward");
+	cluster_set_server(cluster, 2, &lost);
 	run_finish(running, &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cli_assert_says(&result, "leader consul-0");
