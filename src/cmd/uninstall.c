@@ -400,6 +400,10 @@ static void print_plan(const struct uninstall *uninstall)
 	print_objects(uninstall, false, "Kept, for the next deploy:");
 	if (uninstall->set)
 		fputs("Applications will lose their locks, and their access to services and keys.\n", output);
+	if (claim_retention_deletes(uninstall->set) && !options->data)
+		fputs("To keep the PVCs, their retention policy will be changed to Retain.\n"
+		      "The next deploy will restore the policy whenDeleted: Delete.\n",
+		      output);
 	if (uninstall->schedule)
 		fputs("The snapshot schedule will be removed.\n"
 		      "To recreate it after the next deploy, run `snapshot schedule`.\n",

@@ -491,6 +491,7 @@ Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
 	begin(&kept, "");
 	kept.merges = true;
 	set_when_deleted(&kept, "Delete");
+	expect_run(&kept, "uninstall --dry-run", 0, "The next deploy will restore the policy whenDeleted: Delete.");
 	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 	for (size_t i = 0; i < apiserver_request_total(kept.server); i++) {
 		const struct apiserver_request *request = apiserver_request_at(kept.server, i);
