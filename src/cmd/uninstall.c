@@ -495,22 +495,6 @@ static int save_schedule(const struct uninstall *uninstall, struct err *err)
 	return 0;
 }
 
-/*
- * Deletes only the StatefulSet, like `kubectl delete --cascade=orphan`. Its PVCs and pods lose their owner, and are not
- * deleted.
- */
-static int delete_set_alone(struct uninstall *uninstall, const char *path, const char *uid, struct err *err)
-{
-	_cleanup_free_ char *body = json_text_take(
-	    json_object("kind", json_string("DeleteOptions"), "apiVersion", json_string("v1"), "propagationPolicy",
-	                json_string("Orphan"), "preconditions", json_object("uid", json_string(uid), NULL), NULL));
-	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
-
-	if (kube_client_try(uninstall->base.cluster->client, &call, uninstall->base.deadline_ms, err) < 0)
-		return -1;
-	return call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
-}
-
 static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
 {
 	_cleanup_free_ char *path =
@@ -518,8 +502,10 @@ static int delete_object(struct uninstall *uninstall, const struct found *object
 	bool deleted = false;
 	int status;
 
+	/* A normal deletion of the StatefulSet would also delete the PVCs that it owns. */
 	if (object->kind == &kinds[0] && uninstall->owns_claims && !uninstall->options->data)
-		status = delete_set_alone(uninstall, path, object->uid, err);
+		status = kube_start_deleting_alone(uninstall->base.cluster->client, path, object->uid,
+		                                   uninstall->base.deadline_ms, err);
 	else
 		status = kube_delete_as_seen(uninstall->base.cluster->client, path, object->uid, NULL,
 		                             uninstall->base.deadline_ms, &deleted, err);

@@ -17,10 +17,14 @@ int kube_delete_as_seen(struct kube_client *client, const char *path, const char
                         int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Deletes the object with this uid, but not the objects that it owns (kubectl delete --cascade=orphan). Blocks until
- * the object no longer exists.
+ * Asks Kubernetes to delete the object with this uid, but not the objects that it owns (kubectl delete
+ * --cascade=orphan). Returns 0 if the object no longer exists.
  */
-int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int kube_start_deleting_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms,
+                              struct err *err) __attribute__((warn_unused_result));
+
+/* Calls kube_start_deleting_alone, and then blocks until the object no longer exists. */
+int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms,
+                      struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -24,14 +24,23 @@ int kube_delete_as_seen(struct kube_client *client, const char *path, const char
 	return call.err.kind == ERR_CONFLICT || call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
 }
 
-int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms,
-                      struct err *err)
+int kube_start_deleting_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms,
+                              struct err *err)
 {
 	_cleanup_free_ char *body = json_text_take(
 	    json_object("kind", json_string("DeleteOptions"), "apiVersion", json_string("v1"), "propagationPolicy",
 	                json_string("Orphan"), "preconditions", json_object("uid", json_string(uid), NULL), NULL));
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
-	int status = kube_client_do(client, &call, deadline_ms, err);
+
+	if (kube_client_try(client, &call, deadline_ms, err) < 0)
+		return -1;
+	return call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
+}
+
+int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms,
+                      struct err *err)
+{
+	int status = kube_start_deleting_alone(client, path, uid, deadline_ms, err);
 
 	/*
 	 * Wait until the object is gone. Kubernetes keeps it until the garbage collector has removed the owner

@@ -342,7 +342,9 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (remedy_owner(diagnosis, NULL, "podManagementPolicy: Parallel", finding))
 		return;
-	/* Even with --cascade=orphan, this policy can make Kubernetes delete a PVC (consul/deploy/claim_retention.h).
+	/*
+	 * With the PVC retention policy whenDeleted: Delete, Kubernetes can delete a PVC despite --cascade=orphan. See
+	 * consul/deploy/claim_retention.h.
 	 */
 	if (diagnosis->state->set.owns_claims) {
 		finding_set_cause(finding,
