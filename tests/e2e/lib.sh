@@ -26,6 +26,23 @@ check() {
 	fi
 }
 
+# Checks that something is absent. Unlike a negated command, they fail if the command itself is broken.
+prints_nothing() { lacks . "$@"; } # COMMAND…
+
+lacks() { # PATTERN COMMAND…: the command succeeds, and no line of its standard output matches (grep -E)
+	local printed
+	printed=$("${@:2}") || return
+	grep -E -- "$1" <<<"$printed"
+	[ $? -eq 1 ]
+}
+
+fails_with() { # PATTERN COMMAND…: the command fails, and its output or its errors match (grep -E)
+	local printed failed=''
+	printed=$("${@:2}" 2>&1) || failed=1
+	echo "$printed"
+	[ -n "$failed" ] && grep -qE -- "$1" <<<"$printed"
+}
+
 # The plugin as a user runs it; stdout, stderr and exit code are kept in $out, $err and $code.
 plugin() {
 	code=0
@@ -88,9 +105,16 @@ new_namespace() { # NAME: a namespace of this run
 	namespaces+=("$namespace")
 }
 
+# An idle cluster takes CPU time from the other files.
+drop_namespace() { kubectl delete namespace "$namespace" --wait=false >/dev/null; }
+
+kube() { kubectl -n "$namespace" "$@"; }
+
 deploy_ours() { # [OPTION…]: three servers in $namespace
 	"$KUBECTL_CONSUL" deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m "$@"
 }
+
+must_deploy() { deploy_ours "$@" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }; } # [OPTION…]
 
 foreign_manifest() { # [IMAGE]: three servers that the plugin did not make, as YAML
 	sed "s#CONSUL_IMAGE#${1:-$E2E_IMAGE}#" tests/lab/foreign.yaml
