@@ -7,7 +7,6 @@ source "$(dirname "$0")/lib.sh"
 
 replicas=25
 
-kube() { kubectl -n "$namespace" "$@"; }
 has_all_pods() { [ "$(kube get pods -o name | wc -l)" = "$replicas" ]; }
 policy() { jq -r '.spec.persistentVolumeClaimRetentionPolicy.whenDeleted // empty'; }
 live_policy() { kube get statefulset consul -o json | policy; }
@@ -50,7 +49,8 @@ if ! kubectl explain statefulset.spec.persistentVolumeClaimRetentionPolicy >/dev
 fi
 new_namespace claims-kept
 create_set Retain
-[ -n "$(live_policy)" ] || { echo '# skipped: the PVC retention policy is disabled in this Kubernetes'; exit 0; }
+live=$(live_policy) || exit 1
+[ -n "$live" ] || { echo '# skipped: the PVC retention policy is disabled in this Kubernetes'; exit 0; }
 check 'the StatefulSet has all its pods' until_true 180 has_all_pods
 
 kube patch statefulset consul -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"}}}' >/dev/null

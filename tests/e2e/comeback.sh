@@ -5,14 +5,13 @@ source "$(dirname "$0")/lib.sh"
 
 the_rest_is_long 'servers that could not start again; interrupted rotations and restores'
 
-k() { kubectl -n "$namespace" "$@"; }
-pods() { k get pods -l app.kubernetes.io/instance=consul -o jsonpath='{.items[*].metadata.uid}'; }
+pods() { kube get pods -l app.kubernetes.io/instance=consul -o jsonpath='{.items[*].metadata.uid}'; }
 untouched() { [ "$(pods)" = "$before" ]; }
-is_counted() { [ -n "$(k get quota team -o jsonpath='{.status.used}')" ]; }
+is_counted() { [ -n "$(kube get quota team -o jsonpath='{.status.used}')" ]; }
 
 quota() { # HARD
-	k delete quota team --ignore-not-found >/dev/null
-	k create quota team --hard="$1" >/dev/null
+	kube delete quota team --ignore-not-found >/dev/null
+	kube create quota team --hard="$1" >/dev/null
 	until_true 120 is_counted
 }
 
@@ -23,7 +22,7 @@ reports() { # PATTERN…
 	for pattern; do grep -qE -- "$pattern" <<<"$out" || return 1; done
 }
 has_ended() { plugin "${@:2}"; [[ $out$err == *"$1"* ]] || { show_last; false; }; } # TEXT ARGUMENT…
-is_unmarked() { [[ $(k get statefulset consul -o jsonpath='{.metadata.annotations}') != *rotating* ]]; }
+is_unmarked() { lacks rotating kube get statefulset consul -o jsonpath='{.metadata.annotations}'; }
 
 # signalled SIGNAL PATTERN ARGUMENT…: the plugin gets the signal as soon as it prints that.
 signalled() {
@@ -38,14 +37,14 @@ signalled() {
 }
 
 new_namespace comeback
-nodes=$(kubectl get nodes --no-headers | wc -l)
+nodes=$(kubectl get nodes --no-headers | wc -l) || exit 1
 apart=''
 [ "$nodes" != 3 ] || apart='affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
   {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app.kubernetes.io/instance: consul}}}]}}'
 values() { printf '%s\n%s\n' "$apart" "$2" >"$scratch/$1.yaml"; } # NAME LINE
 values first 'resources: {}'
-check 'three servers' deploy_ours --acls --values "$scratch/first.yaml"
-before=$(pods)
+must_deploy --acls --values "$scratch/first.yaml"
+before=$(pods) || exit 1
 
 quota limits.cpu=8,limits.memory=8Gi
 plugin restart -n "$namespace" --yes
@@ -66,7 +65,7 @@ plugin deploy -n "$namespace" --values "$scratch/small.yaml" --dry-run
 expect 'and be changed' 0 'replace consul-'
 plugin scale 5 -n "$namespace" --yes
 expect 'but has no room for more' 4 'has capacity for only 3 servers'
-k delete quota team >/dev/null
+kube delete quota team >/dev/null
 
 if [ -n "$apart" ]; then
 	plugin scale 5 -n "$namespace" --dry-run
@@ -79,7 +78,7 @@ else
 	echo "# skipped, since there are $nodes nodes and not 3: required anti-affinity"
 fi
 
-k delete serviceaccount/consul configmap/consul-server >/dev/null
+kube delete serviceaccount/consul configmap/consul-server >/dev/null
 plugin restart -n "$namespace" --yes
 expect 'without the ServiceAccount restart is refused' 4 'serviceaccount/consul does not exist'
 check 'health tells of it' until_true 120 reports 'CON530 serviceaccount' 'CON530 configmap' 'kubectl.consul deploy'

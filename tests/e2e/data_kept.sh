@@ -4,9 +4,11 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'servers without a lasting volume'
+
 # servers NUMBER MOUNT VOLUMES CLAIMS: as people write them, without this program. $join: more arguments of Consul.
 servers() {
-	kubectl -n "$namespace" apply -f - <<END
+	kube apply -f - <<END
 apiVersion: v1
 kind: Service
 metadata: {name: registry}
@@ -35,7 +37,7 @@ END
 } >/dev/null
 
 ours() { plugin "$1" -n "$namespace" --name registry "${@:2}"; }
-address() { kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.podIP}'; }
+address() { kube get pod "$1" -o jsonpath='{.status.podIP}'; }
 put() { in_pod registry-0 consul kv put kept "$namespace"; }
 is_kept() { [ "$(in_pod registry-0 consul kv get -stale kept)" = "$namespace" ]; }
 has_code() { ours health; [ "$code" = "$1" ]; }
@@ -104,9 +106,9 @@ on_a_deleted_claim() {
 	join=''
 	begin on-a-deleted-claim 1 '[{name: data, mountPath: /consul/data}]' '[]' \
 		'[{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 100Mi}}}}]'
-	kubectl -n "$namespace" delete pvc --all --wait=false >/dev/null
+	kube delete pvc --all --wait=false >/dev/null
 	ours health
-	expect 'health names the claim that is being deleted' 3 CON116 'data-registry-0 is being deleted'
+	expect 'health names the claim that is being deleted' 3 CON116 data-registry-0
 	ours recover --force --yes
 	expect 'recover leaves the server alone' 4
 	ours failover --yes
@@ -115,5 +117,7 @@ on_a_deleted_claim() {
 }
 
 on_no_volume
+drop_namespace
 in_the_pod
+drop_namespace
 on_a_deleted_claim

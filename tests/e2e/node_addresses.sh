@@ -8,8 +8,6 @@ source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'the changeover to node addresses'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
 
-kube() { kubectl -n "$namespace" "$@"; }
-
 write_values() { # true|false
 	cat >"$scratch/values.yaml" <<END
 nodeAddresses: $1
@@ -56,7 +54,7 @@ udp_probes_succeed() {
 }
 
 policy_ports() { kube get networkpolicy consul-servers -o json | jq -r '[.spec.ingress[].ports[].port | select(. > 18000)] | unique | join(" ")'; }
-policy_allows() { [ "$(policy_ports)" = "$1" ]; } # PORTS
+policy_allows() { local ports; ports=$(policy_ports) && [ "$ports" = "$1" ]; } # PORTS
 joins_only_at_its_own_port() { kube get configmap consul-server -o json | jq -e '.data["server.json"] | fromjson | has("retry_join") | not'; }
 # The writer recognizes a leader only at a pod IP, so its figures for the time without a leader do not apply here.
 report_writes() { # NAME
@@ -70,7 +68,7 @@ server_uids() { kube get pods -l app.kubernetes.io/component=server -o 'jsonpath
 
 new_namespace node-addresses
 write_values false
-deploy_ours --acls --values "$scratch/values.yaml" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+must_deploy --acls --values "$scratch/values.yaml"
 check 'the client agents start' apply_agents
 read_token
 check 'the servers are at their pod IPs' until_true 120 voters_are_at podIP 8300
@@ -133,7 +131,7 @@ check 'the cluster matches its values file' has_no_difference
 check '3 voters, and no member has failed' exactly 3
 report_writes 'the way back'
 measure_stop
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 # ------------------------------------------------------------------------------------------ a single server
 
@@ -141,7 +139,7 @@ has_key() { [ "$(consul_in consul-0 kv get kept)" = yes ]; }
 
 new_namespace node-address
 write_values false
-deploy_ours --replicas 1 --values "$scratch/values.yaml" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+must_deploy --replicas 1 --values "$scratch/values.yaml"
 check 'a single server stores a key' until_true 120 consul_in consul-0 kv put kept yes
 check 'the client agents start' apply_agents
 write_values true

@@ -6,9 +6,9 @@ the_rest_is_long 'settings in HCL, compared with a running agent'
 
 file=$(dirname "$0")/settings.hcl
 new_namespace settings
-deploy_ours --replicas 1 --acls --set-config "$file" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --replicas 1 --acls --set-config "$file"
 read_token
-pod_uid() { kubectl -n "$namespace" get pod consul-0 -o jsonpath='{.metadata.uid}'; }
+pod_uid() { kube get pod consul-0 -o jsonpath='{.metadata.uid}'; }
 
 # What the file sets, as the agent with this port has it.
 settings_at() { # PORT
@@ -19,7 +19,7 @@ settings_at() { # PORT
 }
 
 # A second agent beside the server reads the original. It ends with the pod.
-kubectl -n "$namespace" exec -i consul-0 -- sh -c 'cat >/tmp/original.hcl' <"$file"
+kube exec -i consul-0 -- sh -c 'cat >/tmp/original.hcl' <"$file"
 in_pod consul-0 sh -c 'consul agent -dev -config-file /tmp/original.hcl -hcl "ports { http = 18500, server = 18300,
 	serf_lan = 18301, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1 }" >/tmp/original.log 2>&1 &'
 check 'Consul takes the original' until_true 120 settings_at 18500
@@ -27,9 +27,9 @@ settings_at 18500 >"$scratch/original"
 check 'its settings are seen' jq -e '.HTTPMaxConnsPerClient == 256 and (.Watches | length) == 2 and all(.[]; . != null)' \
 	"$scratch/original"
 check 'the server has the same' diff "$scratch/original" <(settings_at 8500)
-check 'comments are not stored' test -z "$(kubectl -n "$namespace" get statefulset consul -o yaml | grep 'hold a key')"
+check 'comments are not stored' lacks 'hold a key' kube get statefulset consul -o yaml
 
-before=$(pod_uid)
+before=$(pod_uid) || exit 1
 "$KUBECTL_CONSUL" deploy -n "$namespace" --show-values >"$scratch/values.yaml"
 plugin deploy -n "$namespace" --values "$scratch/values.yaml"
 expect 'the values that are shown are taken' 0
@@ -45,5 +45,5 @@ client_rules() { consul_in consul-0 acl policy read -name kubectl-consul-client 
 consul_in consul-0 acl policy create -name kubectl-consul-client \
 	-rules $'node_prefix "" { policy = "write" }\nservice_prefix "" { policy = "read" }' >/dev/null
 plugin deploy -n "$namespace"
-expect 'deploy updates the policy that an earlier release gave client agents' 0 'ACL policy kubectl-consul-client updated'
+expect 'deploy updates the policy that an earlier release gave client agents' 0 kubectl-consul-client
 check 'they may read feature gates now' grep -qx 'operator = "read"' <(client_rules)

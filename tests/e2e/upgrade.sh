@@ -9,28 +9,29 @@ other_image=${E2E_IMAGE#docker.io/}
 [ "$other_image" != "$E2E_IMAGE" ] || { echo '# skipped: the image has no second name'; exit 0; }
 
 pods() { # FIELD: of all servers' pods, NAME=VALUE
-	kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul \
+	kube get pods -l app.kubernetes.io/name=consul \
 		-o jsonpath="{range .items[*]}{.metadata.name}={$1}{\"\\n\"}{end}"
 }
 uids() { pods .metadata.uid; }
-images_are() { ! pods '.spec.containers[0].image' | grep -v "=$1\$"; }
+images_are() { [ "$(pods '.spec.containers[0].image' | cut -d = -f 2 | sort -u)" = "$1" ]; }
 youngest() { pods .metadata.creationTimestamp | sort -t = -k 2 | tail -n 1 | cut -d = -f 1; }
-generation() { kubectl -n "$namespace" get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas}'; }
-rolling_again() { [ "$(kubectl -n "$namespace" get statefulset consul -o jsonpath='{.spec.updateStrategy.type}')" = RollingUpdate ]; }
+generation() { kube get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas}'; }
+rolling_again() { [ "$(kube get statefulset consul -o jsonpath='{.spec.updateStrategy.type}')" = RollingUpdate ]; }
 unchanged() { [ "$before" = "$(uids; generation)" ]; }
 same_pods() { [ "$before" = "$(uids)" ]; }
 replaced() { diff <(echo "$before") <(uids) | grep -c '^>'; }
 
 new_namespace upgrade
-deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+# The checks name the leader. With a higher raft_multiplier, a busy machine does not cause an election.
+if [ -n "${E2E_TIMED:-}" ]; then must_deploy; else must_deploy --set-config 'performance { raft_multiplier = 4 }'; fi
 
-before=$(uids; generation)
+before=$(uids && generation) || exit 1
 plugin deploy -n "$namespace" --image "$other_image" --diff
 expect 'deploy --diff shows what would change, and who is replaced' 0 "^ *[-+].*$other_image" "restarts consul-[012], consul-[012], then $(leader)$"
 check 'and changes nothing' unchanged
 
-before=$(uids)
-kubectl -n "$namespace" delete service consul-client >/dev/null
+before=$(uids) || exit 1
+kube delete service consul-client >/dev/null
 plugin deploy -n "$namespace" --timeout 6m
 expect 'a change that needs no restart' 0 'service/consul-client created' 'HEALTHY'
 check 'restarts nobody' same_pods
@@ -38,7 +39,7 @@ check 'restarts nobody' same_pods
 measure_start
 measure_skip
 if [ -n "${E2E_LONG:-}" ]; then # three servers in turn: minutes
-	led=$(leader)
+	led=$(answer_of leader)
 	plugin deploy -n "$namespace" --image "$other_image" --timeout 6m
 	expect 'another image' 0 'HEALTHY' '3/3 voters'
 	all_replaced() { [ "$(replaced)" = 3 ] && images_are "$other_image"; }
@@ -52,19 +53,14 @@ else
 	other_image=$E2E_IMAGE
 fi
 
-stops_at_first() {
-	before=$(uids)
-	plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m --skip-preflight
-	expect 'an image that is not there stops it' 1 'cannot pull image' 'rollback'
-	one_replaced() { [ "$(replaced)" = 1 ]; }
-	check 'at the first server' one_replaced
-	two_vote() { [ "$(wc -w <<<"$(voters "$led")")" = 2 ] && [ "$(leader_of "$led")" = "$led" ]; }
-	check 'the others vote, the leader leads' two_vote
-}
-leader_of() { consul_in "$1" operator raft list-peers | awk '$4 == "leader" { print $1 }'; }
+led=$(answer_of leader)
+before=$(uids) || exit 1
+plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m --skip-preflight
+expect 'an image that is not there stops it' 1 'cannot pull image' 'rollback'
+check 'at the first server' test "$(replaced)" = 1
+two_vote() { [ "$(wc -w <<<"$(voters "$led")")" = 2 ] && [ "$(leader_of "$led")" = "$led" ]; }
+check 'the others vote, the leader leads' two_vote
 
-led=$(leader)
-stops_at_first
 # Both ways: the short run takes the one, the long run the other.
 if [ -n "${E2E_LONG:-}" ]; then
 	plugin deploy -n "$namespace" --rollback --diff

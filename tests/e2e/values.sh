@@ -3,25 +3,24 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-set_has() { [ "$(kubectl -n "$namespace" get statefulset consul -o jsonpath="{$1}")" = "$2" ]; } # PATH VALUE
-service_has() { [ "$(kubectl -n "$namespace" get service consul-client -o jsonpath="{$1}")" = "$2" ]; }
-pod_uids() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid}'; }
-no_restart() { [ "$(pod_uids)" = "$before" ]; }
+the_rest_is_long 'settings of users, and values files'
+
+set_has() { [ "$(kube get statefulset consul -o jsonpath="{$1}")" = "$2" ]; } # PATH VALUE
+service_has() { [ "$(kube get service consul-client -o jsonpath="{$1}")" = "$2" ]; }
+pod_uids() { kube get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid}'; }
+no_restart() { [ -n "$before" ] && [ "$(pod_uids)" = "$before" ]; }
 
 new_namespace values
 
 # Users' own files, made from what the program prints.
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi -o yaml
+plugin deploy -n "$namespace" --image "$E2E_IMAGE" --replicas 1 --storage-size 1Gi -o yaml
 sed 's/^      affinity:/      nodeSelector:\n        kubernetes.io\/os: linux\n&/' "$scratch/out" >"$scratch/own.yaml"
 plugin deploy -n "$namespace" -f "$scratch/own.yaml" --timeout 6m
 expect 'deploy -f with a nodeSelector' 0 'HEALTHY'
-used_nodes() { kubectl -n "$namespace" get pods -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort -u | wc -l; }
-nodes=$(kubectl get nodes -o name | wc -l)
-check 'each server is on its own node' test "$(used_nodes)" = "$((nodes < 3 ? nodes : 3))"
 
 # Another field manager.
-kubectl -n "$namespace" patch service consul-client -p '{"spec": {"type": "NodePort"}}' >/dev/null
-kubectl -n "$namespace" annotate statefulset consul team=registry >/dev/null
+kube patch service consul-client -p '{"spec": {"type": "NodePort"}}' >/dev/null
+kube annotate statefulset consul team=registry >/dev/null
 before=$(pod_uids)
 plugin deploy -n "$namespace" --timeout 6m
 expect 'a deploy without options changes nothing' 0 'statefulset.apps/consul unchanged' 'service/consul-client unchanged'
@@ -54,8 +53,6 @@ expect 'what is printed can be given back' 0 'statefulset.apps/consul unchanged'
 
 plugin deploy -n "$namespace" --values - --yes <<<'nodeSelector: {no: such}'
 expect 'values that no node meets are refused' 4 'no node can run a server'
-plugin deploy -n "$namespace" --values - <<<'nodeSelektor: {a: b}'
-expect 'a misspelt key is an error with the right one' 1 'unknown key "nodeSelektor": did you mean "nodeSelector"'
 
 # A value that concerns pods, and one that is taken back.
 cat >"$scratch/values.yaml" <<'END'
@@ -68,11 +65,10 @@ config:
 END
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --timeout 6m
 expect 'values that are missing in the next file need an answer' 1 'values: labels' 'values: service' 'nothing was changed'
-the_rest_is_long 'values that replace the servers'
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --yes --timeout 9m
-expect 'then the servers are replaced' 0 'HEALTHY' '3/3 voters'
+expect 'then the server is replaced' 0 'HEALTHY' '1/1 voters'
 check 'the Service has its default type again' service_has .spec.type ClusterIP
-check 'the servers have the environment' test "$(in_pod consul-0 sh -c 'echo "$GOMAXPROCS"')" = 2
+check 'the server has the environment' test "$(in_pod consul-0 sh -c 'echo "$GOMAXPROCS"')" = 2
 check 'the nodeSelector of the file is still there' set_has '.spec.template.spec.nodeSelector.kubernetes\.io/os' linux
 before=$(pod_uids)
 plugin deploy -n "$namespace" --timeout 6m

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # One file for a cluster. For each key: diff names it, deploy changes the objects that diff has shown, and then nothing differs.
+# Independent keys are deployed together.
 #   values_file.sh [values|addresses|cluster]
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-kube() { kubectl -n "$namespace" "$@"; }
 file=$scratch/cluster.json
 with_file() { plugin "$@" -n "$namespace" --values "$file" --timeout 9m; }
 edit() { jq "$1" "$file" >"$file.new" && mv "$file.new" "$file"; }
@@ -17,14 +17,22 @@ objects() {
 }
 pods() { kube get pods -l app.kubernetes.io/component=server -o 'jsonpath={.items[0].metadata.uid}'; }
 
+# Edits the file for the next call of change.
+prepare() { # KEY JQ
+	edit "$2"
+	named+=("^  $1[.:]")
+	tried+=" $1"
+}
+
 change() { # KEY JQ
 	local objects pods said shown
-	objects=$(objects) pods=$(pods)
-	edit "$2"
+	objects=$(objects) && pods=$(pods) || exit 1
+	prepare "$1" "$2"
 	with_file diff --as reader
-	expect "$1: a reader's diff names it" 1 "^  $1[.:]"
+	expect "$1: a reader's diff names the keys" 1 "${named[@]}"
 	with_file diff
-	expect "$1: diff names it" 1 "^  $1[.:]"
+	expect "$1: diff names the keys" 1 "${named[@]}"
+	named=()
 	said=$out
 	check "$1: diff has changed nothing" test "$objects" = "$(objects)"
 	with_file deploy --yes
@@ -37,13 +45,12 @@ change() { # KEY JQ
 	if [[ $said == *'no server is restarted'* ]]; then
 		check "$1: no server has restarted, as it said" test "$pods" = "$(pods)"
 	else
-		check "$1: the servers are replaced, as it said" test "$pods" != "$(pods)"
+		check "$1: the servers are replaced, as it said" lacks "$pods" pods
 	fi
 	with_file diff
-	expect "$1: then nothing differs" 0 'no object would change'
+	expect "$1: then nothing differs" 0
 	with_file diff --as reader
-	expect "$1: nor for a reader" 0 'no object would change'
-	tried+=" $1"
+	expect "$1: nor for a reader" 0
 }
 
 refused() { # KEY JQ PATTERN
@@ -85,27 +92,27 @@ values() {
 	start file-values '{"replicas": 1, "tls": false}'
 	kube create configmap extra --from-literal=A=b >/dev/null
 	kube create secret docker-registry pull --docker-server=example.com --docker-username=a --docker-password=b >/dev/null
-	change labels '.labels = {team: "registry"}'
-	change annotations '.annotations = {"example.com/owner": "registry"}'
-	change serviceAccountAnnotations '.serviceAccountAnnotations = {"example.com/role": "consul"}'
+	prepare labels '.labels = {team: "registry"}'
+	prepare annotations '.annotations = {"example.com/owner": "registry"}'
+	prepare serviceAccountAnnotations '.serviceAccountAnnotations = {"example.com/role": "consul"}'
 	change service '.service = {type: "NodePort"}'
-	change resources '.resources = {requests: {cpu: "0.05"}}'
-	change nodeSelector '.nodeSelector = {"kubernetes.io/os": "linux"}'
-	change tolerations '.tolerations = [{key: "dedicated", operator: "Exists"}]'
-	change affinity '.affinity = {podAntiAffinity: {}}'
-	change topologySpreadConstraints '.topologySpreadConstraints = [{maxSkew: 2, topologyKey: "rack", whenUnsatisfiable: "ScheduleAnyway"}]'
-	change priorityClassName '.priorityClassName = "system-cluster-critical"'
-	change imagePullSecrets '.imagePullSecrets = [{name: "pull"}]'
-	change securityContext '.securityContext = {supplementalGroups: [7]}'
-	change containerSecurityContext '.containerSecurityContext = {readOnlyRootFilesystem: false}'
-	change env '.env = [{name: "GOGC", value: "90"}]'
-	change envFrom '.envFrom = [{configMapRef: {name: "extra"}}]'
-	change volumes '.volumes = [{name: "extra", configMap: {name: "extra"}}]'
-	change volumeMounts '.volumeMounts = [{name: "extra", mountPath: "/extra"}]'
-	change podAnnotations '.podAnnotations = {"example.com/scrape": "true"}'
+	prepare resources '.resources = {requests: {cpu: "0.05"}}'
+	prepare nodeSelector '.nodeSelector = {"kubernetes.io/os": "linux"}'
+	prepare tolerations '.tolerations = [{key: "dedicated", operator: "Exists"}]'
+	prepare affinity '.affinity = {podAntiAffinity: {}}'
+	prepare topologySpreadConstraints '.topologySpreadConstraints = [{maxSkew: 2, topologyKey: "rack", whenUnsatisfiable: "ScheduleAnyway"}]'
+	prepare priorityClassName '.priorityClassName = "system-cluster-critical"'
+	prepare imagePullSecrets '.imagePullSecrets = [{name: "pull"}]'
+	prepare securityContext '.securityContext = {supplementalGroups: [7]}'
+	prepare containerSecurityContext '.containerSecurityContext = {readOnlyRootFilesystem: false}'
+	prepare env '.env = [{name: "GOGC", value: "90"}]'
+	prepare envFrom '.envFrom = [{configMapRef: {name: "extra"}}]'
+	prepare volumes '.volumes = [{name: "extra", configMap: {name: "extra"}}]'
+	prepare volumeMounts '.volumeMounts = [{name: "extra", mountPath: "/extra"}]'
+	prepare podAnnotations '.podAnnotations = {"example.com/scrape": "true"}'
 	change podLabels '.podLabels = {tier: "data"}'
 	change config '.config = {log_level: "debug"}'
-	change snapshotResources '.snapshotResources = {limits: {memory: "1Gi"}}'
+	prepare snapshotResources '.snapshotResources = {limits: {memory: "1Gi"}}'
 	change networkPolicy '.networkPolicy = {clients: [{podSelector: {}}]}'
 	# Without TLS these two are only stored. issuer.sh has their effect.
 	change certificateSecret '.certificateSecret = "theirs"'
@@ -115,6 +122,7 @@ values() {
 	kube annotate service consul-client example.com/by=hand >/dev/null
 	with_file diff
 	expect 'an edit that deploy keeps is listed, and is no difference' 0 'Deploy keeps these current settings' 'example.com/by'
+	drop_namespace
 }
 
 addresses() {
@@ -123,11 +131,11 @@ addresses() {
 	# Kubernetes chooses a free node port.
 	port=$(kube create service nodeport free --tcp 80 -o 'jsonpath={.spec.ports[0].nodePort}')
 	kube delete service free >/dev/null
-	change ui ".ui = {nodePort: $port}"
+	prepare ui ".ui = {nodePort: $port}"
 	change hostPorts '.hostPorts = {rpc: 19300, gossip: 19301, wanGossip: 19302}'
 	change nodeAddresses '.nodeAddresses = true'
 	change hostPorts '.hostPorts.wanGossip = 19303'
-	kube delete statefulset consul --wait=false >/dev/null
+	drop_namespace
 }
 
 cluster() {
@@ -141,9 +149,10 @@ cluster() {
 	change runtimeClassName ".runtimeClassName = \"$namespace\""
 	check 'the servers and the jobs have the RuntimeClass' test "$namespace $namespace" = \
 		"$(kube get pod/consul-0 cronjob/consul-snapshot -o json | jq -r '[.. | .runtimeClassName? | strings] | join(" ")')"
-	change runtimeClassName 'del(.runtimeClassName)'
+	prepare runtimeClassName 'del(.runtimeClassName)'
+	change image '.image |= ltrimstr("docker.io/")'
 	change mesh '.mesh = true'
-	change metrics '.metrics = true'
+	prepare metrics '.metrics = true'
 	change clusterDomain '.clusterDomain = "corp.example"'
 	change tls '.tls = true'
 	change certificateNames '.certificateNames = ["consul.example.com", "203.0.113.7"]'
@@ -152,7 +161,6 @@ cluster() {
 	kube create secret generic license --from-literal=license=none >/dev/null
 	change licenseSecret '.licenseSecret = "license"'
 	change replicas '.replicas = 3'
-	change image '.image |= ltrimstr("docker.io/")'
 	add_expanding_class
 	change storageClass ".storageClass = \"$namespace\""
 	drive 400Mi &
@@ -187,7 +195,8 @@ cluster() {
 	check 'the printed file would change nothing' round_trip -n "$namespace"
 	first=$(<"$scratch/all.yaml")
 	change snapshotSchedule '.snapshotSchedule = {remove: true}'
-	check 'the schedule is gone' test -z "$(kube get cronjobs -o name)"
+	check 'the schedule is gone' prints_nothing kube get cronjobs -o name
+	# The namespace stays, because it owns the StorageClass.
 	kube delete statefulset consul --wait=false >/dev/null
 	new_namespace file-equal
 	kube create secret generic license --from-literal=license=none >/dev/null
@@ -196,9 +205,13 @@ cluster() {
 		diff <(echo "$first") <("$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all)
 }
 
-untried() { for key in $("$KUBECTL_CONSUL" deploy --values-schema | jq -r '.properties | keys[]'); do [[ "$tried " == *" $key "* ]] || echo "$key"; done; }
+untried() {
+	local key keys
+	keys=$("$KUBECTL_CONSUL" deploy --values-schema | jq -er '.properties | keys[]') || return
+	for key in $keys; do [[ "$tried " == *" $key "* ]] || echo "$key"; done
+}
 
-tried=''
+tried='' named=()
 the_rest_is_long 'every key of the values file'
 for part in "${@:-values}"; do "$part"; done
-[ $# -gt 0 ] || { addresses && cluster && check 'every key of the schema was tried' diff /dev/null <(untried); }
+[ $# -gt 0 ] || { addresses && cluster && check 'every key of the schema was tried' prints_nothing untried; }

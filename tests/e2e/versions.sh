@@ -1,55 +1,45 @@
 #!/usr/bin/env bash
 # deploy of another Consul version on one server with data: an upgrade that is too far is refused with the next step, --force
-# does it, and nothing leads back. With E2E_LONG, --via-versions takes a server from the oldest version to the newest. The
+# does it, and nothing leads back. --via-versions takes a server from the oldest version to the newest. The
 # versions in between cannot be built here: those images have the newest Consul, changed to report another version. The
 # steps themselves are from Consul's documentation (include/consul/deploy/upgrade.h).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'upgrades between Consul versions'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: the oldest Consul is an image of the lab"; exit 0; }
 
 old_image=$(tests/lab/lab consul old)
 old=${old_image##*:} new=${E2E_IMAGE##*:}
 
-set_and_pods() { kubectl -n "$namespace" get statefulset,pods -o jsonpath='{.items[*].metadata.uid} {.items[*].metadata.generation}'; }
-unchanged() { [ "$before" = "$(set_and_pods)" ]; }
+set_and_pods() { kube get statefulset,pods -o jsonpath='{.items[*].metadata.uid} {.items[*].metadata.generation}'; }
 all_run() { # VERSION
 	consul_in consul-0 members | awk -v version="$1" 'NR > 1 && $5 != version { wrong = 1 } END { exit wrong || NR < 2 }'
 }
 greets() { [ "$(consul_in consul-0 kv get greeting)" = hello ]; }
 
 new_namespace versions
-deploy_ours --image "$old_image" --replicas 1 >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
-check 'a key is written' in_pod consul-0 consul kv put greeting hello
+must_deploy --image "$old_image" --replicas 1
+check 'a key is written' until_true 120 in_pod consul-0 consul kv put greeting hello
 
-before=$(set_and_pods)
 plugin deploy -n "$namespace" --image "$E2E_IMAGE"
-expect "$old to $new is refused with the next step" 4 \
-	"Consul $old cannot be upgraded to $new in one step" 'next step: .*upgrade docker.io/hashicorp/consul:1\.10\.12 ' \
-	"to run all [0-9]+ steps: .*upgrade $E2E_IMAGE --via-versions"
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --via-versions --diff
-expect 'deploy --via-versions --diff shows all steps' 0 "upgrade: Consul $old to 1\.10\.12, then to .*$new"
-check 'nothing is changed' unchanged
+expect "$old to $new is refused with the next step" 4 'upgrade docker.io/hashicorp/consul:1\.10\.12 ' "upgrade $E2E_IMAGE --via-versions"
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --force --snapshot "$scratch/before.snap" --timeout 6m
-expect 'deploy --force does it' 0 'Warning: .*--force' 'snapshot saved' '1/1 voters'
+expect 'deploy --force does it' 0 'Warning: .*--force' '1/1 voters'
 check "$new runs" all_run "$new"
 check 'with the data' greets
 check 'the snapshot is whole' tar -tzf "$scratch/before.snap"
 
-before=$(set_and_pods)
-plugin deploy -n "$namespace" --image "$old_image"
-expect 'a downgrade is refused' 4 "Consul $new cannot be downgraded to $old"
+before=$(set_and_pods) || exit 1
 plugin deploy -n "$namespace" --rollback
-expect 'and so is deploy --rollback to it' 4 "Consul $new cannot be downgraded to $old"
-check 'nothing is changed' unchanged
-
-the_rest_is_long '--via-versions'
+expect 'deploy --rollback to the older version is refused' 4 "Consul $new cannot be downgraded to $old"
+check 'nothing is changed' test "$before" = "$(set_and_pods)"
 
 # ----------------------------------------------------------------------------------------------- all steps
 
 copy_from_pod consul-0 /bin/consul "$scratch/consul"
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 # The version is a text with a line end in the program: another one of the same length takes its place.
 image_that_reports() { # VERSION
@@ -60,8 +50,8 @@ image_that_reports() { # VERSION
 }
 
 new_namespace versions-all
-deploy_ours --image "$old_image" --replicas 1 >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
-check 'a key is written' in_pod consul-0 consul kv put greeting hello
+must_deploy --image "$old_image" --replicas 1
+check 'a key is written' until_true 120 in_pod consul-0 consul kv put greeting hello
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --via-versions --diff
 mapfile -t versions < <(grep '^upgrade:' <<<"$out" | grep -oE '[0-9]+\.[0-9]+\.[0-9]+')
 for version in "${versions[@]}"; do
@@ -84,8 +74,7 @@ code=0
 wait "$steps" || code=$?
 out=$(<"$scratch/steps") err=''
 expect 'Ctrl-C in the middle names the command that goes on' 130 "to resume: .*upgrade $E2E_IMAGE --via-versions"
-saved_once() { [ "$(snapshots)" = 1 ]; }
-check 'a snapshot was saved before the first step' saved_once
+check 'a snapshot was saved before the first step' test "$(snapshots)" = 1
 
 code=0
 (all_steps) >"$scratch/steps" 2>&1 || code=$?

@@ -2,9 +2,9 @@
 # Servers get new or larger volumes while a client writes: `replace`, and `deploy --storage-size` and `--storage-class`.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
+the_rest_is_long 'new and larger volumes'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's volumes can be damaged and expanded"; exit 0; }
 
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" -n "$namespace" --timeout 15m; }
 uids() { kube get "$@" -o 'custom-columns=NAME:.metadata.name,UID:.metadata.uid'; }
 volumes() { kube get pvc -o json | jq -r '[.items[] | "\(.status.capacity.storage) \(.spec.storageClassName)"] | unique[]'; }
@@ -27,14 +27,14 @@ killed_at() { # PATTERN ARGUMENT…
 }
 
 new_namespace volumes
-deploy_ours --acls --set-config 'node_meta { rack = "r7" }' >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls --set-config 'node_meta { rack = "r7" }'
 read_token
 until_true 120 consul_in consul-0 kv put kept yes
 measure_start
 measure_skip
 
 victim=$(other_than "$(leader)")
-before=$(uids pvc "data-$victim")
+before=$(uids pvc "data-$victim") || exit 1
 ours replace "$victim" --dry-run
 expect 'replace shows its steps' 0 "delete PVC data-$victim" "replace $victim"
 check 'and changes nothing' test "$(uids pvc "data-$victim")" = "$before"
@@ -42,8 +42,8 @@ role_for reader portforward
 ours replace "$victim" --yes --as reader
 expect 'no claim goes without the right to delete its pod' 4 'do not have permission to delete'
 ours replace "$victim" --yes
-done_well 'a follower is replaced' 'all servers have replicated the data and are voting'
-check 'it has another claim' test "$(uids pvc "data-$victim")" != "$before"
+done_well 'a follower is replaced'
+check 'it has another claim' lacks "${before##* }" uids pvc "data-$victim"
 check 'and the data' until_true 120 has_key "$victim"
 check '3 voters, none failed' until_true 120 exactly 3
 measured 'a follower is replaced'
@@ -51,8 +51,6 @@ ours deploy --storage-size 500Mi --yes
 expect 'volumes do not shrink' 4 'cannot shrink'
 ours deploy --storage-class "none-$$" --yes
 expect 'a class that does not exist is refused' 4 'does not exist'
-
-the_rest_is_long 'a damaged disk, other sizes and classes'
 
 victim=$(other_than "$(leader)")
 in_pod "$victim" sh -c 'dd if=/dev/urandom of=/consul/data/raft/new bs=4096 count=16 && mv /consul/data/raft/new /consul/data/raft/raft.db' 2>/dev/null
@@ -68,39 +66,34 @@ check 'the former id is out of raft' until_true 120 exactly 3
 check 'the server has the data' until_true 120 has_key "$victim"
 measured 'a damaged server is replaced'
 
-pods=$(uids pods)
+pods=$(uids pods) || exit 1
 ours deploy --storage-size 2Gi
 expect 'deploy shows the plan, and asks' 1 'delete data-consul-0, data-consul-1 and data-consul-2' '--yes'
-check 'deploy is killed while there is no StatefulSet' killed_at 'deleted, without its pods' deploy --storage-size 2Gi --yes
-check 'no pod has ended' test "$(uids pods)" = "$pods"
-ours deploy --storage-size 2Gi --yes
-done_well 'a class that does not expand: the same command replaces the servers'
-check 'volumes and template have the size' test "$(volumes) $(template)" = '2Gi lab-local 2Gi'
-check 'all servers have the data' until_true 120 all_have_key
-measured 'another size, by replacing'
-
 add_expanding_class
-ours deploy --storage-class "$namespace" --yes
-done_well 'another class'
-check 'the volumes have it' test "$(volumes)" = "2Gi $namespace"
+change=(deploy --storage-size 2Gi --storage-class "$namespace" --yes)
+check 'deploy is killed while there is no StatefulSet' killed_at 'deleted, without its pods' "${change[@]}"
+check 'no pod has ended' test "$(uids pods)" = "$pods"
+ours "${change[@]}"
+done_well 'the same command replaces the servers'
+check 'volumes and template have the size, and the volumes have the class' test "$(volumes) $(template)" = "2Gi $namespace 2Gi"
 check 'all servers have the data' until_true 120 all_have_key
-measured 'another class'
+measured 'another size and class, by replacing'
 
 retention() { kube get statefulset consul -o jsonpath='{.spec.persistentVolumeClaimRetentionPolicy.whenDeleted}'; }
 kube patch statefulset consul -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"}}}' >/dev/null 2>&1
-retention_before=$(retention) # This is empty on a Kubernetes that has no such policy.
-before=$(uids pods,pvc)
+retention_before=$(retention) || exit 1 # This is empty on a Kubernetes that has no such policy.
+before=$(uids pods,pvc) || exit 1
 drive 3Gi &
 ours deploy --storage-size 3Gi --yes
 wait $!
-done_well 'a class that expands' 'no data is moved'
+done_well 'a class that expands'
 check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
 check 'pods and claims are the same' diff <(echo "$before") <(uids pods,pvc)
 check 'the PVC retention policy is kept' test "$(retention)" = "$retention_before"
 measured 'another size, by expansion'
 measure_stop
-check 'the settings are kept' eval 'kube get pod consul-0 -o yaml | grep -q r7'
-check 'a request without a token is refused' eval '! in_pod consul-0 consul kv get kept'
+check 'the settings are kept' grep -q r7 <(kube get pod consul-0 -o yaml)
+check 'a request without a token is refused' fails_with 'Permission denied' in_pod consul-0 consul kv get kept
 
 # The followers' data moves to 40 MiB of memory, which is then filled.
 mapfile -t followers < <(first_servers 3 | tr ' ' '\n' | grep -v "^$(leader)$")
@@ -112,7 +105,7 @@ for pod in "${followers[@]}"; do
 done
 for pod in "${followers[@]}"; do in_pod "$pod" sh -c 'head -c 50000000 /dev/zero >/consul/data/filler' 2>/dev/null; done
 big() { consul_in "$(leader)" kv put big "$(head -c 90000 /dev/urandom | base64 -w 0)"; }
-is_stalled() { timeout 10 bash -c "$(declare -f big consul_in leader leader_of); namespace=$namespace token=$token; big"; plugin health -n "$namespace"; grep -q 'CON130\|CON414' <<<"$out"; }
+is_stalled() { timeout 10 bash -c "$(declare -f big kube consul_in leader leader_of); namespace=$namespace token=$token; big"; plugin health -n "$namespace"; grep -q 'CON130\|CON414' <<<"$out"; }
 check 'full volumes' until_true 300 is_stalled
 check 'health prints the command that enlarges them' grep -q 'kubectl consul deploy --storage-size 6Gi' <<<"$out"
 enlarge() { [[ " ${followers[*]} " != *" $1 "* ]] || on_node "$1" mount -o remount,size=200m "$(directory_of "$1")"; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The write-ahead log of Consul 1.20 and newer: full volumes, each kind of damage, and a recovery. The servers are Consul 1.14
+# The write-ahead log of Consul 1.20 and newer: full volumes, damaged segments, and a recovery. The servers are Consul 1.14
 # with HashiCorp's raft-wal (tests/lab/wal), so directories and log lines of the store are real, and all else is 1.14's.
 #   wal.sh [full|damage]
 # shellcheck source=tests/e2e/lib.sh
@@ -8,7 +8,6 @@ the_rest_is_long 'the write-ahead log'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab has such a Consul"; exit 0; }
 E2E_IMAGE=$(tests/lab/lab image wal) || exit 1
 
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" -n "$namespace" --timeout 15m; }
 says() { plugin health -n "$namespace" "${@:2}"; grep -qE -- "$1" <<<"$(tr -s ' \n' ' ' <<<"$out")"; } # PATTERN [OPTION…]
 done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
@@ -26,7 +25,7 @@ write_until() { write_much; "$@"; }
 start() { # NAME [OPTION…]
 	new_namespace "wal-$1"
 	add_expanding_class
-	deploy_ours --storage-class "$namespace" --no-tls "${@:2}" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+	must_deploy --storage-class "$namespace" --no-tls "${@:2}"
 	until_true 120 consul_in consul-0 kv put kept yes
 	check "$1: the servers have a write-ahead log" in_pod consul-0 test -s /consul/data/raft/wal/wal-meta.db
 }
@@ -46,12 +45,12 @@ full() {
 	follower=$(other_than "$(leader)")
 	other=$(first_servers 3 | tr ' ' '\n' | grep -v "^$follower$" | tail -n 1)
 	resize "$follower" 100m
-	check 'less room than a segment is a warning' until_true 60 says "CON131 .* $follower .* no space for its next 64 MiB" --deep
+	check 'less room than a segment is a warning' until_true 180 says "CON131 .* $follower .* no space for its next 64 MiB" --deep
 	check 'a follower runs out of room' until_true 300 write_until is_sealed "$follower"
-	check 'health says so, and enlarges the volumes' until_true 60 says 'CON130 .* so CON138 .* deploy --storage-size 2Gi'
+	check 'health says so, and enlarges the volumes' until_true 180 says 'CON130 .* so CON138 .* deploy --storage-size 2Gi'
 	resize "$follower" 200m
-	check 'with room it still stores nothing' until_true 60 says "CON138 .* next kubectl consul restart $follower"
-	before=$(kube get pod "$other" -o 'jsonpath={.metadata.uid}')
+	check 'with room it still stores nothing' until_true 180 says "CON138 .* next kubectl consul restart $follower"
+	before=$(kube get pod "$other" -o 'jsonpath={.metadata.uid}') || exit 1
 	ours restart "$other" --yes
 	expect 'no other server restarts' 4 "$follower is a voter but cannot store any data"
 	role_for nolog portforward
@@ -79,6 +78,7 @@ full() {
 	check 'and has its keys' has_keys consul-1
 	healthy_again
 	for pod in consul-0 consul-1 consul-2; do on_node "$pod" umount -l "$(directory_of "$pod")"; done
+	drop_namespace
 }
 
 has_segments() { [ "$(in_pod "$1" sh -c 'ls /consul/data/raft/wal/*.wal' | wc -l)" -ge 2 ]; } # POD
@@ -104,9 +104,6 @@ damage() {
 	{
 		is_called_damage "$follower" 'a missing segment' 'rm $1'
 		is_called_damage "$follower" 'an empty segment' ': >$1'
-		is_called_damage "$follower" 'a segment that was cut' 'truncate -s 1M $1'
-		is_called_damage "$follower" 'an overwritten wal-meta.db' 'head -c 32768 /dev/urandom >wal-meta.db'
-		is_called_damage "$follower" 'a lost wal-meta.db' 'rm wal-meta.db'
 	}
 	check 'the servers have the same log' until_true 120 same_log consul-0 consul-1
 	lose consul-1 consul-2

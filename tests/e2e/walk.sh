@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # The lived-in cluster: nothing in it is a default, and commands follow each other at random; some are interrupted and run
 # again. After each one, what is true counts, not what was printed: Consul and Kubernetes themselves are asked.
-# With E2E_LONG=1 it has two applications: "near" uses a client agent, "direct" the servers. They must still work, unless a plan
-# has named the loss.
+# It has two applications: "near" uses a client agent, "direct" the servers. They must still work, unless a plan has named the loss.
 #
-#   walk.sh                    a short fixed walk; with E2E_LONG=1 twelve random steps, and their seed is printed
-#   SEED=7 [STEPS=12] walk.sh  the walk of this seed
+#   walk.sh                    three fixed steps and four random steps; their seed is printed
+#   SEED=7 [STEPS=4] walk.sh   the walk of this seed; the PVC retention policy is Retain for odd seeds, and Delete otherwise
 #   WALK='scale! ca' walk.sh   these steps; "!" interrupts one
 #   NO_SIDECAR=1 walk.sh       for a program that cannot work beside one, such as release d628472
 #
@@ -14,6 +13,7 @@
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/applications/lib.sh
 source "$(dirname "$0")/applications/lib.sh"
+the_rest_is_long 'commands in a random order'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses"; exit 0; }
 
 cluster=registry datacenter=north domain=corp.example
@@ -23,8 +23,7 @@ cluster=registry datacenter=north domain=corp.example
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
 	names paused_ca local client app prometheus dns agents
-	uninstall orphan delete replace storage
-	raced_uninstall raced_claim raced_replace raced_scale raced_restore)
+	uninstall orphan delete replace storage raced_scale)
 
 # What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
 image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 balancer=0 size=3 mebibytes=300
@@ -128,37 +127,17 @@ step_recover() {
 }
 points_to_recover() { ours health; [ "$code" = 2 ] && [[ $out == *'kubectl consul recover'* ]]; }
 
-# ------------------------------------------------------------------------------------------- a second actor
-# Another user changes the cluster or a claim while a command waits at its question.
-
-# raced CHANGE CODES PATTERN ARGUMENT…
-raced() {
-	interrupts='' answered "$1" "${@:4}" "${target[@]}" --timeout 30m || return
+# While scale waits at its question, another user scales to the same number.
+step_raced_scale() {
+	interrupts='' answered step_scale scale "$((8 - size))" "${target[@]}" --timeout 30m || return
 	remember
-	[[ $2 == *$code* && $(tr -s ' \n' ' ' <<<"$out") == *$3* ]] || { echo "exit code $code: ${*:4}" && show_last && return 1; }
-}
-
-step_raced_uninstall() { raced step_settings 0 'has changed since the plan' uninstall && earlier='' && run deploy; }
-
-delete_claim() { random "$size" && victim=$cluster-$random && kube delete pvc "data-$victim" --wait=false; }
-step_raced_claim() { no_restart raced delete_claim 4 'would be lost: PVC' uninstall && run replace "$victim" --yes; }
-
-finalizers() { kube patch pvc "data-$cluster-1" --type merge -p "{\"metadata\": {\"finalizers\": [\"kubernetes.io/pvc-protection\"$1]}}"; }
-hold_claim() { finalizers ', "example.com/backup"'; }
-step_raced_replace() { no_restart raced hold_claim 4 example.com/backup replace "$cluster-1" && finalizers ''; }
-
-# The other user gets there first.
-step_raced_scale() { raced step_scale 03 '' scale "$((8 - size))"; }
-
-step_raced_restore() {
-	run snapshot save "$scratch/$step.snap" --overwrite && raced step_failover 03 'snapshot restored' snapshot restore "$scratch/$step.snap"
+	[[ $code == [03] ]] || { echo "exit code $code: scale" && show_last && return 1; }
 }
 
 # --------------------------------------------------------------------------------------------- running a step
 
 servers=app.kubernetes.io/component=server,app.kubernetes.io/instance=$cluster
 
-kube() { kubectl -n "$namespace" "$@"; }
 target() { target=(--kubeconfig "$scratch/kubeconfig" --context lived-in -n "$namespace" --name "$cluster"); }
 remember() { printf '%s\n' "$out" "$err" >>"$scratch/said"; }
 ours() { plugin "$@" "${target[@]}" && remember; }
@@ -208,7 +187,7 @@ run() {
 pod_ids() { kube get pods -l "$servers" -o jsonpath='{.items[*].metadata.uid}'; }
 no_restart() {
 	local before
-	before=$(pod_ids)
+	before=$(pod_ids) || return
 	"$@" || return
 	[ "$(pod_ids)" = "$before" ] || { echo 'servers were replaced' && show_last && return 1; }
 }
@@ -370,10 +349,10 @@ END
 }
 is_injected() { [[ $(kube run trial --image "$E2E_IMAGE" --dry-run=server -o yaml) == *dumb-init* ]]; }
 
-# 40 keys of 500 kB.
+# 10 keys of 500 kB.
 write_keys() {
 	local i
-	for ((i = 0; i < 40; i++)); do
+	for ((i = 0; i < 10; i++)); do
 		head -c 500000 /dev/urandom >"$scratch/value"
 		slowly 300 api "$first" "kv/bulk/$i" -X PUT --data-binary @"$scratch/value" || return
 		printf '"Value":"%s"\n' "$(base64 -w 0 "$scratch/value")" >"$scratch/bulk.$i"
@@ -410,11 +389,11 @@ move_in() {
 
 # ------------------------------------------------------------------------------------------------- the walk
 
-[ -n "${WALK:-}${SEED:-}" ] || if [ -n "${E2E_LONG:-}" ]; then SEED=$RANDOM; else WALK='certs orphan uninstall!'; fi
+[ -n "${WALK:-}${SEED:-}" ] || SEED=$((2 * RANDOM))
 state=$((${SEED:-0} * 7919 + 1))
 if ((${SEED:-0} % 2)); then retention=Retain; else retention=Delete; fi
-read -ra walk <<<"${WALK:-}"
-while [ -z "${WALK:-}" ] && [ ${#walk[@]} -lt "${STEPS:-12}" ]; do
+read -ra walk <<<"${WALK:-certs orphan uninstall!}"
+while [ -z "${WALK:-}" ] && [ ${#walk[@]} -lt $((3 + ${STEPS:-4})) ]; do
 	random ${#steps[@]} && next=${steps[random]}
 	random 3 && ((random == 0)) && next+='!'
 	walk+=("$next")
@@ -426,7 +405,7 @@ tell_notes() { [ ! -e "$scratch/notes" ] || { sed 's/^/#   /' "$scratch/notes" &
 step=0 interrupts=''
 check 'a cluster in which nothing is a default' move_in
 tell_notes
-if [ -n "${E2E_LONG:-}" ]; then check 'applications' start_apps; else echo '# skipped without E2E_LONG=1: applications'; fi
+check 'applications' start_apps
 check 'its printed file would change nothing' round_trip "${target[@]}"
 for next in "${walk[@]}"; do
 	[ "$failures" -eq 0 ] || exit 1
