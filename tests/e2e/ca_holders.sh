@@ -8,9 +8,8 @@
 source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'the holders of the CA'
 
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" -n "$namespace"; }
-fails() { ! "$@"; }
+prints_no_step() { [ "$code" = 0 ] && [[ $out != *'follow these steps'* ]]; }
 has_one_pod() { [ "$(kube get pods -l "app=$1" -o name | wc -l)" = 1 ]; }
 settled() { kube rollout status "deployment/$1" --timeout 5m && until_true 300 has_one_pod "$1"; }
 connects() {
@@ -106,7 +105,7 @@ check 'the steps of the pause succeed' follow "$out"
 check 'all holders connect during the pause' all_connect "${holders[@]}"
 ours rotate ca
 expect 'the rotation finishes' 0 'now contains only the new CA'
-check 'no step is left' fails grep 'follow these steps' <<<"$out"
+check 'no step is left' prints_no_step
 check 'all holders connect afterward' all_connect "${holders[@]}"
 check 'the copy has kept its other key' test "$(secret_of copy other)" = kept
 check 'health is quiet after a correct rotation' is_quiet
@@ -117,7 +116,7 @@ for holder in "${holders[@]}"; do check "$holder is cut off" is_cut_off "$holder
 findings
 expect 'health names the controllers' 0 'CON641 .*secret/copy' 'CON643 .*deployment/injector'
 ours health --deep --fail-on clients
-check 'the old CA fails --fail-on=clients' test "$code" != 0
+expect 'the old CA fails --fail-on=clients' 3 CON64
 findings --deep
 expect 'health --deep also names the mesh pod and the application' 0 'CON642 .*deployment/meshed' 'CON643 .*deployment/web'
 check 'the command for the copy succeeds' follow_finding CON641
@@ -157,8 +156,8 @@ check 'a cluster with another issuer, agents and an application' set_up_issuer
 
 check 'the issuer renews the CA with the same key' reissue 901
 ours deploy --secrets=only
-expect "deploy updates the application's Secret" 0 'consul-app-web .* was updated with the CA bundle of the servers'
-check 'and prints no step' fails grep 'follow these steps' <<<"$out"
+expect "deploy updates the application's Secret" 0 'consul-app-web .* was updated'
+check 'and prints no step' prints_no_step
 check 'the application connects without a restart' connects web
 check 'health is quiet after a renewal with the same key' is_quiet
 

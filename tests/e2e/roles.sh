@@ -12,7 +12,6 @@ other_image=${E2E_IMAGE#docker.io/}
 
 file=$scratch/cluster.yaml
 
-kube() { kubectl -n "$namespace" "$@"; }
 from_manual() { sed -n "/^    # $1\$/,/^\$/s/^    //p" src/manual/access.md; } # FILE
 
 # ------------------------------------------------------------------------------------------------------ users
@@ -93,7 +92,7 @@ cluster_wide=(
 field_of() { kube get "$1" -o "jsonpath={$2}"; } # OBJECT PATH
 is() { echo "$1" && [ "$1" = "$2" ]; }          # FOUND EXPECTED
 changed() { [ -n "$1" ] && [ "$1" != "$2" ]; }  # NOW BEFORE
-is_absent() { is "$(kube get "$1" --ignore-not-found -o name)" ''; }
+is_absent() { fails_with NotFound kube get "$1"; }
 greeting_is() { is "$(answer_of consul_in consul-0 kv get greeting)" "$1"; }
 
 write_file() { # REPLICAS [MORE LINES…]
@@ -222,7 +221,7 @@ test_read_only() {
 	done
 	run exec --local -- sh -c 'curl -s -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" -d changed "$CONSUL_HTTP_ADDR/v1/kv/greeting"'
 	expect "$role: Consul refuses a write through the tunnel" 0 'Permission denied'
-	check 'no object has changed' diff <(echo "$before") <(objects_now)
+	check 'no object has changed' diff <(echo "${before:-unknown}") <(objects_now)
 	check 'the key is unchanged' greeting_is hello
 }
 
@@ -329,7 +328,7 @@ operator_scales_down() {
 	check 'the PVC is deleted' until_true 120 is_absent pvc/data-consul-2
 	run reap consul-2 --prune --yes
 	allowed 'reap' 0 'consul-2'
-	is_pruned() { is "$(members_that_are left)" ''; }
+	is_pruned() { lacks '^consul-2 ' consul_in consul-0 members; }
 	check 'the member is removed' until_true 120 is_pruned
 }
 

@@ -8,9 +8,9 @@ no_election=3000 # there is no reason for one; milliseconds without a leader, on
 
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }
 
-uids() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid} {.items[*].status.containerStatuses[*].restartCount}{"\n"}'; }
-nobody_restarted() { diff <(echo "$before") <(uids); }
-addresses() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].status.podIP}'; }
+uids() { kube get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid} {.items[*].status.containerStatuses[*].restartCount}{"\n"}'; }
+nobody_restarted() { local now && now=$(uids) && [ "$now" = "$before" ]; }
+addresses() { kube get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].status.podIP}'; }
 presented() { # PORT: the serial numbers of what the servers present there
 	local address
 	for address in $(addresses); do
@@ -19,15 +19,14 @@ presented() { # PORT: the serial numbers of what the servers present there
 	done | sort -u
 }
 of_secret() { secret_of consul-tls 'tls\.crt' | openssl x509 -noout -serial; }
-all_present_it() { [ "$(presented 8501)" = "$(of_secret)" ]; }
+all_present_it() { local wanted && wanted=$(of_secret) && [ "$(presented 8501)" = "$wanted" ]; }
 another() { all_present_it && [ "$(of_secret)" != "$serial" ]; }
 ring() { consul_in consul-0 keyring -list | awk '$1 ~ /=$/ { print $1 }' | sort -u; }
 gossip_key() { secret_of consul-gossip 'gossip\.json' | grep -oE '"encrypt": *"[^"]+"' | cut -d '"' -f 4; }
 
 new_namespace rotate
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 measure_start
-follow_authority
 measure_skip
 before=$(uids)
 
@@ -42,12 +41,13 @@ measured 'another certificate' "$no_election"
 key=$(gossip_key)
 plugin deploy -n "$namespace" --rotate-gossip-key --timeout 6m
 expect 'deploy --rotate-gossip-key' 0
-only_new() { [ "$(gossip_key)" != "$key" ] && [ "$(ring)" = "$(gossip_key)" ]; }
+only_new() { local now && now=$(gossip_key) && [ "$now" != "$key" ] && [ "$(ring)" = "$now" ]; }
 check 'the ring has the new key of the Secret, and no other' only_new
 check 'nobody was restarted for that' nobody_restarted
 measured 'another gossip key' "$no_election"
 
-if [ -n "${E2E_LONG:-}" ]; then # three turns, each waits until kubelet has brought the Secret into the pods
+if [ -n "${E2E_LONG:-}" ]; then
+	follow_authority
 	serial=$(of_secret)
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj '/CN=another CA' \
 		-keyout "$scratch/own.key" -out "$scratch/own.crt" 2>/dev/null
@@ -58,11 +58,13 @@ if [ -n "${E2E_LONG:-}" ]; then # three turns, each waits until kubelet has brou
 	check 'nobody trusts the old authority any more' only_own
 	check 'nobody was restarted for that, either' nobody_restarted
 	measured 'another authority' "$no_election"
+else
+	echo '# skipped without E2E_LONG=1: another authority'
 fi
 measure_stop
 
 # A server that begins anew, in the same pod, has to find the others with what is there now.
-restarted() { [ "$(kubectl -n "$namespace" get pod consul-2 -o jsonpath='{.status.containerStatuses[0].restartCount}')" = 1 ]; }
+restarted() { [ "$(kube get pod consul-2 -o jsonpath='{.status.containerStatuses[0].restartCount}')" = 1 ]; }
 in_pod consul-2 kill 1
 check 'a server leaves, and is started' until_true 120 restarted
 plugin health -n "$namespace" --wait --timeout 6m

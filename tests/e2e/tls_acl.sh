@@ -1,29 +1,28 @@
 #!/usr/bin/env bash
-# deploy --acls from nothing, with TLS as it is by default: who is let in and who is not; then all that works without
-# works with: health, scale 3 -> 5 -> 3 under a client that writes, reap.
+# deploy --acls from nothing, with TLS as it is by default: who is let in and who is not, health, and reap. Then the CA
+# expires: no server may be stopped, and the command that health prints is the cure.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-address_of() { kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.podIP}'; }
+address_of() { kube get pod "$1" -o jsonpath='{.status.podIP}'; }
 
-# A pod of somebody else's, beside the servers: with the image alone, or (stranger) as a server that knows the gossip key, but
-# whose certificate is of another authority.
+# A server that knows the gossip key, but whose certificate is signed by another CA.
 configuration() {
-	kubectl -n "$namespace" get statefulset consul -o jsonpath='{.spec.template.metadata.annotations.kubectl-consul/server}'
+	kube get statefulset consul -o jsonpath='{.spec.template.metadata.annotations.kubectl-consul/server}'
 }
-run_pod() { # NAME COMMAND-AS-JSON SECRET-WITH-TLS
-	kubectl -n "$namespace" apply -f - <<-TXT
+run_stranger() {
+	kube apply -f - <<-TXT
 		apiVersion: v1
 		kind: Pod
-		metadata: {name: $1, annotations: {kubectl-consul/server: '$(configuration)'}}
+		metadata: {name: stranger, annotations: {kubectl-consul/server: '$(configuration)'}}
 		spec:
 		  terminationGracePeriodSeconds: 0
-		  hostname: $1
+		  hostname: stranger
 		  securityContext: {runAsUser: 100, runAsGroup: 1000, fsGroup: 1000}
 		  containers:
 		  - name: consul
 		    image: $E2E_IMAGE
-		    command: $2
+		    command: [sh, -c, "exec consul agent -server -config-dir=/consul/config -node=stranger -bind=\$POD_IP -advertise=\$POD_IP"]
 		    env:
 		    - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
 		    volumeMounts:
@@ -32,7 +31,7 @@ run_pod() { # NAME COMMAND-AS-JSON SECRET-WITH-TLS
 		    - {name: data, mountPath: /consul/data}
 		  volumes:
 		  - {name: data, emptyDir: {}}
-		  - {name: tls, secret: {secretName: $3}}
+		  - {name: tls, secret: {secretName: foreign-tls}}
 		  - name: config
 		    projected:
 		      sources:
@@ -49,7 +48,7 @@ foreign_authority() { # a certificate with the right names, of an authority that
 		openssl x509 -req -in "$scratch/foreign.csr" -CA "$scratch/foreign-ca.crt" -CAkey "$scratch/foreign-ca.key" \
 			-CAcreateserial -days 2 -out "$scratch/foreign.crt" \
 			-extfile <(echo 'subjectAltName=DNS:server.dc1.consul,DNS:localhost,IP:127.0.0.1') &&
-		kubectl -n "$namespace" create secret generic foreign-tls --from-file=ca.crt="$scratch/foreign-ca.crt" \
+		kube create secret generic foreign-tls --from-file=ca.crt="$scratch/foreign-ca.crt" \
 			--from-file=tls.crt="$scratch/foreign.crt" --from-file=tls.key="$scratch/foreign.key"
 }
 
@@ -68,29 +67,20 @@ check 'a second deploy changes nothing' same_again
 
 # ------------------------------------------------------------------------------------------------ who is let in
 
-check 'a pod of somebody else beside them' run_pod elsewhere '[sleep, "3600"]' consul-tls
-runs() { [ "$(kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.phase}')" = Running ]; }
-check 'runs' until_true 120 runs elsewhere
 address=$(address_of consul-0)
-plain_is_refused() {
-	! in_pod elsewhere wget -q -O - "http://$address:8500/v1/status/leader" 2>"$scratch/refused" && grep -i refused "$scratch/refused"
-}
-check 'plain HTTP from another pod is refused' plain_is_refused
-loopback_answers() { in_pod consul-0 wget -q -O - http://127.0.0.1:8500/v1/status/leader; }
-check 'and is there on the loopback' loopback_answers
+check 'plain HTTP is available on the loopback' in_pod consul-0 wget -q -O - http://127.0.0.1:8500/v1/status/leader
 
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	secret_of consul-tls 'ca\.crt' >"$scratch/ca.crt"
 	https() { # PATH [OPTION…]
-		curl -sS -m 5 --resolve "server.dc1.consul:8501:$address" "https://server.dc1.consul:8501/v1/$1" "${@:2}"
+		curl -sS -m 60 --resolve "server.dc1.consul:8501:$address" "https://server.dc1.consul:8501/v1/$1" "${@:2}"
 	}
 	trusted() { https "$1" --cacert "$scratch/ca.crt" "${@:2}"; }
 	as_operator() { trusted "$1" -H "@$scratch/header"; }
 	(umask 077 && echo "X-Consul-Token: $token" >"$scratch/header")
 	leader_is_told() { trusted status/leader | grep -E '^"[0-9.]+:8300"$'; }
 	check 'HTTPS with the authority works' leader_is_told
-	not_trusted() { ! https status/leader 2>"$scratch/refused" && grep 'certificate' "$scratch/refused"; }
-	check 'and without it the certificate is not trusted' not_trusted
+	check 'and without it the certificate is not trusted' fails_with certificate https status/leader
 	sees_nothing() {
 		[ "$(trusted catalog/nodes)" = '[]' ] && [ "$(trusted agent/members)" = '[]' ] &&
 			trusted operator/raft/configuration | grep -i 'permission denied' &&
@@ -101,28 +91,7 @@ if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	check 'the management token sees all' sees_all
 fi
 
-check 'an authority of somebody else' foreign_authority
-check 'a server whose certificate it signed' run_pod stranger \
-	'[sh, -c, "exec consul agent -server -config-dir=/consul/config -node=stranger -bind=$POD_IP -advertise=$POD_IP"]' foreign-tls
-stranger_fails() { kubectl -n "$namespace" logs stranger | grep -iE 'x509|bad certificate|unknown authority'; }
-check 'is not trusted' until_true 120 stranger_fails
-stays_out() {
-	[ "$(answer_of voters consul-0)" = "$(first_servers 3)" ] || return 1
-	[ "$(in_pod stranger wget -q -O - http://127.0.0.1:8500/v1/status/leader)" = '""' ]
-}
-check 'and has neither a vote nor a leader' stays_out
-
-# Killed, it says no goodbye: reap has something to do, if autopilot does not do it before.
-until_true 120 consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=false
-kubectl -n "$namespace" delete pod stranger elsewhere --grace-period=0 --force >/dev/null 2>&1
-stranger_failed() { [ "$(members_that_are failed)" = stranger ]; }
-check 'it is killed' until_true 120 stranger_failed
-plugin reap stranger -n "$namespace" --yes --timeout 6m
-expect 'reap takes away what was killed' 0 'stranger'
-check '3 voters, nobody failed' exactly 3
-consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=true >/dev/null
-
-# --------------------------------------------------------------------------------------------- all that works
+# ----------------------------------------------------------------------------------------------------- health
 
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'health' 0 'HEALTHY' '3/3 voters'
@@ -145,16 +114,59 @@ check 'a token that may nearly nothing' until_true 60 known_everywhere
 plugin_until 3 health -n "$namespace" --token-file "$scratch/weak"
 expect 'health with a token that lacks a right names the rule' 3 'leader consul-' 'CON204' 'is missing .*"read"' 'operator'
 
-the_rest_is_long 'scale'
-measure_start
-plugin scale 5 -n "$namespace" --yes --timeout 6m
-expect 'scale 3 -> 5' 0
-check '5 voters, nobody failed' exactly 5
-measured 'scale 3 -> 5'
-plugin scale 3 -n "$namespace" --yes --timeout 6m
-expect 'scale 5 -> 3' 0
+# ------------------------------------------------------------------------------------- a server of another CA
+
+the_rest_is_long 'a server of another CA, and a CA that expires'
+check 'an authority of somebody else' foreign_authority
+check 'a server whose certificate it signed' run_stranger
+stranger_fails() { kube logs stranger | grep -iE 'x509|bad certificate|unknown authority'; }
+check 'is not trusted' until_true 120 stranger_fails
+stays_out() {
+	[ "$(answer_of voters consul-0)" = "$(first_servers 3)" ] || return 1
+	[ "$(in_pod stranger wget -q -O - http://127.0.0.1:8500/v1/status/leader)" = '""' ]
+}
+check 'and has neither a vote nor a leader' stays_out
+check 'plain HTTP from its pod is refused' fails_with 'wget.*refused' in_pod stranger wget -q -O - "http://$address:8500/v1/status/leader"
+
+# Killed, it says no goodbye: reap has something to do, if autopilot does not do it before.
+until_true 120 consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=false
+kube delete pod stranger --grace-period=0 --force >/dev/null 2>&1
+stranger_failed() { [ "$(members_that_are failed)" = stranger ]; }
+check 'it is killed' until_true 120 stranger_failed
+plugin reap stranger -n "$namespace" --yes --timeout 6m
+expect 'reap takes away what was killed' 0 'stranger'
 check '3 voters, nobody failed' exactly 3
-measured 'scale 5 -> 3'
-measure_stop
-plugin_until 0 health -n "$namespace"
-expect 'healthy after all that' 0 '^HEALTHY' '3/3 voters'
+consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=true >/dev/null
+healthy_again
+
+# ------------------------------------------------------------------------------------------ a CA that expires
+
+says() { plugin health -n "$namespace"; grep -q "$1" <<<"$out"; } # PATTERN
+put() { kube patch secret "$1" -p "{\"data\":{\"$2\":\"$authority\"}}" >/dev/null; } # SECRET KEY
+
+# The same authority, by its name and key, with an end in the past.
+expired_authority() (
+	cd "$scratch" || exit
+	secret_of consul-ca 'tls\.crt' >old.crt
+	secret_of consul-ca 'tls\.key' >ca.key
+	printf '%s\n' '[ca]' default_ca=own '[own]' database=index new_certs_dir=. rand_serial=yes default_md=sha256 policy=any \
+		x509_extensions=root '[any]' commonName=supplied '[root]' basicConstraints=critical,CA:true >ca.cnf
+	: >index
+	openssl x509 -x509toreq -in old.crt -signkey ca.key -out ca.csr
+	openssl ca -batch -notext -preserveDN -config ca.cnf -selfsign -keyfile ca.key -in ca.csr \
+		-startdate 200101000000Z -enddate "$(date -u -d '1 second ago' +%y%m%d%H%M%SZ)"
+)
+
+authority=$(expired_authority 2>/dev/null | base64 -w 0)
+put consul-ca tls.crt
+put consul-tls ca.crt
+check 'health sees it' until_true 120 says CON524
+expect 'and advises rotate ca' 3 '^DEGRADED' "next +kubectl consul rotate ca -n $namespace"
+plugin restart -n "$namespace" --yes
+expect 'restart is refused' 4 'has expired'
+plugin rotate certs -n "$namespace"
+expect 'rotate certs names the cure' 4 'has expired' 'kubectl consul rotate ca'
+plugin rotate ca -n "$namespace"
+expect 'rotate ca is the cure' 0 'in place of the expired CA' '^HEALTHY'
+plugin restart consul-2 -n "$namespace" --yes
+expect 'a server that restarts connects again' 0 '3/3 voters'

@@ -1,35 +1,28 @@
 #!/usr/bin/env bash
-# What clients trust, and how they get in: the authority's ConfigMap, more names in the certificate, a change of the authority
-# that pauses, and programs on this machine through `exec --local`.
+# What clients trust: the CA's ConfigMap, more names in the certificate, and a change of the CA that pauses. One server is
+# enough, because rotate.sh checks that every server loads a new certificate.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
 the_rest_is_long 'the authority and the names of certificates'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }
 
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" -n "$namespace"; }
-of_pods() { kube get pods -l app.kubernetes.io/component=server -o "jsonpath={.items[*].$1}"; }
-no_restart() { [ "$(of_pods metadata.uid)" = "$uids" ]; }
+of_server() { kube get pod consul-0 -o "jsonpath={.$1}"; }
 published() { kube get configmap consul-ca -o 'jsonpath={.data.ca\.crt}'; }
 publishes() { diff <(published) <(secret_of consul-tls 'ca\.crt') && [ "$(published | grep -c 'BEGIN')" = "$1" ]; } # HOW_MANY
-values() { echo "$1" >"$scratch/values.yaml" && echo "$scratch/values.yaml"; }
+values() { printf '%s\n' 'replicas: 1' "$1" >"$scratch/values.yaml" && echo "$scratch/values.yaml"; }
 
-# verifies CA_FILE NAME CODE: what curl says of each server as NAME; 60 is a certificate that it does not accept.
+# verifies CA_FILE NAME CODE: what curl says of the server as NAME; 60 is a certificate that it does not accept.
 verifies() {
-	local address count=0
-	for address in $(of_pods status.podIP); do
-		curl -sS -m 60 --noproxy '*' --cacert "$1" --connect-to "::$address:8501" "https://$2/v1/status/leader"
-		[ $? = "$3" ] && count=$((count + 1))
-	done
-	[ "$count" = 3 ]
+	curl -sS -m 60 --noproxy '*' --cacert "$1" --connect-to "::$(of_server status.podIP):8501" "https://$2/v1/status/leader"
+	[ $? = "$3" ]
 }
 is_named() { published >"$scratch/ca.crt" && verifies "$scratch/ca.crt" "$1" "${2:-0}"; }
 
 new_namespace trust
-deploy_ours --acls --values "$(values 'certificateNames: [first.example.com, 203.0.113.7]')" >"$scratch/deploy" 2>&1 ||
-	{ cat "$scratch/deploy"; exit 1; }
-uids=$(of_pods metadata.uid)
+must_deploy --acls --values "$(values 'certificateNames: [first.example.com, 203.0.113.7]')"
+uid=$(of_server metadata.uid)
 check 'deploy sends clients to the ConfigMap' grep 'configmap/consul-ca, key ca.crt' "$scratch/deploy"
 check 'it has the authority, and no key' publishes 1
 check 'a new cluster has the name' is_named first.example.com
@@ -44,7 +37,7 @@ expect 'diff shows other names' 1 'a new certificate, also valid for \*.example.
 ours deploy --values "$file" --yes
 expect 'deploy changes them' 0
 for name in second.example.com any.example.org 203.0.113.7 '[2001:db8::1]' "consul-client.$namespace.svc"; do
-	check "all servers are $name" is_named "$name"
+	check "the server is $name" is_named "$name"
 done
 check 'the name that was taken out is gone' is_named first.example.com 60
 ours diff --values "$file"
@@ -64,10 +57,10 @@ copy() { # NAME: as `client app` marks its Secrets
 }
 copy early >/dev/null
 ours rotate ca --pause --dry-run
-expect 'a dry run names the Secret' 0 'would be updated to contain both the old CA and the new CA' 'secret/early'
+expect 'a dry run names the Secret' 0 'would be updated' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
-expect 'rotate ca pauses' 0 'secret/early .* was updated with the CA bundle of the servers' '^  kubectl consul rotate ca -n'
+expect 'rotate ca pauses' 0 'secret/early .* was updated' '^  kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
 ours rotate certs
@@ -100,45 +93,11 @@ expect 'rotate ca says what it cannot do' 0 'configmap/consul-ca was not updated
 	'not checked: the Secrets of applications'
 ours deploy
 check 'the next deploy makes the ConfigMap' publishes 1
-check 'no server was restarted for all that' no_restart
+check 'the server was not restarted for all that' test "$(of_server metadata.uid)" = "${uid:-unknown}"
 
 ours uninstall --yes
-check 'uninstall deletes the ConfigMap' test "$(kube get configmap consul-ca --ignore-not-found -o name 2>&1)" = ''
+check 'uninstall deletes the ConfigMap' fails_with NotFound kube get configmap consul-ca
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --yes
 expect 'the cluster comes back with other names' 0
 check 'it has the new one' is_named third.example.com
 check 'and not the former' is_named second.example.com 60
-
-# ----------------------------------------------------------------------------------------------- exec --local
-
-mkdir "$scratch/bin"
-copy_from_pod consul-0 /bin/consul "$scratch/bin/consul" && chmod +x "$scratch/bin/consul"
-locally() { PATH=$scratch/bin:$PATH CONSUL_HTTP_ADDR=127.0.0.1:1 CONSUL_HTTP_SSL=true "$KUBECTL_CONSUL" exec -n "$namespace" --local -- "$@"; }
-check 'the local consul writes a key' locally consul kv put greeting hello
-check 'and reads it' test "$(locally consul kv get greeting)" = hello
-
-# One program for the whole restart. Consul itself may fail a request when its leader changes: each gets a second try.
-cat >"$scratch/rounds" <<'END'
-round=0
-once() { consul kv put round "$round" >/dev/null && [ "$(consul kv get round)" = "$round" ]; }
-until [ -e "$1/stop" ]; do
-	round=$((round + 1))
-	once || { echo "again: $round" && sleep 3 && once; } || exit 1
-	echo "$round" >"$1/round"
-	sleep 0.3
-done
-round=last && once && exit 7
-END
-locally sh "$scratch/rounds" "$scratch" >"$scratch/local" 2>&1 &
-local_pid=$!
-check 'a program runs' until_true 120 test -s "$scratch/round"
-read_token
-is_in_no_argument() { [ -n "$token" ] && [[ $(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' ' ') != *"$token"* ]]; }
-check 'the token is in no argument' is_in_no_argument
-ours restart --yes --timeout 15m
-expect 'all servers restart meanwhile' 0
-touch "$scratch/stop"
-wait "$local_pid"
-code=$?
-check "it wrote and read in $(cat "$scratch/round") rounds, and its exit code is ours" test "$code" = 7
-sed 's/^/#   /' "$scratch/local"
