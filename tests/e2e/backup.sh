@@ -26,9 +26,11 @@ sum_of() { jq -c 'map([.key, .value]) | sort' | sha256sum; }
 
 snapshot() { plugin snapshot "$@" -n "$namespace" </dev/null; }
 snapshot save "$scratch/good.snap"
-has_own_files() { # in a server
-	local pod
-	for pod in "$servers-"{0,1,2}; do in_pod "$pod" ls /tmp | grep kubectl-consul && return; done
+servers_have_no_own_files() {
+	local pod files
+	for pod in "$servers-"{0,1,2}; do
+		files=$(in_pod "$pod" ls /tmp) && [[ $files != *kubectl-consul* ]] || return
+	done
 }
 killed_while_saving() {
 	local leading pid seen=0
@@ -39,9 +41,9 @@ killed_while_saving() {
 	kill -KILL "$pid" && return "$seen"
 }
 check 'a save by exec is killed' until_true 300 killed_while_saving
-check 'and leaves no snapshot in the server' until_true 120 eval '! has_own_files'
+check 'and leaves no snapshot in the server' until_true 120 servers_have_no_own_files
 
-joins() { kubectl -n "$namespace" logs -l component=server --tail -1 | grep -c 'EventMemberJoin'; }
+joins() { kube logs -l component=server --tail -1 | grep -c 'EventMemberJoin'; }
 joins_before=$(joins)
 snapshot verify "$scratch/good.snap"
 expect 'verify restores the file, and counts' 0 '^Consul v[0-9.]+.* restored ' '^time +[0-9.]+ s' '^memory +[0-9.]+ MiB' \
@@ -56,8 +58,8 @@ expect 'an older Consul cannot load it' 1 'Consul .*1\.8\.7.* cannot restore' 'U
 check 'nothing is left' until_true 120 no_temporary_pods
 
 # It is stopped while its server runs.
-temporary() { kubectl -n "$namespace" get pods -o name | grep -- -snapshot-tmp-; }
-in_temporary() { kubectl -n "$namespace" exec "$(temporary)" -- "$@"; }
+temporary() { kube get pods -o name | grep -- -snapshot-tmp-; }
+in_temporary() { kube exec "$(temporary)" -- "$@"; }
 stopped_in_time() {
 	until_true 120 no_temporary_pods
 	"$KUBECTL_CONSUL" snapshot verify -n "$namespace" "$scratch/good.snap" >/dev/null 2>&1 &
@@ -72,7 +74,7 @@ listens_on_loopback() { in_temporary netstat -ltun | awk 'NR > 2 { print; n++; i
 check 'its server listens on loopback only' listens_on_loopback
 kc_until 0 health
 expect 'health does not take it for a server' 0 '^HEALTHY' '3/3 voters'
-check 'the servers have seen no new member' test "$(joins)" = "$joins_before"
+check 'the servers have seen no new member' test "$(joins)" = "$joins_before" -a "$joins_before" -gt 0
 kill -KILL "$verify_pid"
 wait "$verify_pid" 2>/dev/null
 check 'after a kill, Kubernetes removes the pod and its Job' until_true 300 no_temporary_pods
@@ -84,16 +86,14 @@ before=$(owned)
 write_secret right
 snapshot schedule --to "$remote" --remote-secret backup --keep 2 --schedule '0 0 1 1 *'
 expect 'a schedule to S3' 0 "^cronjob.batch/$servers-snapshot created"
-check 'it has no claim' test -z "$(kubectl -n "$namespace" get pvc -o name | grep snapshots)"
-check 'nothing of the release has changed' test "$(owned)" = "$before"
+check 'it has no claim' fails_with NotFound kube get pvc "$servers-snapshots"
+check 'nothing of the release has changed' test "$(owned)" = "${before:-unknown}"
 check 'a job succeeds' job_ends Complete first
 check 'and has compared the keys' grep -x 'KVS: 200 saved, 200 restored' <(job_log first)
 
-check 'helm upgrade' set_values server.logLevel=DEBUG
-check 'the servers have restarted' kubectl -n "$namespace" rollout status "statefulset/$servers" --timeout 10m
-kc health --wait --timeout 6m
+check 'helm upgrade' helm upgrade m hashicorp/consul -n "$namespace" --reuse-values
 check 'a job still succeeds' job_ends Complete second
-copied() { kc health -o json && jq -e --arg remote "$remote" '.snapshots | .remote == $remote and .copyAgeSeconds >= 0' <<<"$out"; }
+copied() { kc health -o json && [ -n "$out" ] && jq -e --arg remote "$remote" '.snapshots | .remote == $remote and .copyAgeSeconds >= 0' <<<"$out"; }
 check 'health has the age of the copy' until_true 120 copied
 kc health -o openmetrics
 expect 'also as a metric' 0 '^consul_snapshot_copied_timestamp_seconds\{'
@@ -103,13 +103,13 @@ check 'each once' test "$(grep -c ' remote ' <<<"$out")" = 2
 
 # ------------------------------------------------------------------------------ from the bucket alone
 
-check 'the namespace is deleted' kubectl delete namespace "$namespace" --timeout 10m
+drop_namespace
 new_namespace rebuilt
 kubectl label namespace "$namespace" pod-security.kubernetes.io/enforce=restricted >/dev/null
 write_secret right
 from=(--from "$remote" --remote-secret backup)
 snapshot list "${from[@]}" -o json
-check 'list needs only the remote and its Secret' jq -e '.complete and (.items | length == 2 and all(.verified))' <<<"$out"
+check 'list needs only the remote and its Secret' jq -en 'input | .complete and (.items | length == 2 and all(.verified))' <<<"$out"
 oldest=$(jq -r '.items[0].savedAt' <<<"$out") oldest_name=$(jq -r '.items[0].name' <<<"$out") series=$(jq -r '.items[0].series' <<<"$out")
 snapshot fetch "${from[@]}" --saved "$oldest" "$scratch/oldest.snap"
 check 'fetch takes any of them' cmp "$scratch/oldest.snap" <(bucket cat "$remote/$oldest_name")
@@ -120,7 +120,7 @@ expect 'verify needs no servers' 0 '^keys +200 +200$'
 
 # The new cluster gets its schedule too early, while it is empty.
 servers=consul
-check 'a new cluster' deploy_ours --acls
+check 'a new cluster' deploy_ours --replicas 1 --acls
 snapshot schedule --to "$remote" --remote-secret backup --keep 1 --schedule '0 0 1 1 *'
 check 'its jobs succeed' job_ends Complete empty
 check "and remove nothing of the lost one" test "$(in_bucket | grep -c -- "-$series")" = 2
@@ -135,8 +135,7 @@ token=$reader
 # Fails if kubectl exec has cut the JSON off.
 exported_sum() { consul_in consul-0 kv export data/ >"$scratch/exported" && sum_of <"$scratch/exported"; }
 check 'every key is back, and an old token reads it' test "$(answer_of exported_sum)" = "$(sum_of <"$scratch/keys.json")"
-cannot_write() { ! consul_in consul-0 kv put data/0 changed; }
-check 'with only its old rights' cannot_write
+check 'with only its old rights' fails_with 'Permission denied' consul_in consul-0 kv put data/0 changed
 token=$management_token
 check 'the old management token works' consul_in consul-0 acl token list
 check 'and the new schedule goes on' job_ends Complete restored

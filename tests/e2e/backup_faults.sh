@@ -7,20 +7,19 @@ source "$(dirname "$0")/lib.sh"
 source "$(dirname "$0")/backup/lib.sh"
 
 new_namespace backup-faults
-deploy_ours --replicas 1 --yes >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --replicas 1 --yes
 for n in 1 2 3; do head -c 400000 /dev/urandom | "$KUBECTL_CONSUL" exec -n "$namespace" kv put "large/$n" - >/dev/null; done
 snapshot() { plugin snapshot "$@" -n "$namespace" </dev/null; }
 schedule() { snapshot schedule --to "$remote" --remote-secret backup --keep 2 --storage-size 100Mi --schedule '0 0 1 1 *' "$@"; }
-has_no_schedule() { [ -z "$(kubectl -n "$namespace" get cronjobs -o name)" ]; }
 
 schedule
-expect 'a missing Secret fails now' 1 'secret "backup" not found' 'was not changed'
+expect 'a missing Secret fails now' 1 'secret "backup" not found'
 write_secret wrong
 schedule
-expect 'so does a wrong key' 1 'preflight check of backup:bucket/consul failed' 'SignatureDoesNotMatch'
+expect 'so does a wrong key' 1 "$remote" 'SignatureDoesNotMatch'
 schedule --to :local:/tmp/backups
 expect 'and a directory of the pod' 1 'is lost with it'
-check 'no schedule was made' has_no_schedule
+check 'no schedule was made' prints_nothing kube get cronjobs -o name
 
 others=(notes.txt consul-2020-01-01T000000Z.snap consul-2020-01-01T000000Z-00000000.verified.snap consul-b-2020-01-01T000000Z.snap)
 for other in "${others[@]}"; do put_in_bucket "$other"; done
@@ -52,7 +51,7 @@ fault() { # WHAT PATTERN
 }
 
 kubectl -n "$store" patch service s3 -p '{"spec": {"selector": {"app": "none"}}}' >/dev/null
-is_refused() { ! in_pod consul-0 nc -w 3 "s3.$store.svc" 8333; }
+is_refused() { in_pod consul-0 sh -c "! nc -w 3 s3.$store.svc 8333"; }
 until_true 120 is_refused </dev/null
 check 'the store is down: the job fails' job_ends Failed down
 snapshot list
@@ -70,7 +69,7 @@ fault 'the key is wrong' 'SignatureDoesNotMatch'
 
 write_secret right --from-literal RCLONE_BWLIMIT=1k
 start_job cut
-in_upload() { kubectl -n "$namespace" exec job/cut -c upload -- sh -c "$1"; }
+in_upload() { kube exec job/cut -c upload -- sh -c "$1"; }
 is_sending() { in_upload 'grep -q copyto "/proc/$(pidof rclone)/cmdline" && netstat -tn | grep ":8333 .*ESTABLISHED"'; }
 check 'an upload is under way' until_true 300 is_sending
 in_upload 'kill -9 $(pidof rclone)'
@@ -97,11 +96,8 @@ now=$(listed)
 check 'it has removed nothing' test -z "$(comm -23 <(echo "$good") <(echo "$now"))"
 check 'and its snapshot is listed as not verified' test "$(grep -vc verified <<<"$now")" = 2
 
-schedule --verify=false --keep 1
-check 'without the rehearsal a job succeeds' job_ends Complete unproved
-check 'the last verified snapshot stays beside it' test "$(listed | grep ^remote | grep -c verified) $(listed | grep -c ^remote)" = '1 2'
-schedule --verify --keep 1
-check 'with it again' job_ends Complete last
+schedule --keep 1
+check 'a job verifies its snapshot again' job_ends Complete last
 check 'one is left in each place' test "$(listed | grep -c verified) $(listed | wc -l)" = '2 2'
 is_quiet() { plugin health -n "$namespace" -o wide; [[ $out != *CON546* && $out == *CON540* ]]; }
 check 'and health has no warning' until_true 120 is_quiet

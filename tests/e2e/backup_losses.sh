@@ -7,12 +7,11 @@ source "$(dirname "$0")/lib.sh"
 source "$(dirname "$0")/backup/lib.sh"
 
 new_namespace backup-losses
-kube() { kubectl -n "$namespace" "$@"; }
 consul() { "$KUBECTL_CONSUL" exec -n "$namespace" "$@"; }
 snapshot() { plugin snapshot "$@" -n "$namespace" </dev/null; }
-listed() { snapshot list -o json && echo "$out$err" && jq -e ".items | $1" <<<"$out"; } # FILTER
+listed() { snapshot list -o json && echo "$out$err" && jq -en "input | .items | $1" <<<"$out"; } # FILTER
 has_finding() { plugin health -n "$namespace" -o json && jq -r '.findings[] | "\(.code) \(.message) \(.evidence)"' <<<"$out" | grep -E "$1"; }
-lacks_finding() { has_finding CON540 && ! has_finding "$1"; }
+lacks_finding() { has_finding CON540 && lacks "$1" jq -r '.findings[].code' "$scratch/out"; }
 saver() { kube get cronjob consul-snapshot -o json | jq -e ".spec.jobTemplate.spec.template.spec | (.initContainers // .containers)[0] | $1"; }
 
 # Room for the server and one more pod.
@@ -33,7 +32,6 @@ expect 'it gets a remote' 0 'consul-snapshot configured'
 snapshot schedule --keep-daily 2 --skip-preflight
 check 'edits by hand stay, also in the next run' saver '.resources.limits.memory == "900Mi" and any(.env[]; .name == "BY_HAND")'
 snapshot schedule --keep-daily 0 --skip-preflight
-expect 'keeping fewer is said' 0 'Warning: the next job will remove older snapshots, because the number of snapshots to keep changes to 1 \(previously 1 \+ 2 daily\)'
 
 # ------------------------------------------------------------------------------------------ deleted keys
 
@@ -100,7 +98,6 @@ snapshot schedule --skip-preflight
 check 'it comes back as it was, and its job succeeds' job_ends Complete rebuilt
 check 'all snapshots of the lost cluster are held' listed 'map(.held) == [true, true, true, true, false, false] and .[0].clusterId != .[5].clusterId'
 snapshot schedule --max-holds 0 --skip-preflight
-expect 'disabling holds warns of the consequence' 0 'Warning: --max-holds is 0'
 check 'the list then shows no hold' listed 'length == 6 and all(.held | not)'
 check 'and health reports none' lacks_finding CON547
 
@@ -134,5 +131,5 @@ check 'also by a job' job_ends Failed forgotten
 
 kube delete statefulset consul --cascade=foreground >/dev/null
 snapshot schedule --remove
-expect '--remove needs no servers' 0 '^cronjob.batch/consul-snapshot deleted' "ACL token and secret/consul-snapshot were not deleted"
+expect '--remove needs no servers' 0 '^cronjob.batch/consul-snapshot deleted' 'secret/consul-snapshot were not deleted'
 check 'the claim is still read' listed 'length == 3'

@@ -6,7 +6,6 @@ source "$(dirname "$0")/lib.sh"
 
 the_rest_is_long 'logins and mesh certificates after a restore'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
-kube() { kubectl -n "$namespace" "$@"; }
 address() { kube get pod consul-0 -o 'jsonpath={.status.podIP}'; }
 api() { curl -fsS -m 60 --noproxy '*' -H @<(echo "X-Consul-Token: $token") "http://$(address):8500/v1/$1" "${@:2}"; }
 put() { api "$1" -X PUT -d @-; }
@@ -82,7 +81,7 @@ follow_steps() { sed -n '/^HEALTHY/,$s/^   \(kubectl rollout .*\)/\1/p' <<<"$1" 
 new_namespace restore-clients
 check 'a first installation' deploy_ours --replicas 1 --mesh --acls --no-tls
 ours snapshot save "$scratch/other.snap"
-kubectl delete namespace "$namespace" --timeout 5m >/dev/null
+drop_namespace
 new_namespace restore-clients-2
 check 'a second installation' deploy_ours --replicas 1 --mesh --acls --no-tls
 read_token
@@ -101,13 +100,14 @@ restore other --yes
 expect 'the restore checks logins and the mesh, and ends with the steps' 0 'auth method components checked' \
 	'still use the previous mesh CA' '^   kubectl consul restart' '^HEALTHY' 'some clients need the following steps'
 steps=$out
-check 'the server issues no certificate yet' fails issues_leaf
+issues_no_leaf() { api connect/ca/roots && fails issues_leaf; }
+check 'the server issues no certificate yet' issues_no_leaf
 read -ra printed < <(sed -n 's/^   kubectl consul \(restart .*\)/\1/p' <<<"$steps")
 plugin "${printed[@]}" --yes
 expect 'the printed restart' 0
 check 'a certificate for the restored trust domain is issued' until_true 120 issues_leaf
 check 'a login works, although the file lacks the method, the role and the policy' can_log_in
-check 'the injector has lost its token' fails injector_works
+check 'the injector has lost its token' fails_with 'error: 403' injector_works
 check 'health names the injector' until_true 180 health_says 'CON645'
 show_last
 check 'the printed steps run' follow_steps "$steps"

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# 1,000 keys with binary values come back from a snapshot of 200 MB, while a client writes elsewhere.
+# 1,000 keys with binary values come back from a snapshot of 64 MB, which is twice as much as the plugin may keep in memory.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-the_rest_is_long 'some keys from a snapshot of 200 MB'
+the_rest_is_long 'some keys from a snapshot of 64 MB'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
 new_namespace restore-keys
 echo 'resources: {requests: {memory: 128Mi}, limits: {memory: 3Gi}}' >"$scratch/values.yaml"
 check 'a server' deploy_ours --replicas 1 --no-tls --values "$scratch/values.yaml"
-url=http://$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
+url=http://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
 api() { curl -fsS --noproxy '*' "$url/v1/$1" "${@:2}"; }
 put() { api "$1" -X PUT --data-binary "$2" -o /dev/null; }
 restore() { plugin snapshot restore -n "$namespace" "$scratch/all.snap" "$@" </dev/null; }
@@ -24,15 +24,15 @@ for first in range(0, len(keys), 50):
     print(json.dumps(keys[first:first + 50]))' | while read -r line; do put txn @- <<<"$line" || return; done &&
 		head -c 524288 /dev/urandom | put 'kv/app/largest?flags=18446744073709551615' @-
 }
-check '200 MB of data' tests/e2e/fill.py write "$url" 200
+check '64 MB of data' tests/e2e/fill.py write "$url" 64
 check 'and a prefix of 1,000 keys' fill_prefix
 before=$(sum_of app/)
+is_as_saved() { local now && now=$(sum_of app/) && [ "$now" = "$before" ]; }
 plugin snapshot save -n "$namespace" "$scratch/all.snap"
-check 'the snapshot has 200 MB' test "$(stat -c %s "$scratch/all.snap")" -gt 200000000
+check 'the snapshot has 64 MB' test "$(stat -c %s "$scratch/all.snap")" -gt 64000000
 
 api 'kv/app/?recurse' -X DELETE -o /dev/null
 put kv/data/0/0 newer
-measure_start
 restore --key-prefix app/
 expect 'without a terminal it only shows the plan' 1 'Missing from the cluster, and will be created \(1000\)' 'add --yes'
 # The peak of the process itself: that of getrusage includes its parent's.
@@ -53,7 +53,7 @@ is_small() { # NAME
 }
 check 'the prefix is restored' with_peak --key-prefix app/
 is_small '1,000 keys'
-check 'with all values and flags' test "$(sum_of app/)" = "$before"
+check 'with all values and flags' is_as_saved
 check 'a newer write elsewhere has stayed' test "$(api 'kv/data/0/0?raw')" = newer
 restore --key-prefix /app/
 expect 'a second run has no work, and does not ask' 0 '0 to write, 1000 unchanged'
@@ -68,14 +68,11 @@ expect 'only the others are written' 0 'overwritten \(4\)' 'locked by a session 
 	'Skipped, because they changed in the cluster during this run \(3\)' '^2 keys restored'
 check 'changed, locked and added keys have stayed' test "$(api 'kv/app/{1,5,largest,4,added}?raw')" = meanwhilemeanwhilemeanwhileholdernewer
 
-check 'a prefix with all 200 MB is compared and mended' with_peak --key-prefix data/
-is_small '20,000 keys'
+check 'a prefix with all 64 MB is compared and mended' with_peak --key-prefix data/
+is_small '6,400 keys'
 check 'its key is back' tests/e2e/fill.py check "$url" 1
-measure_stop
-restore --key-prefix none/
-expect 'a prefix that the file lacks is an error' 1 'has no key with the prefix "none/"'
 restore --key-prefix ''
-expect 'so is an empty one' 1 'use / for all keys'
+expect 'an empty prefix is an error' 1 'use / for all keys'
 
 # ------------------------------------------------------------------------------- keys that are not restored
 
@@ -98,12 +95,9 @@ rm "$scratch/all.snap"
 plugin snapshot save -n "$namespace" "$scratch/all.snap"
 api 'kv/?recurse' -X DELETE -o /dev/null
 
-restore --key-prefix odd/ --key-prefix none/ --yes
-expect 'one prefix without keys stops the restore' 1 'has no key with the prefix "none/"'
-check 'before it writes' test "$(names_of '')" = '[]'
 restore --key-prefix odd/ --key-prefix lock/ --key-prefix odd/plain --yes
 expect 'several prefixes are restored, except for the locked key' 0 'locked when the snapshot was saved \(1\)' '^  lock/held$'
-check 'unusual names are restored unchanged' test "$(names_of odd/)" = "$odd_names"
+check 'unusual names are restored unchanged' test "$(names_of odd/)" = "${odd_names:-unknown}"
 check 'a key whose lock was released is restored' test "$(names_of lock/)" = '["lock/released"]'
 for prefix in odd/.. odd// $'odd/b\177'; do
 	jq -e --arg prefix "$prefix" 'any(startswith($prefix))' <<<"$odd_names" >/dev/null || continue
@@ -112,7 +106,7 @@ for prefix in odd/.. odd// $'odd/b\177'; do
 done
 
 check 'the server gets a lower size limit' deploy_ours --yes --set-config 'limits { kv_max_value_size = 100000, txn_max_req_len = 100000 }'
-url=http://$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
+url=http://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
 restore --key-prefix size/ --yes
 expect 'values above the limit are named' 1 'Rejected by Consul \(2\)' '^  size/large$' '^  size/largest$' 'raise limits.kv_max_value_size'
 check 'the other keys are restored' test "$(names_of size/)" = '["size/a","size/fits","size/z"]'

@@ -4,7 +4,7 @@
 source "$(dirname "$0")/lib.sh"
 
 new_namespace snapshot
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 "$KUBECTL_CONSUL" exec -n "$namespace" kv put greeting hello >/dev/null
 "$KUBECTL_CONSUL" exec -n "$namespace" -- acl token create -policy-name global-management -format json >"$scratch/token.json"
 own_token=$(sed -n 's/.*"SecretID": "\(.*\)".*/\1/p' "$scratch/token.json")
@@ -23,10 +23,14 @@ plugin snapshot inspect "$scratch/half.snap"
 expect 'a damaged file is named as such' 1 'half.snap is damaged'
 plugin snapshot restore -n "$namespace" "$scratch/half.snap" --yes
 expect 'and is not restored' 1 'half.snap is damaged'
+plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes
+expect 'the complete file is restored' 0 '^snapshot restored: ' '^HEALTHY'
+
+the_rest_is_long 'a restore into a new cluster'
 
 plugin uninstall -n "$namespace" --yes --delete-data --delete-keys
 expect 'all claims and keys are lost' 0 'persistentvolumeclaim/data-consul-2 deleted' 'secret/consul-acl-bootstrap deleted'
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 read_token
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap"
 expect 'restore shows what it replaces, and asks' 1 '^keys +0 +1$' '^ACL tokens +4 +5$' 'nothing was changed'
@@ -40,13 +44,12 @@ check 'the Secret has the same token as before' test "$(secret_of consul-acl-boo
 managers() { consul_in consul-0 acl token list -format json | jq '[.[] | select(.Policies[0].Name == "global-management")] | length'; }
 check "the only management tokens are the snapshot's two and this one" test "$(managers)" = 3
 in_catalog() { # each server with the address of its present pod
-	consul_in consul-0 catalog nodes | awk 'NR > 1 { print $1, $3 }' | sort >"$scratch/nodes"
-	kubectl -n "$namespace" get pods -l app.kubernetes.io/component=server \
+	consul_in consul-0 catalog nodes | awk 'NR > 1 { print $1, $3 }' | sort >"$scratch/nodes" || return
+	kube get pods -l app.kubernetes.io/component=server \
 		-o jsonpath='{range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}' | sort | diff - "$scratch/nodes"
 }
 check 'the catalog has the servers that run now' until_true 90 in_catalog
 
-the_rest_is_long 'a restore with --via exec'
 check 'the key is changed' consul_in consul-0 kv put greeting later
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --via exec
 expect 'restore --via exec' 0 '^keys +1 +1$' '^snapshot restored: ' '^HEALTHY'

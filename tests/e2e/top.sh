@@ -9,14 +9,14 @@ the_rest_is_long 'top with 60 MB of data'
 source tests/e2e/applications/lib.sh
 
 leases='vault/sys/expire/id/auth/approle/login/\*'
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" "${target[@]}"; }
 load() { CONSUL_HTTP_TOKEN=$token tests/e2e/forwarded "$namespace" "$1" tests/e2e/top/load.py {} "$2"; } # POD LEASES
 term_of() { consul_in "$1" info | awk '$1 == "term" { print $3 }'; }
+stays() { local now && now=$("${@:2}") && [ "$now" = "$1" ]; } # BEFORE COMMAND…
 memory_kib() { in_pod "$1" awk '$1 == "RssAnon:" { print $2 }' /proc/1/status; }
 snapshots_of() { in_pod "$1" ls /consul/data/raft/snapshots; }
-json_has() { jq -e "$1" <<<"$out"; }
-no_temporary_pods() { [ -z "$(kube get jobs,pods -l app.kubernetes.io/component=snapshot -o name)" ]; }
+json_has() { [ "$code" = 0 ] && [ -n "$out" ] && jq -e "$1" <<<"$out"; }
+no_temporary_pods() { prints_nothing kube get jobs,pods -l app.kubernetes.io/component=snapshot -o name; }
 
 # Runs the plugin on a terminal of 80 columns, and keeps what remains on the screen in $out.
 on_terminal() {
@@ -59,9 +59,9 @@ expect 'one command names the prefix, the check and the workload' 0 "^  $leases 
 check 'the output fits 80 columns and 25 lines' test "$(wc -l <<<"$out")" -le 25 -a "$(wc -L <<<"$out")" -le 80
 after=$(memory_kib "$first")
 echo "# the leader's memory went from $memory to $after KiB"
-check 'there was no election' test "$(term_of "$first")" = "$term"
-check 'the leader took no snapshot' test "$(snapshots_of "$first")" = "$snapshots"
-check "the leader's memory grew by less than 10%" test $((after * 10)) -lt $((memory * 11))
+check 'there was no election' stays "${term:-unknown}" term_of "$first"
+check 'the leader took no snapshot' stays "$snapshots" snapshots_of "$first"
+check "the leader's memory grew by less than 10%" test "$after" -gt 0 -a $((after * 10)) -lt $((memory * 11))
 
 # The manual shows this screen. `make screens` sets RENEW_SCREENS=1, which writes the screen instead of comparing it.
 screen() { # PAGE COMMAND
@@ -107,6 +107,7 @@ check 'a large key is added' consul_in consul-0 kv put app/big/blob "$(printf '%
 ours snapshot save "$scratch/new.snap"
 plugin top "$scratch/old.snap" "$scratch/new.snap"
 expect 'two files show what grew' 0 '^  app/big/blob +\+1 +\+59Ki' '^keys +-2,999 '
+kube delete deployment web --wait=false >/dev/null
 
 # --------------------------------------------------------------------------------------- no server can start
 
@@ -132,11 +133,10 @@ sed 's/^/#   /' "$scratch/check"
 check 'the server stops again' stop_server
 plugin top -n "$namespace"
 expect 'a StatefulSet that is scaled to zero is analyzed' 0 "^  $leases +2,000 " '^consul-0 .* down '
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 namespace=$main
 read_token
-kube delete deployment web --wait=false >/dev/null
 kube set resources statefulset consul -c consul --requests memory=24Mi --limits memory=24Mi >/dev/null
 delete_pods consul-0 consul-1 consul-2
 for pod in consul-0 consul-1 consul-2; do

@@ -69,20 +69,20 @@ until_true 300 put_in_bucket notes.txt || exit 1
 
 # The Secret "backup" in $namespace.
 write_secret() { # KEY [OPTION of kubectl…]
-	kubectl -n "$namespace" create secret generic backup --from-file=rclone.conf=<(rclone_conf "s3.$store.svc" "$1" && echo "${more_settings:-}") \
-		"${@:2}" --dry-run=client -o yaml | kubectl -n "$namespace" replace --force -f - >/dev/null
+	kube create secret generic backup --from-file=rclone.conf=<(rclone_conf "s3.$store.svc" "$1" && echo "${more_settings:-}") \
+		"${@:2}" --dry-run=client -o yaml | kube replace --force -f - >/dev/null
 }
 
 # A job of the schedule at once, which is tried only once. FILTER, of jq, changes it.
 start_job() { # NAME [FILTER]
-	kubectl -n "$namespace" create job "$1" --from "cronjob/${servers:-consul}-snapshot" --dry-run=client -o json |
-		jq ".spec.backoffLimit = 0 | ${2:-.}" | kubectl -n "$namespace" create -f - >/dev/null
+	kube create job "$1" --from "cronjob/${servers:-consul}-snapshot" --dry-run=client -o json |
+		jq ".spec.backoffLimit = 0 | ${2:-.}" | kube create -f - >/dev/null
 }
-end_of() { kubectl -n "$namespace" get job "$1" -o json | jq -er '.status.conditions[]?.type | select(. == "Complete" or . == "Failed")'; }
-job_log() { kubectl -n "$namespace" logs --all-containers --ignore-errors --tail -1 -l "job-name=$1"; }
+end_of() { kube get job "$1" -o json | jq -er '.status.conditions[]?.type | select(. == "Complete" or . == "Failed")'; }
+job_log() { kube logs --all-containers --ignore-errors --tail -1 -l "job-name=$1"; }
 job_ends() { # Complete|Failed NAME [FILTER]
 	start_job "${@:2}" && until_true 600 end_of "$2" && job_log "$2"
 	[ "$(end_of "$2")" = "$1" ]
 }
 
-no_temporary_pods() { ! kubectl -n "$namespace" get jobs,pods -o name | grep -- -snapshot-tmp-; }
+no_temporary_pods() { local names && names=$(kube get jobs,pods -o name) && ! grep -- -snapshot-tmp- <<<"$names"; }
