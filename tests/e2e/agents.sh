@@ -7,13 +7,11 @@ the_rest_is_long 'restarts of client agents, and their host port'
 # shellcheck source=tests/e2e/applications/lib.sh
 source tests/e2e/applications/lib.sh
 
-kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" "${target[@]}"; }
-fails() { ! "$@"; }
 agents() { kube get pods -l app.kubernetes.io/name=consul-agent "$@"; }
 agent_on() { agents --field-selector "spec.nodeName=$1" -o 'jsonpath={.items[*].metadata.name}'; } # NODE
 agent_names() { agents -o name | sort; }
-kept_since() { comm -12 <(echo "$1") <(agent_names) | wc -l; } # NAMES
+kept_since() { local now; now=$(agent_names) && comm -12 <(echo "$1") <(echo "$now") | wc -l; } # NAMES
 patch_agents() { kube patch daemonset consul-agent -p "$1" >/dev/null; }
 is_healthy() { consul_in consul-0 watch -type service -service "$1" -passingonly true | grep "\"Service\": \"$1\""; }
 holds_lock() { consul_in consul-0 kv get -detailed web/leader/.lock | grep -E '^Session +[0-9a-f]'; }
@@ -84,15 +82,15 @@ out=$(<"$scratch/out") err=$(<"$scratch/err")
 expect 'the plan announces the loss, and the run waits for the service' 130 'web: lost until registered again' \
 	"no healthy instance of the service web on $web_node" "to resume: .*restart $web_node $other_node --agents "
 names=$(agent_names)
-resume --timeout 1m
+resume --timeout 30s
 expect 'the resumed run still waits for the service, and then stops' 124 'an earlier run of this command stopped' \
-	'If it registers its service only at startup, restart it'
+	'only at startup, restart it'
 check 'the application restarts, as the hint advises' app_restart web
 check 'its service is back' until_true 300 is_healthy web
 resume
 expect 'the next run has nothing to do' 0 'nothing to do'
 check 'no agent has restarted twice' test "$(kept_since "$names")" = "$count"
-check 'no annotation remains' fails grep awaited-services <(kube get daemonset consul-agent -o 'jsonpath={.metadata.annotations}')
+check 'no annotation remains' lacks awaited-services kube get daemonset consul-agent -o 'jsonpath={.metadata.annotations}'
 
 # ------------------------------------------------------------------------------------------------- host port
 
@@ -109,4 +107,4 @@ check 'a pod writes through HOST_IP:8500' until_true 300 writes_at_host_ip
 ours client agent
 check 'printing the manifest again changes nothing' kubectl diff -f "$scratch/out"
 check 'the host port is closed' agents_start --host-port=false
-check 'the pod cannot write through HOST_IP:8500 any more' fails writes_at_host_ip
+check 'the pod cannot write through HOST_IP:8500 any more' fails_with 'Failed writing data' writes_at_host_ip

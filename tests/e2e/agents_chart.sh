@@ -31,29 +31,32 @@ spec:
         - /bin/sh
         - -ec
         - >-
-          exec consul agent -node="\${NODE}" -advertise="\${HOST_IP}" -bind=0.0.0.0 -serf-lan-port=18301
+          exec consul agent -node="\${NODE}" -advertise="\${HOST_IP}" -bind=0.0.0.0 -serf-lan-port=16301
           -data-dir=/consul/data -config-dir=/gossip -retry-join=consul.$namespace.svc:8301
           -hcl='leave_on_terminate = true' -hcl='service { name = "node-exporter" }'
         env:
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
         ports:
-        - {name: serflan-tcp, containerPort: 18301, hostPort: 18301}
-        - {name: serflan-udp, containerPort: 18301, hostPort: 18301, protocol: UDP}
+        - {name: serflan-tcp, containerPort: 16301, hostPort: 16301}
+        - {name: serflan-udp, containerPort: 16301, hostPort: 16301, protocol: UDP}
         readinessProbe: {exec: {command: [consul, catalog, nodes]}, periodSeconds: 3, timeoutSeconds: 10}
         volumeMounts:
         - {name: data, mountPath: /consul/data}
         - {name: gossip, mountPath: /gossip}
 END
 pods() { kubectl -n "$mesh" get pods -o name | sort; }
-all_are_registered() { [ "$(consul_in consul-0 catalog nodes -service node-exporter | tail -n +2 | wc -l)" = "$(pods | wc -l)" ]; }
+all_are_registered() {
+	local nodes
+	nodes=$(consul_in consul-0 catalog nodes -service node-exporter | tail -n +2 | wc -l) && [ "$nodes" = "$(pods | wc -l)" ]
+}
 check 'the agents start' kubectl -n "$mesh" rollout status daemonset mesh-consul-client --timeout 10m
 check 'and register their service' until_true 300 all_are_registered
 
 before=$(pods)
 plugin restart --agents --yes -n "$namespace"
 expect 'the agents restart' 0 'has the service node-exporter' "^$(wc -l <<<"$before") client agents? restarted"
-check 'every agent has a new pod' test -z "$(comm -12 <(echo "$before") <(pods))"
+check 'every agent has a new pod' lacks "^(${before//$'\n'/|})$" pods
 check 'the services are back as soon as the command ends' all_are_registered
 
 # Without the chart's labels, only the command shows that a pod runs an agent.

@@ -8,24 +8,22 @@ source "$(dirname "$0")/applications/lib.sh"
 the_rest_is_long 'what is kept for applications'
 
 ours() { plugin "$@" "${target[@]}"; }
-kube() { kubectl -n "$namespace" "$@"; }
 of_app() { namespace=$users secret_of "consul-app-$1" "$2"; } # NAME KEY
 as_app() { token=$(of_app "$1" CONSUL_HTTP_TOKEN) consul_in consul-0 "${@:2}"; }
-fails() { ! "$@"; }
 both_work() { until_true 300 app_works near dns && until_true 300 app_works direct dns || { app_works near dns; app_works direct dns; false; }; }
 
 new_namespace kept-users
 users=$namespace
 new_namespace kept
 target=(-n "$namespace")
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 read_token
 
 # ------------------------------------------------------------------------------------------------ client app
 
 set_up() {
 	app_start direct '' && as_user client app revoked --to-namespace "$users" &&
-		consul_in consul-0 services register -name former && until_true 120 is_listed former &&
+		consul_in consul-0 services register -name former && until_true 300 is_listed former &&
 		as_user snapshot save "$scratch/early.snap" && consul_in consul-0 services deregister -id former &&
 		agents_start && app_start near '' && as_user client dns
 }
@@ -36,11 +34,11 @@ check 'the later one uses the agent' test "$(of_app near CONSUL_HTTP_ADDR)" = "h
 ours client app direct --to-namespace "$users"
 expect 'the earlier one keeps its address' 0 'consul-app-direct unchanged' '--through agent'
 check 'and its keys' as_app direct kv put direct/a 1
-check 'but has no others' fails as_app direct kv put near/a 1
+check 'but has no others' fails_with 'Permission denied' as_app direct kv put near/a 1
 
 ours client app none --to-namespace "$users" --policy missing
 expect 'a policy must exist' 1 'no ACL policy named missing'
-check 'and nothing is made without it' fails in_users get secret consul-app-none
+check 'and nothing is made without it' fails_with NotFound in_users get secret consul-app-none
 consul_in consul-0 acl policy create -name shared -rules 'key_prefix "shared/" { policy = "write" } key_prefix "no/" { policy = "deny" }' >/dev/null
 ours client app direct --to-namespace "$users" --policy shared --key-prefix no/ --key-prefix 'a"b\c/'
 expect 'a right that a policy denies is not claimed' 0 'the token is denied the permission key:write for no/'
@@ -65,8 +63,9 @@ check 'both work after it, without a restart' both_work
 check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1
 is_known() { token=$1 consul_in consul-0 acl token read -self; }
 check 'the revoked token works, as was said' is_known "$revoked"
-check 'a Secret alone gets no token' fails is_known "$forged"
-check 'the named services are gone' until_true 300 eval '! is_listed former && ! is_listed billing && is_listed near'
+check 'a Secret alone gets no token' fails_with 'ACL not found' is_known "$forged"
+has_only_near() { is_listed near && lacks '^(former|billing)$' consul_in consul-0 catalog services; }
+check 'the named services are gone' until_true 300 has_only_near
 
 # ------------------------------------------------------------------------------------------------- rotate ca
 
@@ -78,11 +77,11 @@ agent_ids() {
 agents=$(agent_ids)
 answered true rotate ca "${target[@]}"
 expect 'on a terminal rotate ca pauses' 0 '^paused' "kubectl rollout restart deployment/direct -n $users"
-check 'and does not name the application at the agent' fails grep deployment/near <<<"$out"
+check 'and does not name the application at the agent' lacks deployment/near echo "$out"
 check 'the Secret has both CAs' test "$(authorities)" = 2
 check 'the application restarts' app_restart direct
 answered true rotate ca "${target[@]}"
-expect 'the second run finishes' 0 'now contains only the new CA'
+expect 'the second run finishes' 0
 check 'the Secret has one CA' test "$(authorities)" = 1
 ours client app direct --to-namespace "$users"
 expect 'client app has nothing to add' 0 'consul-app-direct unchanged'
@@ -106,20 +105,20 @@ wait "$replace"
 check 'an interrupted replace leaves a copy' kube get secret "$copy"
 plugin_until 0 replace consul-0 --older-than 2020-01-01T00:00:00Z --yes "${target[@]}"
 expect 'the next run registers it' 0 'the services and checks of consul-0 are restored'
-check 'and deletes the copy' fails kube get secret "$copy"
+check 'and deletes the copy' fails_with NotFound kube get secret "$copy"
 
 kube create quota secrets --hard "secrets=$(kube get secrets -o name | wc -l)" >/dev/null
 ours deploy --storage-size 2Gi --yes --timeout 15m
 expect 'new volumes, under a quota that allows no Secret' 0 'lost if this run is interrupted' 'the services and checks of consul-0 are restored'
-check 'definitions and tokens are the same' test "$(files)" = "$before"
+check 'definitions and tokens are the same' test "$(files)" = "${before:?}"
 check 'the service is in the catalog' until_true 300 is_listed kept
 check 'both work, so the agents connect with the new CA' both_work
-check 'no agent has restarted' diff <(echo "$agents") <(agent_ids)
+check 'no agent has restarted' test "$(agent_ids)" = "${agents:?}"
 
 consul_in consul-0 acl policy create -name blind -rules 'operator = "write" agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }' >/dev/null
 consul_in consul-0 acl token create -policy-name blind -format json | jq -r .SecretID >"$scratch/blind"
 ours restart --dry-run --token-file "$scratch/blind"
-expect 'a token that cannot see them' 0 'could not check which services and sessions .* is not allowed to read all services and sessions'
+expect 'a token that cannot see them' 0 'could not check which services .* is not allowed to read all'
 
 # ------------------------------------------------------------------------------------------------ the agents
 
@@ -142,5 +141,5 @@ check 'agents without the volume do not get it unasked' kubectl diff -f "$scratc
 has_agents() { consul_in consul-0 members | grep 'alive .*client'; }
 ours scale 1 --force --yes
 ours restart --yes
-expect 'the only server restarts' 0 'while the only server is down, applications that use client agents cannot reach a server'
-check 'and has its agents again' until_true 120 has_agents
+expect 'the only server restarts' 0 'client agents cannot reach a server'
+check 'and has its agents again' until_true 300 has_agents

@@ -7,7 +7,6 @@ source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'what dead pods have left'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses"; exit 0; }
 
-kube() { kubectl -n "$namespace" "$@"; }
 field() { kube get pod "$1" -o "jsonpath={$2}"; }
 at() { curl -fsS --noproxy '*' -H @<(echo "X-Consul-Token: $token") "http://$(field "$1" .status.podIP):8500/v1/$2" "${@:3}"; } # POD PATH
 put() { at "${2:-consul-0}" "$1" -X PUT -d @- -o /dev/null; } # PATH [POD]
@@ -107,13 +106,13 @@ left_are() { diff <(entries keep-) - <<<"$kept" && diff <(entries gone-) - <<<"$
 has_failed() { [ "$(members_that_are failed)" = gone-agent ]; }
 
 new_namespace catalog
-deploy_ours --acls --no-tls --replicas 1 >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls --no-tls --replicas 1
 read_token
 jwt=$(kube create token default)
 set_up >"$scratch/set-up" 2>&1 # not in a condition, where set -e does not count
 [ "${PIPESTATUS[0]}" = 0 ] || { tail "$scratch/set-up"; exit 1; }
 check 'an agent has failed' until_true 300 has_failed
-kept=$(entries keep-) gone=$(entries gone-)
+kept=$(entries keep-) && gone=$(entries gone-) || exit 1
 
 plugin health -n "$namespace" --deep
 expect 'health --deep warns' 0 'CON603 lookups still return 5 of 5 dead' 'reap --services'
@@ -159,9 +158,10 @@ kill "${proxies[@]}"
 reaps_rest() { reap --services --agents --tokens --pod-cidr 10.244.0.0/16 --dead orders --dead keep-external \
 	--dead keep-ingress-host --yes -o json -v 9 && left_are ''; }
 check 'the rest goes on the word of the user' eval 'until_true 1200 reaps_rest || { show_last; left_are; }'
-check 'no agent has any that could come back' eval '! { at consul-0 agent/services; at keep-agent agent/services; } | grep gone-'
-check 'gossip has forgotten the agent' eval '! consul_in consul-0 members | grep gone-'
-check 'no secret of a token was printed' eval '! grep -Ff "$scratch/secrets" "$scratch/said"'
+agent_services() { at consul-0 agent/services && at keep-agent agent/services; }
+check 'no agent has any that could come back' lacks gone- agent_services
+check 'gossip has forgotten the agent' lacks gone- consul_in consul-0 members
+check 'no secret of a token was printed' lacks "$(paste -sd '|' "$scratch/secrets")" cat "$scratch/said"
 plugin client dns -n "$namespace"
 check 'DNS has the living addresses' diff <(in_pod consul-0 nslookup -type=a orders.service.consul 127.0.0.1:8600 | sed -n 's/^Address: //p' | sort) \
 	<(printf '%s\n' "$(field keep-live .status.podIP)" 203.0.113.6 | sort)
@@ -169,6 +169,7 @@ plugin health -n "$namespace" -o openmetrics
 expect 'the metrics count none' 0 'consul_service_instances.*state="dead"\} 0' 'consul_service_instances.*state="alive"\} 5'
 plugin snapshot restore -n "$namespace" "$scratch/before.snap" --yes
 reap --services --dead gone-at-agent --yes
-check 'after a restore, what only the catalog has goes, too' eval '[[ $code = 0 && $(entries gone-) != *gone-at-agent* ]]'
+expect 'reap works after a restore' 0
+check 'what only the catalog has goes, too' lacks gone-at-agent entries ''
 # The kubelet does not shorten a grace period that has begun.
 in_pod keep-stopping touch /tmp/end

@@ -3,10 +3,8 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-kube() { kubectl -n "$namespace" "$@"; }
 client() { plugin client "$@" -n "$namespace"; }
 edit() { kube patch secret consul-app-web -p "{\"stringData\": {\"$1\": \"$2\"}}" >/dev/null; } # KEY VALUE
-is_closed() { ! token='' consul_in consul-0 kv put anybody yes; }
 
 the_rest_is_long 'what a user has edited of a client'
 new_namespace client-edits
@@ -20,7 +18,7 @@ for kind in dns prometheus; do
 	client "$kind"
 	expect "$kind: a policy with other rules is not used" 4 'with different rules'
 done
-check 'keys stay closed' is_closed
+check 'keys stay closed' fails_with 'Permission denied' in_pod consul-0 consul kv put anybody yes
 consul_in consul-0 acl policy delete -name kubectl-consul-dns >/dev/null
 client dns
 expect 'without that policy it works' 0 'added to the anonymous token'

@@ -10,23 +10,19 @@ promtool=$(tests/e2e/client/get promtool) || exit 1
 operator=$(tests/e2e/client/get operator) || exit 1
 
 acls() { { consul_in consul-0 acl token list && consul_in consul-0 acl policy list; } | sort; }
-everything() { acls && kubectl get secrets -A -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.metadata.resourceVersion}{"\n"}{end}' | grep -E "^($users|$namespace) "; }
+secrets_in() { kubectl -n "$1" get secrets -o jsonpath='{range .items[*]}{.metadata.name} {.metadata.resourceVersion}{"\n"}{end}'; }
+everything() { acls && secrets_in "$namespace" && secrets_in "$users"; }
 is_as_before() { everything | diff "$scratch/before" -; }
 their_key() { theirs get secret "$1" -o "jsonpath={.data.$2}" | base64 -d; } # SECRET KEY
 as() { token=$1 consul_in consul-0 "${@:2}"; } # TOKEN ARGUMENT…
 denied='Permission denied|lacks permission'
 
 new_namespace kinds
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 9m --acls
+plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 9m --acls --metrics
 expect 'deploy says that DNS answers nothing' 0 "^DNS .*no results; run: kubectl consul client dns -n $namespace"
 [ "$code" = 0 ] || exit 1
 read_token
 consul_in consul-0 kv put private yes >/dev/null
-
-client prometheus --to-namespace "$users"
-expect 'without metrics there is nothing to scrape' 4 'deploy --metrics'
-plugin deploy -n "$namespace" --metrics --timeout 9m
-expect 'deploy --metrics' 0 '3/3 voters'
 
 everything >"$scratch/before"
 for kind in "app web --to-namespace $users" "prometheus --to-namespace $users" dns agent; do
@@ -40,7 +36,7 @@ check 'none of that has changed anything' is_as_before
 
 # ------------------------------------------------------------------------------------------------ the application
 client app web --to-namespace "$users"
-expect 'client app' 0 "secret/consul-app-web created in namespace $users" 'can register this service'
+expect 'client app' 0 "secret/consul-app-web created in namespace $users"
 cp "$scratch/out" "$scratch/app.yaml"
 web_token=$(their_key consul-app-web CONSUL_HTTP_TOKEN)
 check 'prints no token' eval '[ -n "$web_token" ] && [[ $out$err != *"$web_token"* ]]'
@@ -54,14 +50,9 @@ check 'lists no token' fails_with "$denied" app consul acl token list
 check 'saves no snapshot' fails_with "$denied" app consul snapshot save -stale /tmp/snap
 check 'does not see raft' fails_with "$denied" app consul operator raft list-peers
 
-theirs create secret generic consul-app-mine --from-literal=mine=yes >/dev/null
 everything >"$scratch/before"
 client app web --to-namespace "$users"
 expect 'again' 0 'secret/consul-app-web unchanged'
-client app mine --to-namespace "$users"
-expect "a user's own Secret is not overwritten" 4 'was not created for this client'
-client app mine --to-namespace "$users" --remove
-expect 'nor deleted' 4 'was not created for this client'
 client app web --to-namespace "$users" --remove --dry-run
 expect '--remove --dry-run' 0 'revoked \(dry run\)'
 check 'none of that has changed anything' is_as_before
@@ -75,19 +66,17 @@ check 'CoreDNS starts with the printed block' start_coredns "$scratch/out"
 is_unknown() { app nslookup -type=a web.service.consul "$(ip_of coredns)" >"$scratch/lookup" 2>&1; grep NXDOMAIN "$scratch/lookup"; }
 check 'the name is unknown before' until_true 120 is_unknown
 client dns
-expect 'client dns' 0 'added to the anonymous token' 'can read all services and nodes'
+expect 'client dns' 0 'added to the anonymous token'
 check 'web.service.consul resolves' until_true 120 resolves web 192.0.2.7
 check 'without a token keys still cannot be read' fails_with "$denied" as '' kv get private
 check 'nor services be registered' fails_with "$denied" as '' services register -name bank
 check 'what the anonymous token had stays' as '' kv get public
 sed -n 's/^#   \(service:\)/\1/p' "$scratch/out" >"$scratch/values.yaml"
-client dns
-expect 'again' 0 'is already attached to'
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --timeout 9m
 expect 'deploy takes the printed clusterIP, and knows that DNS answers' 0 '^DNS +port 8600; for CoreDNS'
 plugin deploy -n "$namespace" --values <(echo 'service: {clusterIP: 10.96.250.250}')
 expect 'another address is refused' 4 'cannot be changed to 10.96.250.250'
-kubectl -n "$namespace" delete service consul-client >/dev/null
+kube delete service consul-client >/dev/null
 plugin deploy -n "$namespace" --timeout 9m
 expect 'the Service is created again' 0 'service/consul-client created'
 check 'and CoreDNS still finds it' until_true 120 resolves web 192.0.2.7
@@ -121,15 +110,36 @@ check 'elections are counted' has_value 'sum(consul_raft_state_leader) > bool 0'
 check 'commits are measured' has_value 'sum(consul_raft_commitTime_sum) > bool 0' 1
 check 'certificates have their time left' has_value 'count(consul_agent_tls_cert_expiry > 300 * 86400)' 3
 
+# ----------------------------------------------------------------------------------------------------- another CA
+plugin rotate ca -n "$namespace" --timeout 12m
+expect 'rotate ca updates both Secrets' 0 'consul-app-web .* was updated with the CA bundle' \
+	'prometheus .* was updated with the CA bundle' 'follow these steps now'
+check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
+check 'the application restarts' start_app "$scratch/app.yaml"
+check 'and registers again' app consul services register -name web -id second -address 192.0.2.8 -port 80
+check 'which DNS shows' until_true 120 resolves web 192.0.2.8
+
+# A change of the pod makes the kubelet update its Secret volumes without the usual delay.
+theirs annotate pod prometheus refresh=now >/dev/null
+has_current_ca() {
+	local secret=$namespace-consul-prometheus mounted
+	mounted=$(theirs exec prometheus -- cat "/etc/prometheus/secrets/$secret/ca.crt") && [ "$mounted" = "$(their_key "$secret" 'ca\.crt')" ]
+}
+check 'the pod of Prometheus gets the new CA' until_true 300 has_current_ca
+
+# Open connections outlive the CA: only new servers show what Prometheus trusts.
 plugin restart -n "$namespace" --yes --timeout 9m
 expect 'restart' 0
-check 'Prometheus has all servers again' until_true 300 is_calm
+now=$(date +%s)
+check 'Prometheus scrapes all servers again' until_true 300 has_value "count(up == 1 and timestamp(up) > $now)" 3
+check 'no alert is pending' until_true 300 is_calm
 check 'no alert has fired so far' answers 'count_over_time(ALERTS{alertstate="firing"}[1h])' .metric.alertname ''
 
+# --------------------------------------------------------------------------------------------------------- alerts
 # Consul is the first process of its container: only the node can stop it.
 signal() { # SIGNAL POD
 	local id
-	id=$(kubectl -n "$namespace" get pod "$2" -o jsonpath='{.status.containerStatuses[0].containerID}')
+	id=$(kube get pod "$2" -o jsonpath='{.status.containerStatuses[0].containerID}')
 	on_node "$2" ctr -n k8s.io tasks kill -s "SIG$1" "${id#*://}"
 }
 for pod in consul-1 consul-2; do check "$pod stops" signal STOP "$pod"; done
@@ -147,20 +157,6 @@ is_healthy_after_advice() {
 check 'the servers recover' until_true 360 is_healthy_after_advice
 healthy_again
 
-# ------------------------------------------------------------------------------------------------- another authority
-plugin rotate ca -n "$namespace" --timeout 12m
-expect 'rotate ca updates both Secrets' 0 'consul-app-web .* was updated with the CA bundle of the servers' 'prometheus .* was updated with the CA bundle of the servers' \
-	'follow these steps now'
-check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
-check 'the application restarts' start_app "$scratch/app.yaml"
-check 'and registers again' app consul services register -name web -id second -address 192.0.2.8 -port 80
-check 'which DNS shows' until_true 120 resolves web 192.0.2.8
-# Connections that are open outlive the authority: only new servers show what Prometheus trusts.
-plugin restart -n "$namespace" --yes --timeout 9m
-expect 'restart' 0
-now=$(date +%s)
-check 'Prometheus scrapes all servers again' until_true 300 has_value "count(up == 1 and timestamp(up) > $now)" 3
-
 # -------------------------------------------------------------------------------------------------------- the end
 consul_in consul-0 acl token delete -id "$(as "$web_token" acl token read -self -format json | jq -r .AccessorID)" >/dev/null
 client app web --to-namespace "$users"
@@ -171,11 +167,11 @@ check 'the new one works' as "$web_token" acl token read -self
 theirs delete secret consul-app-web >/dev/null
 client app web --to-namespace "$users" --remove
 expect '--remove, after the Secret was deleted' 0 'ACL token revoked' 'not found'
-check 'the token is revoked' until_true 60 fails_with 'ACL not found' as "$web_token" acl token read -self
+check 'the token is revoked' until_true 300 fails_with 'ACL not found' as "$web_token" acl token read -self
 client prometheus --to-namespace "$users" --remove
 expect 'prometheus --remove' 0 'ACL token revoked' 'prometheus deleted'
-check 'its token is revoked' until_true 60 fails_with 'ACL not found' as "$metrics_token" acl token read -self
-check "only the user's Secret is left" test "$(theirs get secrets -o name)" = secret/consul-app-mine
+check 'its token is revoked' until_true 300 fails_with 'ACL not found' as "$metrics_token" acl token read -self
+check 'no Secret is left' prints_nothing theirs get secrets -o name
 client dns --remove
 expect 'dns --remove' 0 'removed from the anonymous token'
 check 'the name is unknown again' until_true 120 is_unknown

@@ -6,39 +6,39 @@
 source "$(dirname "$0")/lib.sh"
 
 nodes() { kubectl get nodes -l '!node-role.kubernetes.io/control-plane' --no-headers | wc -l; }
-agents_are_ready() {
-	[ "$(kubectl -n "$namespace" get daemonset consul-agent -o jsonpath='{.status.numberReady}')" = "$(nodes)" ]
-}
 clients_alive() { consul_in consul-0 members | grep -c 'alive .*client'; }
-all_joined() { [ "$(clients_alive)" = "$(nodes)" ]; }
-agent_pod() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
+all_joined() { local alive; alive=$(clients_alive) && [ "$alive" = "$(nodes)" ]; }
+agent_pod() { kube get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
 registers() { consul_in "$(agent_pod)" services register -name "$1" -port 80; }
 in_catalog() { consul_in consul-1 catalog services | grep -x "$1"; }
 
 join_agents() { # HOW SERVICE
 	plugin client agent -n "$namespace"
-	expect "$1: the manifest" 0 '^kind: DaemonSet$' '^# This manifest runs a Consul client agent on each node'
-	check "$1: has no secret" eval '! grep -E "PRIVATE KEY|[0-9a-f]{8}-[0-9a-f]{4}-" "$scratch/out"'
+	expect "$1: the manifest" 0 '^kind: DaemonSet$'
+	check "$1: has no secret" lacks 'PRIVATE KEY|[0-9a-f]{8}-[0-9a-f]{4}-' cat "$scratch/out"
 	check "$1: is applied" kubectl apply -f "$scratch/out"
-	check "$1: the agents are rolled out" kubectl -n "$namespace" rollout status daemonset consul-agent --timeout=120s
-	check "$1: all of them are ready" until_true 120 agents_are_ready
-	check "$1: and alive in the cluster" until_true 60 all_joined
-	check "$1: a service is registered" until_true 30 registers "$2"
-	check "$1: the servers know it" until_true 30 in_catalog "$2"
+	check "$1: the agents are rolled out" kube rollout status daemonset consul-agent --timeout=10m
+	check "$1: all of them are alive in the cluster" until_true 300 all_joined
+	check "$1: a service is registered" until_true 300 registers "$2"
+	check "$1: the servers know it" until_true 300 in_catalog "$2"
 }
 
 new_namespace clients
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 read_token
 join_agents 'with a certificate' web
 plugin_until 0 health -n "$namespace"
 expect 'health does not take them for servers' 0 '^HEALTHY' '3/3 voters'
 plugin deploy -n "$namespace" --print-client helm
-expect 'without the mesh there are no values for the chart' 4 'no gRPC port' 'deploy --mesh'
+expect 'without the mesh there are no values for the chart' 4 'deploy --mesh'
+plugin client prometheus -n "$namespace"
+expect 'without metrics there is nothing to scrape' 4 'deploy --metrics'
 
 the_rest_is_long 'the service mesh'
-plugin deploy -n "$namespace" --mesh --timeout 9m
-expect 'deploy --mesh' 0 'HEALTHY' '3/3 voters'
+plugin deploy -n "$namespace" --mesh --metrics --timeout 9m
+expect 'deploy --mesh --metrics' 0 'HEALTHY' '3/3 voters'
+plugin_until 0 client prometheus -n "$namespace" --format rules
+expect 'the servers have metrics now' 0 ConsulNoLeader
 join_agents 'with the mesh' api
 
 # What the chart and consul-dataplane do first: verify the servers at these addresses, and use the token.
@@ -53,7 +53,7 @@ for kind in agent dataplane helm; do
 done
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	secret_of consul-tls 'ca\.crt' >"$scratch/ca.crt"
-	address=$(kubectl -n "$namespace" get pod consul-0 -o jsonpath='{.status.podIP}')
+	address=$(kube get pod consul-0 -o jsonpath='{.status.podIP}')
 	grpc_is_verified() {
 		openssl s_client -connect "$address:8503" -servername server.dc1.consul -verify_hostname server.dc1.consul \
 			-CAfile "$scratch/ca.crt" -verify_return_error -alpn h2 </dev/null

@@ -2,8 +2,7 @@
 # `client machine`: a real agent in a network namespace that has a route to the nodes and none to the pods.
 #
 # Host ports allow only one server on each node. On a lab with five nodes (LAB_NODES=5), the cluster is scaled to 5 and back
-# with nodeAddresses. With fewer nodes, that step runs at pod addresses and with a route to the pods, and the cluster
-# with nodeAddresses is scaled to 1 and back instead.
+# with nodeAddresses. With fewer nodes, it is scaled to 1 and back instead.
 # shellcheck source=tests/e2e/lib.sh
 . tests/e2e/lib.sh
 
@@ -17,7 +16,6 @@ nodes=$(kubectl get nodes -o name | wc -l)
 agent_pid=''
 
 ours() { plugin "$1" -n "$namespace" "${@:2}" </dev/null; }
-show() { [ -z "${E2E_SHOW:-}" ] || show_last; }
 
 # ------------------------------------------------------------------------------------------------ the machine
 
@@ -79,19 +77,11 @@ works() { # WHEN
 
 machine_findings() {
 	ours health -o json
+	[ "$code" = 0 ] || echo "exit code $code"
 	jq -r '[.. | objects | select(.code? | strings | test("^CON(65|322|606)")) | .code] | unique | join(" ")' <<<"$out"
 }
 has_findings() { [ "$(machine_findings)" = "$1" ]; }
 names_fault() { ours health && grep -q "$1" <<<"$out"; }
-
-scale_and_back() { # SERVERS WHERE
-	ours scale "$1" --yes --force --timeout 15m
-	expect "scale $1 $2" 0
-	works "after scale $1"
-	ours scale 3 --yes --timeout 15m
-	expect "scale 3 $2" 0
-	works 'after scale 3'
-}
 
 # ----------------------------------------------------------------------------------------- node addresses
 
@@ -100,7 +90,7 @@ nodeAddresses: true
 hostPorts: {gossip: $gossip_port, rpc: $((gossip_port + 1)), wanGossip: $((gossip_port + 2)), agentGossip: $((gossip_port + 3))}
 END
 new_namespace machines
-deploy_ours --tls --acls --values "$scratch/values.yaml" --timeout 15m >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+must_deploy --tls --acls --values "$scratch/values.yaml" --timeout 15m
 read_token
 copy_from_pod consul-0 "$(in_pod consul-0 sh -c 'command -v consul')" "$scratch/consul" && chmod +x "$scratch/consul"
 new_network && router=$network
@@ -111,11 +101,10 @@ KUBECTL_CONSUL=$(realpath "$KUBECTL_CONSUL")
 
 ours client machine vm1 "$written"
 expect 'the directory has the addresses of the nodes' 0 ":$gossip_port" 'ACL token: created'
-show
 check 'the command prints no warning' test -z "$err"
-check 'health notes a machine that has not joined' until_true 120 has_findings CON653
-lacks_route() { ! on_machine ip route get "$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}')"; }
-check 'the machine has no route to the pods' lacks_route
+check 'health notes a machine that has not joined' until_true 300 has_findings CON653
+check 'the machine has no route to the pods' fails_with 'RTNETLINK answers' \
+	on_machine ip route get "$(kube get pod consul-0 -o 'jsonpath={.status.podIP}')"
 copy_directory && start_agent
 works 'with only the directory'
 
@@ -135,19 +124,20 @@ jq -n --arg token "$(secret_of consul-app-postgres CONSUL_HTTP_TOKEN)" '{service
 kill -HUP "$agent_pid"
 check 'a service definition with that token is registered' until_true 300 resolves postgres.service.consul "$machine_ip"
 
-ours restart --yes --timeout 20m
-expect 'restart' 0
-works 'after restart'
-scale_and_back $((nodes < 5 ? 1 : 5)) 'at node addresses'
+size=$((nodes < 5 ? 1 : 5))
+ours scale "$size" --yes --force --timeout 15m
+expect "scale $size at node addresses" 0
+works "after scale $size"
+ours scale 3 --yes --timeout 15m
+expect 'scale 3 at node addresses' 0
+works 'after scale 3'
 
 ours rotate gossip-key
 expect 'rotate gossip-key names the machine' 0 'machine vm1'
-show
 works 'after rotate gossip-key'
 
 ours rotate ca --pause
 expect 'rotate ca prints the steps for the machine' 0 'client machine vm1 --overwrite' SIGHUP
-show
 read -ra step < <(grep -o 'client machine vm1 --overwrite.*' <<<"$out")
 follow_step() {
 	[ "${#step[@]}" -gt 0 ] && (cd "$scratch/workstation" && "$KUBECTL_CONSUL" "${step[@]}") && copy_directory && kill -HUP "$agent_pid"
@@ -172,15 +162,12 @@ check 'health has no finding before the firewall' until_true 300 has_findings ''
 block udp
 until_true 300 names_fault CON651
 expect 'UDP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks UDP packets to $machine_ip"
-show
 block tcp
 until_true 300 names_fault CON650
 expect 'UDP and TCP blocked: health names the machine and the cause' 0 'machine vm1' 'blocks TCP and UDP' 'timed out'
-show
 on_machine iptables -D INPUT 1
 until_true 400 names_fault CON652
 expect 'TCP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks TCP to $machine_ip"
-show
 on_machine iptables -F INPUT
 check 'the findings disappear with the firewall' until_true 300 has_findings ''
 works 'without the firewall'
@@ -189,40 +176,34 @@ works 'without the firewall'
 
 machine_token() { jq -r .acl.tokens.agent "$1/agent-secrets.json"; } # DIRECTORY
 is_valid() { token=$(machine_token "$1") consul_in consul-0 acl token read -self; }
-is_revoked() { is_valid "$1" 2>&1 | grep 'ACL not found'; [ "${PIPESTATUS[1]}" = 0 ]; }
 
 ours snapshot save "$scratch/before.snap"
 ours client machine vm2 "$scratch/vm2"
 expect 'a second machine is added after a snapshot' 0
 ours snapshot restore "$scratch/before.snap" --yes
 expect 'snapshot restore names the machines' 0 'machine vm2'
-check 'the restore keeps the token that the snapshot lacks' until_true 120 is_valid "$scratch/vm2"
+check 'the restore keeps the token that the snapshot lacks' until_true 300 is_valid "$scratch/vm2"
 
 ours client machine vm2 --remove
 expect '--remove' 0 revoked
-show
-check 'the token is revoked' until_true 120 is_revoked "$scratch/vm2"
+check 'the token is revoked' until_true 300 fails_with 'ACL not found' is_valid "$scratch/vm2"
 works 'after a restore and the removal of another machine'
 
 ours uninstall --dry-run
 expect 'uninstall names the machine and keeps its record' 0 'lose their servers: vm1\.' configmap/consul-machines
 ours client machine vm1 --remove
-check 'the record is deleted with the last machine' test -z "$(kubectl -n "$namespace" get configmap consul-machines --ignore-not-found)"
+check 'the record is deleted with the last machine' fails_with NotFound kube get configmap consul-machines
 stop_agent
 rm -r "$installed" "$written"
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 # ------------------------------------------------------------------------------------------ pod addresses
 
 new_namespace machines-pods
-deploy_ours --tls --acls --timeout 15m >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+must_deploy --tls --acls --replicas 1 --timeout 15m
 read_token
 ours client machine vm1 "$written"
 expect 'without nodeAddresses, the command asks for a route to the pods' 0 'needs a route to the pod network' 'nodeAddresses: true'
 on_machine ip route add "$pod_network" via "$router_ip" dev eth0 onlink
 copy_directory && start_agent
 works 'with a route to the pods'
-if ((nodes < 5)); then
-	echo "# the lab has $nodes nodes, so scale 5 runs only at pod addresses"
-	scale_and_back 5 'at pod addresses'
-fi

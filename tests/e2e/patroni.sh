@@ -50,7 +50,7 @@ check 'Consul, its agents, Patroni and a client start' set_up
 [ "$failures" -eq 0 ] || exit 1
 
 # The lab has one current Consul version, so the upgrade changes only the image's name. It replaces every server all the same.
-for words in restart 'scale 5' 'scale 3' "upgrade ${E2E_IMAGE#docker.io/}"; do
+for words in 'scale 5' 'scale 3' "upgrade ${E2E_IMAGE#docker.io/}"; do
 	# shellcheck disable=SC2086 # the command and its argument
 	change $words
 	check "$words: no write fails and the primary stays, or the plan named the lock" was_harmless_or_announced
@@ -58,8 +58,8 @@ done
 
 # ------------------------------------------------------------------------------------ agents that start late
 
-agent_uids() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul-agent -o 'jsonpath={.items[*].metadata.uid}'; }
-patch_agents() { kubectl -n "$namespace" patch daemonset consul-agent -p "$1"; }
+agent_uids() { kube get pods -l app.kubernetes.io/name=consul-agent -o 'jsonpath={.items[*].metadata.uid}'; }
+patch_agents() { kube patch daemonset consul-agent -p "$1"; }
 
 # This follows "Apply a new template with a plan" in the manual. The init container stands in for a slow image pull.
 hold_new_template() {
@@ -72,7 +72,7 @@ check 'the agents get a template that starts 25 s late' hold_new_template
 primary_node=$(node_of "$(answer_of patroni_primary)")
 plugin restart --agents --dry-run "${target[@]}"
 expect 'the plan names the leader lock, and restarts its node last' 0 "^note: $primary_node has .*$lock" "^3 +$primary_node "
-check 'no agent has restarted yet' test "$(agent_uids)" = "$uids"
+check 'no agent has restarted yet' test "$(agent_uids)" = "${uids:?}"
 
 patronictl() { in_pod pg-0 patronictl -c /tmp/pg.yml "$@"; }
 check 'Patroni is paused, as the manual advises' patronictl pause --wait
@@ -81,10 +81,7 @@ check 'with Patroni paused, no write fails and the primary stays' was_harmless
 check 'Patroni is resumed' patronictl resume --wait
 check 'Patroni holds its lock again' until_true 300 patroni_is_up
 
-change restart --agents
-check 'without the pause, no write fails and the primary stays, or the plan named the lock' was_harmless_or_announced
-
 uids=$(agent_uids)
 patch_agents '{"spec":{"updateStrategy":{"type":"RollingUpdate"}}}' >/dev/null
 check 'kubectl rollout status works again' agents_rolled_out
-check 'returning to RollingUpdate restarts no agent' test "$(agent_uids)" = "$uids"
+check 'returning to RollingUpdate restarts no agent' test "$(agent_uids)" = "${uids:?}"

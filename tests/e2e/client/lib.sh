@@ -14,7 +14,6 @@ theirs() { kubectl -n "$users" "$@"; }
 ip_of() { theirs get pod "$1" -o jsonpath='{.status.podIP}'; }
 is_ready() { theirs wait --for=condition=Ready "pod/$1" --timeout=5m; }
 client() { plugin client "$@" -n "$namespace"; }
-fails_with() { ! "${@:2}" 2>&1 | tee "$scratch/failed" && grep -qE -- "$1" "$scratch/failed"; } # PATTERN COMMAND…
 
 start_app() { # FILE: with the part of a pod
 	theirs delete pod app --ignore-not-found --now &&
@@ -54,8 +53,8 @@ resolves() { app nslookup -type=a "$1.service.consul" "$(ip_of coredns)" | grep 
 
 start_prometheus() { # SCRAPE-CONFIG RULES
 	{ echo 'global: {evaluation_interval: 5s}' && echo 'rule_files: [rules.yml]' && cat "$1"; } >"$scratch/prometheus.yml"
-	kubectl -n "$namespace" create role prometheus --verb=list,watch --resource=pods &&
-		kubectl -n "$namespace" create rolebinding prometheus --role=prometheus --serviceaccount="$users:default" &&
+	kube create role prometheus --verb=list,watch --resource=pods &&
+		kube create rolebinding prometheus --role=prometheus --serviceaccount="$users:default" &&
 		theirs create configmap prometheus --from-file="$scratch/prometheus.yml" --from-file=rules.yml="$2" &&
 		start_program prometheus "$prometheus" '--config.file=/config/prometheus.yml, --storage.tsdb.path=/tmp/data' \
 			"$(sed -n 's|^# /etc/prometheus/secrets/||p' "$1")"
