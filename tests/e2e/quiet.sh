@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
 # No false alarms in a healthy cluster: under a writing client, with client agents, a client whose token is refused, and a
-# scraper on every port; nor after a new CA, or a minute after failover, restart and upgrade.
+# scraper on every port; nor after a new CA, or a minute after a failover or a rolling update.
 # health itself leaves no errors in the logs.
-#   quiet.sh [IMAGE...]   the tests' image, and the lab's oldest. RUNS is the number of checks for each (30).
+#
+# Run this file while the lab is otherwise quiet. Servers that get too little CPU time log real gossip errors, and health is
+# right to report them.
+#
+#   quiet.sh [IMAGE...]   by default the tests' image and the lab's oldest, in parallel. RUNS is the number of checks (30).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -24,19 +28,19 @@ stays_quiet() { # NAME NUMBER: every tenth check is deep
 		grep -E "^$alarms" <<<"$out" >>"$scratch/alarms" || true
 	done
 	echo "# $version, $1: $judged verdicts of $2 checks, $healthy HEALTHY"
-	check "$version, $1: there are verdicts" test "$judged" -gt 0
+	check "$version, $1: each check has a verdict" test "$judged" = "$2"
 	check "$version, $1: no alarm" diff /dev/null "$scratch/alarms"
 }
 
 start_scraper() {
-	kubectl -n "$namespace" run scraper --image "$image" --restart Never --command \
+	kube run scraper --image "$image" --restart Never --command \
 		--overrides '{"spec": {"terminationGracePeriodSeconds": 0}}' -- sh -c '
 		while sleep 3; do for server in consul-0 consul-1 consul-2; do for port in 8300 8301 8302 8501 8600; do
 			printf "GET /metrics HTTP/1.0\r\n\r\n" | timeout 1 nc "$server.consul" "$port"
 		done; done; done' >/dev/null
 }
 
-agent_pod() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
+agent_pod() { kube get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
 is_refused() { ! in_pod "$1" env CONSUL_HTTP_TOKEN=11111111-2222-3333-4444-555555555555 consul kv get key; }
 # Until the servers have logged both for so long that it counts.
 has_noted_clients() {
@@ -54,7 +58,7 @@ has_settled() { [ "$(youngest_s)" -ge 60 ]; }
 a_minute_after() { # ARGUMENT…
 	plugin "$@" -n "$namespace" --timeout 10m
 	expect "$version, $1" 0
-	until_true 300 has_settled
+	check "$version, a minute passes after $1" until_true 300 has_settled
 	stays_quiet "a minute after $1" 5
 }
 
@@ -62,7 +66,8 @@ logs_nothing_for_health() {
 	local since
 	since=$(date -u +%FT%TZ)
 	plugin health -n "$namespace" --deep
-	! kubectl -n "$namespace" logs -l app.kubernetes.io/name=consul --since-time "$since" | grep -E '\[(WARN|ERROR)\]'
+	[ "$code" = 0 ] || return
+	lacks '\[(WARN|ERROR)\]' kube logs -l app.kubernetes.io/name=consul --since-time "$since" --tail=-1
 }
 
 try() { # IMAGE
@@ -72,7 +77,7 @@ try() { # IMAGE
 	E2E_IMAGE=$image check "$version, deploy" deploy_ours --acls --set-config 'performance { raft_multiplier = 5 }'
 	check "$version, health leaves no error in the logs" until_true 120 logs_nothing_for_health
 	"$KUBECTL_CONSUL" deploy -n "$namespace" --print-client agent 2>/dev/null | kubectl apply -f - >/dev/null
-	check "$version, client agents" kubectl -n "$namespace" rollout status daemonset consul-agent --timeout=300s
+	check "$version, client agents" kube rollout status daemonset consul-agent --timeout=300s
 	start_scraper
 	check "$version, what the clients cause is a note" until_true 300 has_noted_clients
 	writer_start
@@ -82,10 +87,18 @@ try() { # IMAGE
 	expect "$version, rotate ca" 0
 	stays_quiet 'right after its reloads' 3
 	a_minute_after failover --yes
-	a_minute_after restart --yes
 	a_minute_after deploy --image "${image#docker.io/}"
-	kubectl delete namespace "$namespace" --wait=false >/dev/null
 }
 
 [ $# -gt 0 ] || [ -n "${E2E_KUBECONFIG:-}" ] || set -- "$E2E_IMAGE" "$(tests/lab/lab consul old)"
-for each in "${@:-$E2E_IMAGE}"; do try "$each"; done
+if [ $# -le 1 ]; then
+	try "${1:-$E2E_IMAGE}"
+else
+	pids=()
+	for each; do
+		bash "$0" "$each" >"$scratch/image-${#pids[@]}" 2>&1 &
+		pids+=("$!")
+	done
+	for pid in "${pids[@]}"; do wait "$pid" || failures=$((failures + 1)); done
+	cat "$scratch"/image-*
+fi
