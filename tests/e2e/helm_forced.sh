@@ -14,7 +14,7 @@ check 'a key is written' until_true 120 consul_in "$servers-0" kv put kept yes
 check 'dead servers keep their votes' until_true 120 consul_in "$servers-0" operator autopilot set-config -cleanup-dead-servers=false
 
 pods_with() { # IMAGE
-	kubectl -n "$namespace" get pods -l component=server -o json |
+	kube get pods -l component=server -o json |
 		jq -r --arg image "$1" '.items[] | select(.spec.containers[0].image == $image).metadata.name'
 }
 two_are_new() { mapfile -t newer < <(pods_with "$E2E_IMAGE") && [ ${#newer[@]} = 2 ]; }
@@ -23,7 +23,8 @@ check 'Helm holds back the new image' set_values "server.image=$E2E_IMAGE,server
 interrupt_restart two_are_new --force
 check 'restart warns of it' grep 'Warning: if a newer server becomes the leader' "$scratch/restart"
 old=$(pods_with "$old_image")
-kc health --wait --timeout 3m # in vain if a newer server leads already
+has_settled() { kc_ends_with 0 health || says "CON112 $old"; } # the latter if a newer server leads already
+until_true 180 has_settled
 
 crash_until_too_old() {
 	now_says "CON112 $old" health && return

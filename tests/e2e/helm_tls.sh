@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
 # A release with HTTPS only, ACLs and a gossip key: every command with no option but -n, and the ways that `rotate` prints.
+# `client app`, `dns` and `prometheus` work on it, and change nothing that Helm owns.
 # shellcheck source=tests/e2e/helm/lib.sh
 source "$(dirname "$0")/helm/lib.sh"
 
 the_rest_is_long 'a release with TLS'
 
 new_namespace helm-tls
-install_release --set global.tls.enabled=true,global.gossipEncryption.autoGenerate=true
+install_release --set global.tls.enabled=true,global.gossipEncryption.autoGenerate=true,dns.enabled=true,telemetry=true
 expect 'health reaches the servers' 0 '^HEALTHY' '3/3 voters' 'days left'
 every_command_finds
 
 fingerprint() { openssl x509 -noout -fingerprint; }
 of_secret() { secret_of "$servers-cert" 'tls\.crt' | fingerprint; }
 all_present() { # FINGERPRINT
-	local address
-	for address in $(kubectl -n "$namespace" get pods -l component=server -o jsonpath='{.items[*].status.podIP}'); do
+	local addresses address
+	addresses=$(kube get pods -l component=server -o jsonpath='{.items[*].status.podIP}') && [ -n "$addresses" ] || return
+	for address in $addresses; do
 		[ "$(openssl s_client -connect "$address:8501" </dev/null 2>/dev/null | fingerprint)" = "$1" ] || return 1
 	done
 }
@@ -23,8 +25,8 @@ before=$(of_secret)
 kc rotate certs
 way=$err
 for step in 1 2; do check "rotate certs, step $step" paste "$(step_of "$step")"; done
-check 'the Secret has another certificate' test "$(of_secret)" != "$before"
-[ -n "${E2E_KUBECONFIG:-}" ] || check 'all servers present it' all_present "$(of_secret)"
+check 'the Secret has another certificate' lacks "^${before:?}$" of_secret
+[ -n "${E2E_KUBECONFIG:-}" ] || check 'all servers present it' all_present "$(of_secret || echo none)"
 
 ring() { consul_in "$servers-0" keyring -list | awk '$1 ~ /=$/ { print $1 }' | sort -u; }
 old_key=$(ring)
@@ -34,9 +36,9 @@ new_key=$(paste "$(step_of 1)" | grep -oE '[A-Za-z0-9+/]{43}=')
 way=${way//NEW-KEY/$new_key}
 way=${way//OLD-KEY/$old_key}
 for step in 2 3; do check "rotate gossip-key, step $step" paste "$(step_of "$step")"; done
-kubectl -n "$namespace" patch secret m-consul-gossip-encryption-key -p "{\"stringData\":{\"key\":\"$new_key\"}}" >/dev/null
+kube patch secret m-consul-gossip-encryption-key -p "{\"stringData\":{\"key\":\"$new_key\"}}" >/dev/null
 check 'rotate gossip-key, step 5' paste "$(step_of 5)"
-check 'the ring has only the new key' test "$(ring)" = "$new_key"
+check 'the ring has only the new key' test "$(ring)" = "${new_key:?}"
 
 kc scale 4 --force --yes --timeout 8m
 expect 'a new server joins with both' 0 'has 4 servers, all voting'
@@ -50,4 +52,40 @@ kc report "$scratch/report.tar.gz"
 expect 'report' 0
 kc_until 0 health
 expect 'healthy after all that' 0 '^HEALTHY'
-check 'with no word of the owner' lacks 'CON523|CON54[2-5]'
+check 'with no word of the owner' does_not_say 'CON523|CON54[2-5]'
+
+# ------------------------------------------------------------------------------------------------------ clients
+
+release_namespace=$namespace
+# shellcheck source=tests/e2e/client/lib.sh
+source "$(dirname "$0")/client/lib.sh"
+namespace=$release_namespace
+read_token
+
+owned() {
+	as_owned && pod_uids &&
+		kube get secrets,configmaps,services -o jsonpath='{.items[*].metadata.resourceVersion}' &&
+		consul_in "$servers-0" acl token read -id 00000000-0000-0000-0000-000000000002
+}
+owned >"$scratch/before" || exit 1
+
+client app web --to-namespace "$users"
+expect 'client app' 0 "secret/$servers-app-web created"
+check 'a pod starts with what was printed' start_app "$scratch/out"
+check 'it registers its service' app consul services register -name web -address 192.0.2.7 -port 80
+check 'and writes no key' fails_with 'Permission denied' app consul kv put private no
+
+client dns
+expect "client dns leaves the chart's ACLs" 0 'already resolves .*, so the ACLs were not changed'
+check 'CoreDNS starts with the printed block' start_coredns "$scratch/out"
+check 'web.service.consul resolves' until_true 120 resolves web 192.0.2.7
+
+client prometheus --format rules
+cp "$scratch/out" "$scratch/rules.yml"
+client prometheus --to-namespace "$users" --format scrape-config
+expect 'client prometheus' 0 'ACL token created'
+check 'Prometheus starts with what was printed' start_prometheus "$scratch/out" "$scratch/rules.yml"
+check 'it scrapes all servers' until_true 300 has_value 'count(up == 1)' 3
+check 'and sees the leader' until_true 120 has_value 'sum(consul_server_isLeader)' 1
+
+check 'all of the release is as it was' diff "$scratch/before" <(owned)

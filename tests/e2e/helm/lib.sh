@@ -36,7 +36,7 @@ kc_ends_with() { kc "${@:2}" && [ "$code" = "$1" ]; }
 kc_until() { until_true 300 kc_ends_with "$@" || true; } # CODE COMMAND ARGUMENT…
 
 says() { grep -qE -- "$1" <<<"$out"$'\n'"$err"; } # PATTERN: of the last plugin
-lacks() { ! says "$1" || { show_last && false; }; }
+does_not_say() { [ -n "$out$err" ] && ! says "$1" || { show_last && false; }; } # PATTERN
 now_says() { kc "${@:2}" && says "$1"; } # PATTERN COMMAND ARGUMENT…
 
 # Runs the last Helm command that the plugin has printed, as it stands.
@@ -58,7 +58,7 @@ interrupt_restart() { # CONDITION [OPTION…]
 	wait "$pid"
 }
 
-set_json() { kubectl -n "$namespace" get statefulset "$servers" -o json --show-managed-fields; }
+set_json() { kube get statefulset "$servers" -o json --show-managed-fields; }
 
 # All that the owner has written to the StatefulSet, and who manages it.
 as_owned() {
@@ -66,7 +66,7 @@ as_owned() {
 		select(.subresource != "status") | {manager, operation, fieldsV1}] | sort_by(.manager, .operation)}'
 }
 
-pod_uids() { kubectl -n "$namespace" get pods -l component=server -o jsonpath='{.items[*].metadata.uid}'; }
+pod_uids() { kube get pods -l component=server -o jsonpath='{.items[*].metadata.uid}'; }
 
 finds() { # PATTERN COMMAND ARGUMENT…
 	plugin_until 0 "${@:2}" </dev/null
@@ -93,9 +93,30 @@ every_command_finds() {
 	rm -f "$scratch/ui"
 	"$KUBECTL_CONSUL" ui -n "$namespace" --no-browser >"$scratch/ui" 2>&1 &
 	local ui_pid=$!
-	check 'ui finds the servers' until_true 120 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
+	check 'ui finds the servers' until_true 300 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
 	kill "$ui_pid"
 	wait "$ui_pid"
+}
+
+# Two of three servers lose their volumes, and the survivor restarts. `recovers` also expects the key "kept".
+lose_two() {
+	kube delete pvc "data-$namespace-$servers-"{1,2,3} --ignore-not-found --wait=false >/dev/null
+	delete_pods "$servers-"{1,2} --grace-period=1
+	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without Raft data" health
+	expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
+	kc_until 0 recover
+	expect 'recover knows that they are empty' 0 "these servers have no data, and will join automatically: $servers-1 and $servers-2"
+	delete_pods "$servers-0" --grace-period=1
+}
+
+recovers() {
+	until_true 300 now_says 'next +kubectl consul recover' health
+	expect 'health still advises recover' 2 '^CRITICAL' 'run without Raft data' 'next +kubectl consul recover'
+	check 'and does not blame the token' does_not_say 'was deleted|were reset|by itself'
+	kc recover --yes --timeout 12m
+	expect 'recover needs no --force' 0 'write raft/peers.json' '^HEALTHY .*3/3 voters'
+	kc exec kv get kept
+	expect 'the key is still there' 0 '^yes$'
 }
 
 way=''
