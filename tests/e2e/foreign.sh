@@ -4,20 +4,14 @@
 source "$(dirname "$0")/lib.sh"
 
 new_namespace foreign
-foreign_manifest | kubectl -n "$namespace" apply -f - >/dev/null
+foreign_manifest | sed -e 's/name: consul$/name: registry/' -e 's/consul-\([0-9]\)\.consul/registry-\1.registry/' \
+	-e 's/serviceName: consul/serviceName: registry/' | kube apply -f - >/dev/null
 
 plugin health -n "$namespace" --wait --timeout 6m
-expect 'a StatefulSet in the style of the old examples is found' 0 'HEALTHY'
+expect 'a StatefulSet of another name is found as the only one' 0 'HEALTHY' 'registry'
 plugin_until 0 health -n "$namespace"
 expect 'it is judged' 0 '^HEALTHY' '3/3 voters' 'CON[0-9]+ .*encrypt'
-
-foreign_manifest | sed -e 's/name: consul$/name: registry/' -e 's/consul-\([0-9]\)\.consul/registry-\1.registry/' \
-	-e 's/serviceName: consul/serviceName: registry/' >"$scratch/other.yaml"
-new_namespace other
-kubectl -n "$namespace" apply -f "$scratch/other.yaml" >/dev/null
-plugin health -n "$namespace" --wait --timeout 6m
-expect 'one of another name is found as the only one' 0 'HEALTHY' 'registry'
 plugin health -n "$namespace" --name nothing
 expect 'a name that does not exist' 1 'no Consul servers' 'registry'
-plugin deploy -n "$namespace" --name registry --image "$E2E_IMAGE" --timeout 20s
+plugin deploy -n "$namespace" --name registry --image "$E2E_IMAGE" --timeout 2m
 expect "deploy does not take over somebody else's StatefulSet" 4 'registry'

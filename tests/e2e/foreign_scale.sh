@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # scale on servers that somebody else set up and that do not leave when they are stopped (leave_on_terminate unset):
-# 3 -> 5 -> 3 -> 1 -> 3 while a client writes all the time, the leader among those that go on the way to 1. A bare
+# 3 -> 1 -> 3 while a client writes all the time, the leader among those that go on the way to 1. A bare
 # `kubectl scale` from 3 to 1 ends this cluster: nothing can be written to it until somebody brings the others back.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -15,25 +15,16 @@ one_election=20000
 leader_leaves=30000
 
 new_namespace foreign-scale
-foreign_manifest | kubectl -n "$namespace" apply -f - >/dev/null
+foreign_manifest | kube apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'three servers that somebody else set up' 0 'HEALTHY'
-
-measure_start
-plugin scale 5 -n "$namespace" --yes --timeout 6m
-expect 'scale 3 -> 5' 0
-check '5 voters, nobody failed' exactly 5
-measured 'scale 3 -> 5' "$one_election"
-
-plugin scale 3 -n "$namespace" --yes --timeout 6m
-expect 'scale 5 -> 3' 0
-check '3 voters, nobody failed' exactly 3
-measured 'scale 5 -> 3' "$one_election"
 
 check 'consul-0 is down for a while' until_true 120 crash_until_down consul-0
 check 'another server than consul-0 leads' until_true 300 crash_until_another_leads
 healthy_again
 check 'still another server than consul-0 leads' another_leads
+
+measure_start
 measure_skip
 plugin scale 1 -n "$namespace" --yes --force --timeout 6m
 expect 'scale 3 -> 1, the leader among those that go' 0

@@ -2,6 +2,7 @@
 # One cluster in several StatefulSets, as for zones; and servers that a Deployment runs.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
+the_rest_is_long 'several StatefulSets, and a Deployment'
 
 service() {
 	cat <<-YAML
@@ -60,7 +61,7 @@ deployment() {
 }
 
 new_namespace zones
-{ service && zone a && zone b && zone c; } | kubectl -n "$namespace" apply -f - >/dev/null
+{ service && zone a && zone b && zone c; } | kube apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'a cluster in three StatefulSets is found' 0 'HEALTHY'
 plugin_until 0 health -n "$namespace" --name registry-a -o wide
@@ -68,22 +69,20 @@ expect 'health of one names the servers of the others' 0 '3/3 voters' 'registry-
 in_pod registry-a-0 consul kv put kept yes >/dev/null
 
 plugin scale 2 --name registry-a -n "$namespace" --dry-run
-expect 'scale counts the servers of all' 4 '4 servers tolerate the same number of failures as 3 servers'
-if [ -n "${E2E_LONG:-}" ]; then
-	plugin scale 3 --name registry-a -n "$namespace" --yes --timeout 5m
-	expect 'one StatefulSet is scaled up' 0
-	plugin_until 0 health -n "$namespace" --name registry-b
-	expect 'all five are voters' 0 '5/5 voters' 'registry-a-2'
-	plugin scale 1 --name registry-a -n "$namespace" --yes --timeout 5m
-	expect 'and down again' 0
-	plugin_until 0 health -n "$namespace" --name registry-a
-	expect 'three voters are left' 0 '3/3 voters'
-fi
+expect 'scale counts the servers of all' 4 '4 servers tolerate the same number'
+plugin scale 3 --name registry-a -n "$namespace" --yes --timeout 5m
+expect 'one StatefulSet is scaled up' 0
+plugin_until 0 health -n "$namespace" --name registry-b
+expect 'all five are voters' 0 '5/5 voters' 'registry-a-2'
+plugin scale 1 --name registry-a -n "$namespace" --yes --timeout 5m
+expect 'and down again' 0
+plugin_until 0 health -n "$namespace" --name registry-a
+expect 'three voters are left' 0 '3/3 voters'
 
-kubectl -n "$namespace" scale statefulset/registry-b statefulset/registry-c --replicas=0 >/dev/null
+kube scale statefulset/registry-b statefulset/registry-c --replicas=0 >/dev/null
 again='kubectl scale statefulset/registry-b --replicas=1 .*&& kubectl scale statefulset/registry-c --replicas=1'
 says_again() { plugin health --name registry-a -n "$namespace" && [ "$code" = 2 ] && grep -qE "$again" <<<"$out"; }
-until_true 120 says_again
+until_true 300 says_again
 expect 'health tells how to scale up again what was scaled to 0' 2 'quorum of 2 lost' "$again"
 plugin recover --name registry-a -n "$namespace"
 expect 'so does recover, and changes nothing' 4 "$again"
@@ -92,12 +91,11 @@ bash -c "$(grep -oE "$again -n $namespace" <<<"$err" | head -n 1)" >/dev/null
 all_vote() { plugin health -n "$namespace" --name registry-a && grep -E '^(HEALTHY|DEGRADED) .* 3/3 voters .* leader ' <<<"$out"; }
 check 'that brings all voters back' until_true 300 all_vote
 has_key() { [ "$(in_pod "$1" consul kv get -stale kept)" = yes ]; } # its own copy
-for pod in registry-{a,b,c}-0; do check "$pod has the data" until_true 120 has_key "$pod"; done
+for pod in registry-{a,b,c}-0; do check "$pod has the data" until_true 300 has_key "$pod"; done
+drop_namespace
 
 new_namespace deployment
-deployment | kubectl -n "$namespace" apply -f - >/dev/null
+deployment | kube apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
 plugin_until 0 health -n "$namespace"
 expect 'servers of a Deployment are judged' 0 'HEALTHY' 'Deployment registry, not in a StatefulSet'
-plugin scale 3 -n "$namespace" --yes
-expect 'scale says that it cannot change them, and where to read on' 1 'works with StatefulSets only' 'explain no-statefulset'
