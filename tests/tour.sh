@@ -15,9 +15,9 @@ step() { # NAME CODE PATTERN… -- ARGUMENT…
 
 put() { consul_in consul-0 kv put greeting "$1"; }
 has() { [ "$(consul_in consul-0 kv get greeting)" = "$1" ]; }
-restarts_of() { kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; }
+restarts_of() { kube get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; }
 has_restarted() { [ "$(restarts_of "$1")" -gt 0 ]; }
-is_denied() { ! in_pod consul-0 consul kv put greeting anonymous; }
+is_denied() { fails_with 'response code: 403' in_pod consul-0 consul kv put greeting anonymous; }
 
 all_list() { # NUMBER: each of the three servers lists the first NUMBER, and no others
 	local pod listed status=0
@@ -70,4 +70,4 @@ lose consul-0 consul-2
 step 'recover' 0 HEALTHY -- recover --yes
 check 'raft has 3 voters after that' until_true 120 exactly 3
 check 'the key has survived' until_true 120 has hello
-check 'a write still needs a token' is_denied
+check 'a write still needs a token' until_true 120 is_denied

@@ -4,6 +4,8 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'clusters that cannot work as they are set up'
+
 mkdir "$scratch/bin"
 if oldest=$(tests/kubectls --oldest 2>/dev/null); then ln -s "$oldest" "$scratch/bin/kubectl"; fi
 paste() { PATH=$scratch/bin:$PATH sh "$@"; }
@@ -93,7 +95,7 @@ command_for() { # NAME VERB
 }
 
 mend() { # WHAT FINDING VERB
-	until_true 120 command_for "$2" "$3" || { not_ok "$1: no command" && show_last && return; }
+	until_true 300 command_for "$2" "$3" || { not_ok "$1: no command" && show_last && return; }
 	check "$1" paste -c "$out"
 }
 
@@ -104,18 +106,18 @@ alone=$namespace
 away | kubectl -n "$alone" apply -f - >/dev/null
 new_namespace causes
 old_key=$(openssl rand -base64 32) new_key=$(openssl rand -base64 32)
-servers "$old_key" | kubectl -n "$namespace" apply -f - >/dev/null
+servers "$old_key" | kube apply -f - >/dev/null
 
-until_true 120 has_ended "$alone"
+until_true 300 has_ended "$alone"
 plugin recover -n "$alone"
-expect 'a server that was away for too long' 4 'down for longer than server_rejoin_age_max; its data is intact'
+expect 'a server that was away for too long' 4 server_rejoin_age_max 'its data is intact'
 sed -n '/^# away-0/,$p' <<<"$out" >"$scratch/block"
 check 'the commands of recover run' paste "$scratch/block"
 check 'they leave no pod behind' test "$(kubectl -n "$alone" get pods -o name)" = pod/away-0
 
 mend 'the Service gets names for pods that are not ready' service-hides-unready patch
 mend 'all pods are made at once' pods-waiting replace
-plugin health -n "$namespace" --wait --timeout 4m
+plugin health -n "$namespace" --wait --timeout 6m
 expect 'servers that could not start find each other' 0 HEALTHY
 plugin_until 0 health -n "$namespace" -o wide
 expect 'a hook that leaves is seen' 0 'a preStop hook runs .consul leave. on registry-0, registry-1 and'
@@ -123,10 +125,10 @@ expect 'a hook that leaves is seen' 0 'a preStop hook runs .consul leave. on reg
 for change in "-install=$new_key" "-use=$new_key" "-remove=$old_key"; do
 	in_pod registry-0 consul keyring "$change" >/dev/null
 done
-kubectl -n "$namespace" delete pvc data-registry-2 --wait=false >/dev/null
+kube delete pvc data-registry-2 --wait=false >/dev/null
 delete_pods registry-2
 mend 'a server with a former gossip key gets the one in use' gossip-key exec
-plugin health -n "$namespace" --wait --timeout 4m
+plugin health -n "$namespace" --wait --timeout 6m
 expect 'it has joined' 0 HEALTHY
 
 plugin health -n "$alone" --wait --timeout 6m

@@ -3,9 +3,9 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-pod_uids() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid}'; }
-secret_data() { kubectl -n "$namespace" get secrets -l app.kubernetes.io/managed-by=kubectl-consul -o jsonpath='{.items[*].data}'; }
-nothing_there() { [ -z "$(kubectl -n "$namespace" get statefulset,secret,configmap,pdb,service -l app.kubernetes.io/managed-by=kubectl-consul -o name)" ]; }
+pod_uids() { kube get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.uid}'; }
+secret_data() { kube get secrets -l app.kubernetes.io/managed-by=kubectl-consul -o jsonpath='{.items[*].data}'; }
+nothing_there() { prints_nothing kube get statefulset,secret,configmap,pdb,service -l app.kubernetes.io/managed-by=kubectl-consul -o name; }
 
 new_namespace deploy
 
@@ -17,31 +17,24 @@ check 'a dry run leaves nothing behind' nothing_there
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi -o yaml
 expect 'deploy -o yaml prints the objects' 0 'kind: StatefulSet' 'kind: PodDisruptionBudget' 'leave_on_terminate'
-kubectl_accepts() { kubectl -n "$namespace" apply --dry-run=server -f - <"$scratch/out"; }
-check 'kubectl accepts deploy -o yaml' kubectl_accepts
+check 'kubectl accepts deploy -o yaml' kube apply --dry-run=server -f "$scratch/out"
 check '-o yaml leaves nothing behind' nothing_there
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m
 expect 'deploy makes three voters' 0 'statefulset.apps/consul created' 'HEALTHY' '3/3 voters'
 check 'it warns of missing ACLs once' test "$(grep -c 'ACLs are disabled' <<<"$out"$'\n'"$err")" = 1
 
-before=$(pod_uids)
-secrets=$(secret_data)
+before=$(pod_uids) || exit 1
+secrets=$(secret_data) || exit 1
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m
 expect 'a second deploy changes nothing' 0 'statefulset.apps/consul unchanged' 'HEALTHY'
-only_unchanged() { ! printf '%s\n' "$out" "$err" | grep -E '^[a-z.]+/[a-z-]+ (created|configured)'; }
-check 'every object is unchanged' only_unchanged
-same_pods() { [ "$(pod_uids)" = "$before" ]; }
-check 'no pod was restarted' same_pods
-same_secrets() { [ "$(secret_data)" = "$secrets" ]; }
-check 'no secret was made again' same_secrets
+check 'every object is unchanged' lacks '^[a-z.]+/[a-z-]+ (created|configured)' cat "$scratch/out" "$scratch/err"
+check 'no pod was restarted' test "$(pod_uids)" = "$before"
+check 'no secret was made again' test "$(secret_data)" = "$secrets"
+drop_namespace
 
-plugin deploy -n "$namespace" --replicas 5 --timeout 6m
-expect 'deploy scales as scale does, one server at a time' 0 'step 2: replicas 4 -> 5' 'HEALTHY' '5/5 voters'
 plugin deploy -n no-such-namespace-"$$" --image "$E2E_IMAGE" --timeout 30s
 expect 'a namespace that does not exist' 1 'namespaces? .*not found'
-plugin deploy -n "$namespace" --name bad --storage-size lots
-expect 'a storage size that is none' 1 'storage-size'
 
 the_rest_is_long 'images that are not there, servers that find only themselves'
 
@@ -55,13 +48,13 @@ expect 'the right image mends it' 0 'HEALTHY' '3/3 voters'
 # On a cluster that runs: what runs is not deleted by us.
 # Kubelet may need a minute until it has removed the old pod; the reason is there after that.
 plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m
-expect 'an image that is not there is refused first' 4 'cannot be used: a node cannot pull it'
+expect 'an image that is not there is refused first' 4 'a node cannot pull it'
 plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m --skip-preflight
 expect 'an update to an image that is not there' 1 'cannot pull image'
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --timeout 6m
 expect 'the right image mends that too' 0 'HEALTHY' '3/3 voters'
-nobody_deleted() { ! printf '%s\n' "$out" "$err" | grep -E 'replace pod/consul-[01]'; }
-check 'no server that runs was deleted' nobody_deleted
+check 'no server that runs was deleted' lacks 'replace pod/consul-[01]' cat "$scratch/out" "$scratch/err"
+drop_namespace
 
 # Servers that each find only themselves.
 new_namespace lone

@@ -5,7 +5,7 @@
 source "$(dirname "$0")/lib.sh"
 
 start() { # NAME MEMBERS: of the container, as YAML in flow style
-	kubectl -n "$namespace" create -f - <<-END
+	kube create -f - <<-END
 		apiVersion: v1
 		kind: Pod
 		metadata: {name: $1}
@@ -16,8 +16,8 @@ start() { # NAME MEMBERS: of the container, as YAML in flow style
 	END
 }
 
-logs() { grep -E "$2" <(kubectl -n "$namespace" logs "$1"); } # POD PATTERN
-is_in() { [ "$(kubectl -n "$namespace" get pod "$1" -o 'jsonpath={.status.phase}')" = "$2" ]; } # POD PHASE
+logs() { grep -E "$2" <(kube logs "$1"); } # POD PATTERN
+is_in() { [ "$(kube get pod "$1" -o 'jsonpath={.status.phase}')" = "$2" ]; } # POD PHASE
 ends() { until_true 300 is_in "$1" "$2" && logs "$1" "$3"; } # POD PHASE PATTERN
 are_of_consul() { [ "$(in_pod root stat -c %u:%g /consul/data /consul/data/node-id | xargs)" = '100:1000 100:1000' ]; }
 

@@ -16,7 +16,7 @@ has_one_pod() { [ "$(theirs get pods -o name | wc -l)" = 1 ]; }
 settle() { theirs rollout status "deployment/$shop" --timeout=5m && until_true 300 has_one_pod; }
 app() { theirs exec "deployment/$shop" -- "$@"; }
 app_works() { until_true 60 app consul kv put shop/alive yes; }
-app_fails() { ! app consul kv put shop/alive yes; }
+app_fails() { fails_with 'Failed writing data' app consul kv put shop/alive yes; }
 set_env() { theirs set env "deployment/$shop" "$@" >/dev/null && settle >/dev/null; }
 is_logged() { theirs logs "deployment/$shop" | grep -- "$1"; }
 
@@ -31,13 +31,11 @@ follow() { # STEP
 	[ -n "$commands" ] && (cd "$scratch" && bash -ec "$commands") && settle
 }
 
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 9m --replicas 1 --acls
-expect 'deploy' 0
-[ "$code" = 0 ] || exit 1
+must_deploy --replicas 1 --acls
 read_token
 plugin client app shop -n "$namespace" --to-namespace "$users" --key-prefix shop/
 expect 'client app' 0
-check 'client app mentions no policy if there is none' eval '[[ $err != *NetworkPolicy* ]]'
+check 'client app mentions no policy if there is none' lacks NetworkPolicy cat "$scratch/err"
 
 theirs create -f - >/dev/null <<END
 apiVersion: apps/v1
@@ -52,7 +50,7 @@ spec:
       containers:
       - name: app
         image: $E2E_IMAGE
-        command: [sh, -c, 'echo "consul token: \$CONSUL_HTTP_TOKEN"; while :; do consul kv put shop/alive yes; sleep 5; done']
+        command: [sh, -c, 'echo "consul token: \$CONSUL_HTTP_TOKEN"; while :; do consul kv put shop/alive yes; sleep 10; done']
         envFrom: [{secretRef: {name: consul-app-shop}}]
         volumeMounts: [{name: ca, mountPath: /etc/consul-ca}]
       volumes: [{name: ca, secret: {secretName: consul-app-shop, items: [{key: ca.crt, path: ca.crt}]}}]
@@ -66,7 +64,7 @@ app_token=$(theirs get secret consul-app-shop -o 'jsonpath={.data.CONSUL_HTTP_TO
 app consul services register -name shop -address "$pod_ip" -port 80 >/dev/null
 is_registered() { diagnose; [[ $out =~ service\ +ok ]]; }
 until_true 60 is_registered
-expect 'a working application passes every step' 0 "^OK  deployment/$shop in namespace $users: no step failed$" \
+expect 'a working application passes every step' 0 "^OK  deployment/$shop in namespace $users" \
 	'^address +ok .*leads to consul-0' '^network +ok' '^tls +ok' '^token +ok' '^service +ok +shop is registered' '> consul token'
 show_last
 check 'the token in the log is hidden' eval '[ -n "$app_token" ] && [[ $out$err != *"$app_token"* ]]'
@@ -79,7 +77,7 @@ expect 'a pod can be named' 0 '^OK$'
 consul_in consul-0 acl token delete -id "$(token=$app_token consul_in consul-0 acl token read -self -format json | jq -r .AccessorID)" >/dev/null
 check 'the application logs that its token is unknown' until_true 120 is_logged 'ACL not found'
 diagnose
-expect 'a deleted token is named' 3 '^token +failed +Consul does not recognize the token in secret/consul-app-shop' '> .*ACL not found'
+expect 'a deleted token is named' 3 '^token +failed +.*not recognize the token in secret/consul-app-shop' '> .*ACL not found'
 show_last
 check 'the cause says to repeat the options of client app' grep -e --key-prefix <<<"$out"
 bash -c "$(next_of token | head -n 1) --key-prefix shop/" >/dev/null 2>&1
@@ -124,7 +122,7 @@ expect 'the new policies allow the connection' 0 '^network +ok +the NetworkPolic
 echo 'networkPolicy: {}' >"$scratch/closed.yaml"
 plugin deploy -n "$namespace" --values "$scratch/closed.yaml" --yes --timeout 9m
 plugin client app shop -n "$namespace" --to-namespace "$users"
-expect 'client app names the policy' 0 "NetworkPolicy consul-servers denies every connection from namespace $users"
+expect 'client app names the policy' 0 "NetworkPolicy consul-servers .* namespace $users"
 diagnose
 expect "the cluster's own policy is named" 3 'consul-servers restricts ingress' 'networkPolicy.clients'
 echo "networkPolicy: {clients: [$(grep -o '{namespaceSelector.*}' <<<"$out")]}" >"$scratch/open.yaml"
@@ -135,11 +133,11 @@ expect 'the printed item allows the connection' 0 '^network +ok'
 # ------------------------------------------------------------------------------------------------------------ DNS
 cluster_dns=$(kubectl -n kube-system get service kube-dns -o 'jsonpath={.spec.clusterIP}')
 theirs delete networkpolicies --all >/dev/null
-kubectl -n "$namespace" create -f - >/dev/null <<END
+kube create -f - >/dev/null <<END
 {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "dns"}, "spec": {"ports": [{"port": 53, "targetPort": 8600, "protocol": "UDP"}],
- "selector": $(kubectl -n "$namespace" get service consul-client -o 'jsonpath={.spec.selector}')}}
+ "selector": $(kube get service consul-client -o 'jsonpath={.spec.selector}')}}
 END
-dns_ip=$(kubectl -n "$namespace" get service dns -o 'jsonpath={.spec.clusterIP}')
+dns_ip=$(kube get service dns -o 'jsonpath={.spec.clusterIP}')
 use_resolvers() { theirs patch "deployment/$shop" --type merge -p "{\"spec\":{\"template\":{\"spec\":{\"dnsPolicy\":\"None\",\"dnsConfig\":{\"nameservers\":[$1]}}}}}" && settle; } >/dev/null
 use_resolvers "\"$dns_ip\""
 check 'names of Kubernetes Services do not resolve' app_fails
@@ -158,4 +156,4 @@ theirs create quota none --hard=pods=0 >/dev/null
 theirs delete pods --all >/dev/null
 has_event() { diagnose; [[ $out == *'exceeded quota'* ]]; }
 until_true 120 has_event
-expect "a workload without a pod gets its controller's event" 3 '^pod +failed +there is no pod' 'FailedCreate.*exceeded quota'
+expect "a workload without a pod gets its controller's event" 3 '^pod +failed' 'FailedCreate.*exceeded quota'

@@ -7,6 +7,8 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+[ -n "${E2E_INDEX:-}" ] || the_rest_is_long 'the ways to install the plugin'
+
 new_namespace install
 mkdir "$scratch/home"
 machine=$(uname -m)

@@ -47,21 +47,19 @@ scale_by_killed_runs() { # SIZE
 		[ "$runs" -ne 2 ] || second=$out
 		[ "$code" -eq 137 ] || break
 		echo "#   killed at: $at"
-		[ "$1 $runs" = '5 1' ] || kubectl -n "$namespace" delete lease --all >/dev/null 2>&1
+		[ "$1 $runs" = '5 1' ] || kube delete lease --all >/dev/null 2>&1
 	done
 }
 
 new_namespace killed
-deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy
 
 for size in 5 3; do
 	began=$SECONDS
 	scale_by_killed_runs "$size"
 	expect "scale $size arrives after $((runs - 1)) killed runs ($((SECONDS - began)) s)" 0
-	several() { [ "$runs" -gt 5 ]; }
-	check 'runs were killed all the way' several
-	waits_for_lease() { [ "$size" -ne 5 ] || printf '%s' "$second" | grep 'is being changed by'; }
-	check 'the lease of a killed run is waited for' waits_for_lease
+	check 'runs were killed all the way' test "$runs" -gt 5
+	[ "$size" -ne 5 ] || check 'the lease of a killed run is waited for' grep 'is being changed by' <<<"$second"
 	check "$size voters, nobody failed" exactly "$size"
 	plugin_until 0 health -n "$namespace"
 	expect "health of $size servers" 0 '^HEALTHY' "$size/$size voters"

@@ -3,12 +3,12 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-all_objects() { kubectl -n "$namespace" get statefulset,service,configmap,secret,pvc,pdb,serviceaccount,lease -o name | sort; }
-unchanged() { diff <(echo "$before") <(all_objects); }
+all_objects() { kube get statefulset,service,configmap,secret,pvc,pdb,serviceaccount,lease -o name | sort; }
+unchanged() { local now; now=$(all_objects) && diff <(echo "$before") <(echo "$now"); }
 
 new_namespace preflight
 kubectl label namespace "$namespace" pod-security.kubernetes.io/enforce=restricted >/dev/null
-until_true 60 kubectl -n "$namespace" get serviceaccount default
+until_true 120 kube get serviceaccount/default configmap/kube-root-ca.crt
 before=$(all_objects)
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --preflight
@@ -35,7 +35,7 @@ leftover() {
 		spec: {accessModes: [ReadWriteOnce], storageClassName: none, volumeName: $namespace, resources: {requests: {storage: 1Gi}}}
 	TXT
 }
-is_bound() { [ "$(kubectl -n "$namespace" get pvc data-consul-1 -o jsonpath='{.status.phase}')" = Bound ]; }
+is_bound() { [ "$(kube get pvc data-consul-1 -o jsonpath='{.status.phase}')" = Bound ]; }
 leftover >/dev/null
 check 'a claim that was left behind' until_true 60 is_bound
 before=$(all_objects)
@@ -45,12 +45,12 @@ check 'and nothing is written' unchanged
 
 # Somebody else's StatefulSet, and pods that the namespace does not let in.
 foreign_manifest >"$scratch/foreign.yaml"
-sed -e 's/replicas: 3/replicas: 0/' "$scratch/foreign.yaml" | kubectl -n "$namespace" apply -f - >/dev/null
+sed -e 's/replicas: 3/replicas: 0/' "$scratch/foreign.yaml" | kube apply -f - >/dev/null
 before=$(all_objects)
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --preflight
 expect "somebody else's StatefulSet" 4 'was not created by kubectl consul'
 check 'and nothing is written' unchanged
-kubectl -n "$namespace" delete -f "$scratch/foreign.yaml" >/dev/null
+kube delete -f "$scratch/foreign.yaml" >/dev/null
 before=$(all_objects)
 plugin deploy -n "$namespace" -f "$scratch/foreign.yaml" --preflight
 expect 'pods that "restricted" does not let in' 4 'allowPrivilegeEscalation' 'runAsNonRoot' 'seccompProfile' 'capabilities'
@@ -70,11 +70,10 @@ if [ -z "${E2E_KUBECONFIG:-}" ]; then
 fi
 
 # deploy -o yaml, and the pods it makes, are what others take.
-kubectl -n "$namespace" delete pvc --all >/dev/null
+kube delete pvc --all >/dev/null
 kubectl delete persistentvolume "$namespace" >/dev/null
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --acls -o yaml
-kubectl_accepts() { kubectl -n "$namespace" apply --dry-run=server -f - <"$scratch/out"; }
-check 'kubectl accepts deploy --acls -o yaml' kubectl_accepts
+check 'kubectl accepts deploy --acls -o yaml' kube apply --dry-run=server -f "$scratch/out"
 
 # An administrator tries it for a user, and pastes what is printed.
 new_namespace preflight-as

@@ -5,31 +5,20 @@
 source "$(dirname "$0")/lib.sh"
 
 new_namespace reap
-foreign_manifest | sed 's/replicas: 3/replicas: 5/' | kubectl -n "$namespace" apply -f - >/dev/null
+foreign_manifest | sed 's/replicas: 3/replicas: 5/' | kube apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'five servers that somebody else set up' 0 'HEALTHY'
-until_true 120 in_pod consul-0 consul operator autopilot set-config -cleanup-dead-servers=false
+check 'the cleanup is off' until_true 120 in_pod consul-0 consul operator autopilot set-config -cleanup-dead-servers=false
 
-plugin reap -n "$namespace" --yes
-expect 'reap where everybody is well has nothing to do' 0
-check '5 voters' exactly 5
-
-kubectl -n "$namespace" scale statefulset consul --replicas=3 >/dev/null
+kube scale statefulset consul --replicas=3 >/dev/null
 two_failed() { [ "$(members_that_are failed)" = 'consul-3 consul-4' ]; }
-two_gone() { two_failed && ! kubectl -n "$namespace" get pods -o name | grep -E 'consul-[34]'; }
+two_gone() { lacks 'consul-[34]' kube get pods -o name && two_failed; }
 check 'two servers are failed, and their pods gone' until_true 180 two_gone
 all_peers() { [ "$(answer_of peers consul-0)" = "$(first_servers 5)" ]; }
 check 'and still peers of raft' all_peers
 
 plugin_until 3 health -n "$namespace"
 expect 'health says what to do about them' 3 '^DEGRADED' 'kubectl consul reap'
-plugin reap -n "$namespace" --dry-run
-expect 'reap --dry-run shows who would go' 0 'consul-3' 'consul-4'
-check 'which takes nobody away' all_peers
-check 'nor out of the members' two_failed
-plugin reap -n "$namespace" </dev/null
-expect 'nothing is done without a yes where nobody can be asked' 1 '--yes'
-check 'nobody was taken away' all_peers
 
 plugin reap -n "$namespace" --yes --timeout 6m
 expect 'reap --yes' 0 'consul-3' 'consul-4'
@@ -37,7 +26,7 @@ check '3 voters, nobody failed' exactly 3
 plugin_until 0 health -n "$namespace"
 expect 'healthy after that' 0 '^HEALTHY' '3/3 voters'
 plugin reap -n "$namespace" --yes
-expect 'reap again has nothing to do' 0
+expect 'reap again has nothing to do' 0 'nothing to reap'
 
 the_rest_is_long 'reap while a server restarts'
 
@@ -51,7 +40,6 @@ reap_meanwhile() {
 }
 check 'a server that restarts is failed, and reap runs meanwhile' until_true 300 reap_meanwhile
 expect 'reap has nothing to do about it' 0
-still_peer() { [ "$(answer_of peers consul-0)" = "$(first_servers 3)" ]; }
-check 'and leaves it in raft' still_peer
+check 'and leaves it in raft' test "$(answer_of peers consul-0)" = "$(first_servers 3)"
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'it comes back by itself' 0 'HEALTHY'

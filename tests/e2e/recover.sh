@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Servers lost for good, with their data: health points to recover, recover names who is left, and brings the cluster back with
-# everything that they had. Refused wherever waiting is right, or nobody can tell which cluster is the one.
+# everything that they had. single.sh has the refusals while all servers restart, and with two peer sets.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
 write_keys() { # FOLDER NUMBER: FOLDER/1 …, one after the other
-	kubectl -n "$namespace" exec -i consul-1 -- sh -c '
+	kube exec -i consul-1 -- sh -c '
 		read -r CONSUL_HTTP_TOKEN && [ -z "$CONSUL_HTTP_TOKEN" ] || export CONSUL_HTTP_TOKEN
 		i=0
 		while [ $((i += 1)) -le '"$2"' ]; do consul kv put '"$1"'/$i value-$i || exit; done' <<<"$token"
@@ -14,7 +14,6 @@ has_keys() { # FOLDER NUMBER
 	[ "$(consul_in consul-1 kv get -recurse "$1/" | grep -c ':value-')" -eq "$2" ]
 }
 
-pod_addresses() { kubectl -n "$namespace" get pods -o jsonpath='{.items[*].status.podIP}'; }
 nothing_waits() { # POD…: no peers.json that a later start would take
 	local pod
 	for pod in "$@"; do in_pod "$pod" test ! -e /consul/data/raft/peers.json || return 1; done
@@ -34,33 +33,11 @@ recovered() { # FOLDER NUMBER SERVERS
 	check 'no peers.json waits for a later start' nothing_waits "${all[@]}"
 }
 
-# ------------------------------------------------------------------------------------------ waiting is right
-
-well() {
-	plugin recover -n "$namespace" --yes
-	expect 'refused on a healthy cluster' 4 'lead'
-}
-
-all_restart() {
-	local addresses
-	addresses=$(pod_addresses)
-	kubectl -n "$namespace" delete pods --all --wait=false >/dev/null
-	plugin recover -n "$namespace" --yes
-	expect 'refused while all servers only restart' 4
-	plugin health -n "$namespace" --wait --timeout 6m
-	expect 'all pods deleted at once: the cluster comes back without help' 0 'HEALTHY'
-	other_addresses() { [ "$(pod_addresses)" != "$addresses" ]; }
-	check 'with other addresses' other_addresses
-	check 'and with its keys' until_true 60 has_keys first 20
-}
-
-# -------------------------------------------------------------------------------------------- a majority is gone
-
 two_of_three() {
 	check 'every server has all keys' until_true 60 same_log consul-0 consul-1
 	lose consul-0 consul-2
 	plugin recover -n "$namespace"
-	expect 'a dry run names the survivor' 0 'consul-1 +.*remains' 'dry run: nothing was changed' '--yes'
+	expect 'a dry run names the survivor' 0 'consul-1 +.*remains' 'dry run' '--yes'
 	show_output
 	check 'and puts nothing in place' nothing_waits consul-1
 	plugin recover --yes --save "$scratch/saved" -n "$namespace"
@@ -69,7 +46,7 @@ two_of_three() {
 	check 'the copy of the survivor is whole' saved_whole "$scratch/saved/consul-1.tar"
 	recovered first 20 3
 	plugin recover --yes -n "$namespace"
-	expect 'once is enough' 4 'lead'
+	expect 'refused on a cluster that has a leader' 4 'lead'
 }
 
 # Killed as soon as it tells that, unless it has ended before: the one before may have come far enough. Whoever comes after it
@@ -95,8 +72,8 @@ goes_on() {
 }
 
 three_of_five() {
-	plugin scale 5 --yes -n "$namespace"
-	expect 'five servers' 0
+	plugin deploy -n "$namespace" --replicas 5 --timeout 6m
+	expect 'deploy scales as scale does, one server at a time' 0 'replicas 4 -> 5' 'HEALTHY' '5/5 voters'
 	check '20 keys more' write_keys second 20
 	check 'both survivors have them' until_true 60 same_log consul-1 consul-3
 	lose consul-0 consul-2 consul-4
@@ -109,37 +86,10 @@ three_of_five() {
 	check 'and the keys from before' until_true 60 has_keys first 20
 }
 
-# ------------------------------------------------------------------------------------ which cluster is the one?
-
-# Each of the two that are left is made to believe in another peer set, as after two recoveries by hand. At the same moment:
-# the first would get the vote of the other, and its peer set would be that of both again.
-two_peer_sets() {
-	local pod
-	for pod in consul-0 consul-2; do
-		in_pod "$pod" sh -c 'printf "[{\"id\":\"%s\",\"address\":\"%s:8300\"},{\"id\":\"%s\",\"address\":\"192.0.2.1:8300\"}]" \
-			"$(cat /consul/data/node-id)" "$POD_IP" "$(cat /proc/sys/kernel/random/uuid)" >/consul/data/raft/peers.json'
-	done
-	destroy consul-1
-	crash consul-0 &
-	crash consul-2
-	wait $!
-	asks_recover() { plugin recover -n "$namespace" --yes; [ "$code" = 4 ] && [[ $err == *'two clusters'* ]]; }
-	check 'refused with two peer sets' until_true 180 asks_recover
-	show_last
-}
-
 new_namespace recover
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls
 read_token
 check '20 keys' write_keys first 20
-well
-[ -z "${E2E_LONG:-}" ] || all_restart
 two_of_three
-[ -z "${E2E_LONG:-}" ] || three_of_five
-kubectl delete namespace "$namespace" --wait=false >/dev/null
-
-the_rest_is_long 'all pods deleted, five servers, two peer sets'
-new_namespace recover-plain
-deploy_ours --no-tls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
-token=''
-two_peer_sets
+the_rest_is_long 'five servers'
+three_of_five

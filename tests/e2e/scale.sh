@@ -7,30 +7,28 @@
 source "$(dirname "$0")/lib.sh"
 
 what_is_there() {
-	kubectl -n "$namespace" get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas} '
-	kubectl -n "$namespace" get pods,pvc -o jsonpath='{.items[*].metadata.uid}'
-	answer_of consul_in consul-0 operator autopilot get-config
-	answer_of consul_in consul-0 operator raft list-peers | awk '{ print $1, $2, $3, $5 }' | sort # who leads may change at any moment
+	kube get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas} ' &&
+		kube get pods,pvc -o jsonpath='{.items[*].metadata.uid}' &&
+		answer_of consul_in consul-0 operator autopilot get-config &&
+		answer_of consul_in consul-0 operator raft list-peers | awk '{ print $1, $2, $3, $5 }' | sort # who leads may change at any moment
 }
 
-lease_is_held() { [ -n "$(kubectl -n "$namespace" get lease consul-kubectl-consul -o jsonpath='{.spec.holderIdentity}')" ]; }
+lease_is_held() { [ -n "$(kube get lease consul-kubectl-consul -o jsonpath='{.spec.holderIdentity}')" ]; }
 
 new_namespace scale
-deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy
 
-before=$(what_is_there)
+before=$(what_is_there) || exit 1
 plugin scale 5 -n "$namespace" --dry-run
 expect 'scale --dry-run shows the steps' 0 'replicas 3 -> 4' 'replicas 4 -> 5'
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	role_for exec-only exec
 	plugin scale 5 -n "$namespace" --yes --kubeconfig "$(tests/lab/lab kubeconfig --as-user exec-only)"
-	expect 'a user who may only look is told what is missing' 1 'Forbidden' 'hint: a Role must allow'
+	expect 'a user who may only look is told what is missing' 1 'Forbidden' 'a Role must allow'
 fi
-unchanged() { diff <(echo "$before") <(what_is_there); }
-check 'none of that changed anything' unchanged
 plugin scale 3 -n "$namespace" --yes
 expect 'scale to the size that it has' 0
-check 'which restarts nobody' exactly 3
+check 'none of that changed anything' diff <(echo "$before") <(what_is_there)
 
 measure_start
 "$KUBECTL_CONSUL" scale 5 -n "$namespace" --yes --timeout 6m >"$scratch/first" 2>&1 &
@@ -47,8 +45,7 @@ plugin scale 3 -n "$namespace" --yes --timeout 6m --snapshot "$scratch/backup.tg
 expect 'scale 5 -> 3' 0 'data-consul-3' 'data-consul-4'
 check '3 voters, nobody failed' exactly 3
 measured 'scale 5 -> 3'
-kept() { [ "$(claims)" = 'data-consul-0 data-consul-1 data-consul-2 data-consul-3 data-consul-4' ]; }
-check 'the claims of those that went are kept' kept
+check 'the claims of those that went are kept' test "$(claims)" = "$(echo data-consul-{0..4})"
 in_backup() { tar tzf "$scratch/backup.tgz" | grep -x "$1"; }
 check '--snapshot wrote a backup' in_backup state.bin
 

@@ -31,8 +31,8 @@ write_keys() {
 }
 
 run_snapshot_job() { # NAME
-	kubectl -n "$namespace" create job "$1" --from cronjob/consul-snapshot &&
-		kubectl -n "$namespace" wait --for condition=complete "job/$1" --timeout 10m
+	kube create job "$1" --from cronjob/consul-snapshot &&
+		kube wait --for condition=complete "job/$1" --timeout 10m
 }
 
 first_deployment() {

@@ -4,6 +4,8 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'the tutorial'
+
 namespace=e2e-tutorial-$$
 namespaces+=("$namespace")
 mkdir "$scratch/bin"

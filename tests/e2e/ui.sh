@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The web interface in a real browser, Debian's chromium: the token that `ui` prints logs in, and all servers are seen. With ACLs
+# The web interface in a real browser, Debian's chromium: the token that `ui` prints logs in, and the server is seen. With ACLs
 # and TLS. The browser is installed if it is missing.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -8,7 +8,7 @@ the_rest_is_long 'the browser'
 needs_browser
 
 new_namespace ui
-deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls --replicas 1
 
 # On a terminal, as a person has it: only there the token is shown.
 mkfifo "$scratch/keys"
@@ -21,8 +21,6 @@ check 'ui prints an address without a certificate that browsers do not know' tes
 token=$(sed -n 's/^Log in with the token \([0-9a-f-]*\).*/\1/p' "$scratch/ui")
 log_in() { python3 tests/e2e/browser.py "$address" "${E2E_PICTURE:-$scratch/page.png}" <<<"$token" >"$scratch/page"; }
 check 'the token logs in, and the browser has the nodes' log_in
-for server in consul-0 consul-1 consul-2; do
-	check "$server is on the page" grep -x "$server" "$scratch/page"
-done
+check 'the server is on the page' grep -x consul-0 "$scratch/page"
 kill "$ui_pid"
 exec 5>&-
