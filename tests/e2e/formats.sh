@@ -1,112 +1,89 @@
 #!/usr/bin/env bash
-# Clusters of the newest released format, 5, which commit 4ae1c030 creates: counts in the names of snapshots, certificates
-# of another tool or of cert-manager, NetworkPolicies, and the volumes of client agents. formats_N.sh has format N.
+# A cluster of the newest released format, 6, which commit 998cf7e5 creates: node addresses, machines, the UI's Ingress, and the
+# field manager of the plugin's state. formats_N.sh has format N.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/formats/lib.sh
 source "$(dirname "$0")/formats/lib.sh"
 
-the_rest_is_long 'clusters of format 5'
-use_release 4ae1c030 || exit 0
+use_release 998cf7e5 || exit 0
 
-file=$scratch/cluster.yaml
-
-# Users who sync a render get a rolling update if its pod template changes.
-rendered_template() { # PROGRAM
-	"$1" deploy -n "$namespace" --values "$file" --secrets=none -o json |
-		jq -eS '.items[] | select(.kind == "StatefulSet") | .spec.template'
+ingress() { kube get ingress consul-ui -o json | jq -S '[.metadata.annotations, .spec]'; }
+machines() { kube get configmap consul-machines -o json | jq -eS .data; }
+voters_are_at_nodes() {
+	is_still "$(kube get pods consul-{0,1,2} -o 'jsonpath={range .items[*]}{.status.hostIP}:17300{"\n"}{end}' | sort)" voter_addresses
 }
-renders_same_template() {
-	rendered_template "$released" >"$scratch/template" && diff "$scratch/template" <(rendered_template "$KUBECTL_CONSUL")
-}
-
-new_certificate() { # NAME SUBJECT [OPTION...]
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$2" \
-		-keyout "$scratch/$1.key" -out "$scratch/$1.crt" "${@:3}" 2>/dev/null
-}
-new_certificate ca 'Test CA' -days 3650
-
-# ------------------------------------------------------------- certificateSecret, policies, snapshots, agents
-
-create_server_secret() {
-	new_certificate tls server.dc1.consul -days 365 -CA "$scratch/ca.crt" -CAkey "$scratch/ca.key" \
-		-addext basicConstraints=CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth \
-		-addext "subjectAltName=DNS:server.dc1.consul,DNS:consul-client.$namespace.svc,DNS:localhost,IP:127.0.0.1" &&
-		kube create secret generic server-tls --from-file "$scratch/tls.crt,$scratch/tls.key,$scratch/ca.crt"
-}
-policies() { kube get networkpolicies -o json | jq -S '.items[] | [.metadata.name, .spec]'; }
-policies_stay() { grep -q consul-servers <<<"$policies" && diff <(echo "$policies") <(policies); }
-
-apply_agents() { "$1" client agent -n "$namespace" | kube apply -f - && kube rollout status daemonset consul-agent --timeout=5m; }
-agents() { kube get daemonset consul-agent -o json | jq -S '[.metadata.generation, .spec.template]'; }
-agents_stay() { grep -q hostPath <<<"$agents" && diff <(echo "$agents") <(agents); }
-
-snapshots_are() { # FILTER of jq, for the items
-	"$KUBECTL_CONSUL" snapshot list -n "$namespace" -o json | tee /dev/stderr | jq -e ".items | $1"
+voter_addresses() { consul_in consul-0 operator raft list-peers | awk '$5 == "true" { print $3 }' | sort; }
+keeps_its_additions() { # WHEN
+	check "$form: the voters are at their nodes $1" until_true 120 voters_are_at_nodes
+	check "$form: the Ingress is the same $1" is_still "$ingress" ingress
+	check "$form: the machine's record is the same $1" is_still "$machines" machines
 }
 
-form="release $release, secret"
-new_namespace "format-$release-secret"
+# Host ports are exclusive on a node, so no other test may use these. No agent runs for the machine.
 cat >"$file" <<END
 image: $E2E_IMAGE
 storageSize: 1Gi
 acls: true
-mesh: true
-certificateSecret: server-tls
-networkPolicy: {clients: [{podSelector: {matchLabels: {app: web}}}]}
-snapshotSchedule: {schedule: "0 0 1 1 *", keep: 2, storageSize: 100Mi}
+nodeAddresses: true
+hostPorts: {rpc: 17300, gossip: 17301, wanGossip: 17302, agentGossip: 17311}
+ui: {ingress: {host: consul.example.com, className: none, tls: {secretName: missing}}}
 END
-check "$form: the certificate is created" create_server_secret
-check "$form: deploys" release_deploys --values "$file"
-read_token
-check "$form: keys are written" write_keys
-check "$form: agents run" apply_agents "$released"
-check "$form: a job runs" job_completes first
+release_creates nodes --values "$file"
+check "$form: a machine is added" "$released" client machine vm1 "$scratch/vm1" -n "$namespace"
 remember
-policies=$(policies) agents=$(agents)
+ingress=$(ingress) machines=$(machines)
 
-check "$form: a new render has the same pod template" renders_same_template
-check "$form: its snapshot is listed with its counts" snapshots_are 'length == 1 and all(.verified and .keys == 3)'
+renders_same_template
 stays_unchanged --values "$file"
-check "$form: the NetworkPolicies are the same" policies_stay
-check "$form: the agents' manifest is applied again" apply_agents "$KUBECTL_CONSUL"
-check "$form: the agents keep their volumes, and do not restart" agents_stay
+keeps_its_additions 'after deploy'
 
-check "$form: the keys are deleted" consul_in consul-0 kv delete -recurse released/
-check "$form: a job runs after that loss" job_completes second
-check "$form: the release's snapshot is held because of its counts" snapshots_are 'length == 2 and any(.held and .keys == 3)'
-check "$form: keys are written again" write_keys
+the_rest_is_long 'changes and an upgrade of format 6'
 
-is_scaled
 comes_back_with_record
-check "$form: the NetworkPolicies are back" policies_stay
+keeps_its_additions 'after its return'
 remember
-is_upgraded
-end_case
+takes_values
 
-# ----------------------------------------------------------------------------------------- certificateIssuer
+# ------------------------------------------------------------------------------------------------- the machine
 
-# Outside the lab this ends the file.
-# shellcheck source=tests/e2e/neighbors/lib.sh
-source tests/e2e/neighbors/lib.sh
+machine_token() { token=$(jq -er .acl.tokens.agent "$scratch/vm1/agent-secrets.json") consul_in consul-0 acl token read -self; }
 
-create_issuer() {
-	kube create secret tls issuer-ca --cert "$scratch/ca.crt" --key "$scratch/ca.key" && kube create -f - <<END
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata: {name: consul}
-spec: {ca: {secretName: issuer-ca}}
-END
+plugin client machine vm1 "$scratch/renewed" -n "$namespace"
+expect "$form: the machine's files are written again" 0
+check "$form: the machine keeps its token and its gossip key" cmp "$scratch"/{vm1,renewed}/agent-secrets.json
+check "$form: that token is valid" until_true 120 machine_token
+plugin client machine vm1 --remove -n "$namespace"
+expect "$form: the machine is removed" 0
+check "$form: its token is revoked" until_true 120 fails_with 'ACL not found' machine_token
+check "$form: its record is deleted" prints_nothing kube get configmap consul-machines --ignore-not-found -o name
+
+# ------------------------------------------------------------------------------------ a rotation that is paused
+
+state_has_rotation() { # true|false
+	kube get statefulset consul --show-managed-fields -o json | jq -e --argjson wanted "$1" '$wanted ==
+		any(.metadata.managedFields[]; .manager == "consul-plugin-state" and
+			.fieldsV1["f:metadata"]["f:annotations"]["f:kubectl-consul/rotating-certs"] != null)'
 }
 
-form="release $release, issuer"
-new_namespace "format-$release-issuer"
-printf '%s\n' "image: $E2E_IMAGE" 'storageSize: 1Gi' 'certificateIssuer: {name: consul}' >"$file"
-check "$form: cert-manager runs" cert_manager_start
-check "$form: the Issuer is created" create_issuer
-check "$form: deploys" release_deploys --values "$file"
-check "$form: keys are written" write_keys
+check "$form: a rotation of the CA is paused" "$released" rotate ca --pause -n "$namespace" --timeout 10m
+secret_of consul-tls 'ca\.crt' >"$scratch/both.crt"
+deploy_again
+expect "$form: deploy succeeds during the pause" 0
+check "$form: the state's field manager still records the rotation" state_has_rotation true
+plugin rotate ca -n "$namespace" --timeout 10m
+expect "$form: the rotation is finished" 0
+check "$form: the state no longer records it" state_has_rotation false
+check "$form: the servers have the CA that the release created" openssl verify -CAfile "$scratch/both.crt" <(secret_of consul-tls 'tls\.crt')
+check "$form: no server has restarted for the rotation" no_restart
+
+# ------------------------------------------------------------------------------------------ agents, and an upgrade
+
+check "$form: agents run" apply_agents "$released" --keep-registrations=false
+agents=$(agents)
+check "$form: the agents' manifest is applied again" apply_agents "$KUBECTL_CONSUL" --keep-registrations=false
+check "$form: the agents do not restart" is_still "$agents" agents
 remember
-check "$form: a new render has the same pod template" renders_same_template
-stays_unchanged --values "$file"
 is_upgraded
+check "$form: the voters are at their nodes after the upgrade" until_true 120 voters_are_at_nodes
+check "$form: the Ingress is the same after the upgrade" is_still "$ingress" ingress

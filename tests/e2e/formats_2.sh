@@ -45,7 +45,7 @@ roles() {
 	may logger logs --tail 1
 	may reaper reap --yes
 	plugin recover -n "$namespace" --as recoverer --yes
-	expect "the Role of $release: recover finds the leader" 4 'there is nothing to recover'
+	expect "the Role of $release: recover finds the leader" 4 'nothing to recover'
 	may scheduler snapshot schedule --storage-size 100Mi
 	may restorer snapshot restore "$scratch/roles.snap" --yes
 	may scaler scale 5 --yes --timeout 9m
@@ -70,6 +70,6 @@ remember
 stays_unchanged
 check "$form: the schedule is still there" kube get cronjob consul-snapshot
 comes_back_without_record "${options[@]}"
-end_case
+drop_namespace
 
 roles

@@ -36,13 +36,13 @@ its_remote() {
 	check "$form: both are verified, and of one series" \
 		jq -e '.items | length == 2 and all(.verified) and (map(.series) | unique | length == 1)' <<<"$out"
 	check "$form gets a third" job_completes third
-	check "$form: the oldest has gone" test -z "$(in_bucket | grep -xF "$first")"
+	check "$form: the oldest has gone" lacks "^$first$" in_bucket
 	check "$form: two stay, and the other file" test "$(in_bucket | wc -l)" = 3
 }
 
 in_app() { in_pod app consul "$@"; }
 start_app() { # FILE: with the part of a pod
-	kube run app --image "$E2E_IMAGE" --dry-run=client -o yaml --command -- sleep 7200 |
+	kube run app --image "$E2E_IMAGE" --dry-run=client -o yaml --command -- dumb-init sleep 7200 |
 		kubectl patch --local -f - -o yaml -p "spec:"$'\n'"$(sed 's/^/  /' "$1")" | kube create -f - &&
 		kube wait --for=condition=Ready pod/app --timeout=5m
 }
@@ -51,19 +51,16 @@ clients_work() {
 		token=$(secret_of "$namespace-consul-prometheus" token) consul_in consul-0 info &&
 		grep 'alive .*client' <(consul_in consul-0 members)
 }
-is_revoked() { [[ $(in_app acl token read -self 2>&1) == *'ACL not found'* ]]; }
+is_revoked() { fails_with 'ACL not found' in_app acl token read -self; }
 
 # Each prints to $scratch/KIND.
 connect_clients() { # PROGRAM
 	"$1" client app web -n "$namespace" >"$scratch/app" && "$1" client prometheus -n "$namespace" >"$scratch/prometheus" &&
 		"$1" client dns -n "$namespace" >"$scratch/dns"
 }
-release_starts_agents() {
-	"$released" client agent -n "$namespace" | kubectl apply -f - && kube rollout status daemonset consul-agent --timeout=5m
-}
 
 release_creates clients --acls --metrics
-check "$form: agents run" release_starts_agents
+check "$form: agents run" apply_agents "$released"
 check "$form: the clients get their Secrets" connect_clients "$released"
 check "$form: an application runs" start_app "$scratch/app"
 check "$form: the clients work" until_true 120 clients_work
@@ -77,13 +74,13 @@ check "$form: the clients still work" until_true 120 clients_work
 plugin client app web -n "$namespace" --remove
 expect "$form: the application is removed" 0 'secret/consul-app-web deleted'
 check "$form: its token is revoked" until_true 120 is_revoked
-end_case
+drop_namespace
 
 release_creates record --acls --datacenter north --set-config 'log_level = "debug"' --mesh --metrics --values "$scratch/values.yaml"
 release_schedules
 remember
 stays_unchanged
 comes_back_with_record
-end_case
+drop_namespace
 
 its_remote

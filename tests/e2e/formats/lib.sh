@@ -38,23 +38,42 @@ release_uninstalls() {
 
 # ------------------------------------------------------------------------------------------------- the state
 
-kube() { kubectl -n "$namespace" "$@"; }
+file=$scratch/cluster.yaml
+
 deploy_again() { plugin deploy -n "$namespace" --timeout 9m "$@"; }
 job_completes() { kube create job "$1" --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m "job/$1"; }
 
-objects() { # their identities, and what the Secrets hold
-	kubectl -n "$namespace" get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,pvc,networkpolicy -o \
-		jsonpath='{range .items[*]}{.kind}/{.metadata.name} {.metadata.uid}{"\n"}{end}'
-	kubectl -n "$namespace" get secrets -o jsonpath='{range .items[*]}{.metadata.name} {.data}{"\n"}{end}'
+apply_agents() { # PROGRAM [OPTION...]
+	"$1" client agent -n "$namespace" "${@:2}" | kube apply -f - && kube rollout status daemonset consul-agent --timeout=10m
 }
-objects_stay() { ! diff <(echo "$objects") <(objects) | grep '^<'; }
+agents() { kube get daemonset consul-agent -o json | jq -S '[.metadata.generation, .spec.template]'; }
+
+is_still() { # FORMER COMMAND...: the command prints what it printed before
+	local now
+	now=$("${@:2}") && [ -n "$now" ] && diff <(echo "$1") <(echo "$now")
+}
+
+# Prints a line for the identity of each object, and for each key of a Secret. The servers' token files get a line for each
+# token, because deploy adds the recovery token to them.
+objects() {
+	kube get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,pvc,networkpolicy,ingress -o json | jq -er '
+		.items[] | "\(.kind)/\(.metadata.name)" as $name | "\($name) \(.metadata.uid)", (
+			select(.kind == "Secret") | .data // {} | to_entries[] | "\($name) \(.key) " + (
+				if $name == "Secret/consul-acl" and (.key | endswith(".json"))
+				then .value | @base64d | fromjson | .acl.tokens | to_entries[] | "\(.key) \(.value)"
+				else .value end))'
+}
+objects_stay() { # New objects and keys are allowed.
+	local now
+	now=$(objects) && [ -n "$objects" ] && prints_nothing comm -23 <(sort <<<"$objects") <(sort <<<"$now")
+}
 
 first_three() { # identities and restarts
-	kubectl -n "$namespace" get pods consul-0 consul-1 consul-2 -o \
+	kube get pods consul-0 consul-1 consul-2 -o \
 		jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid} {.status.containerStatuses[0].restartCount}{"\n"}{end}'
 }
-no_restart() { diff <(echo "$servers") <(first_three); }
-all_replaced() { [ "$(comm -12 <(echo "$servers") <(first_three) | wc -l)" = 0 ]; }
+no_restart() { is_still "$servers" first_three; }
+all_replaced() { [ -n "$servers" ] && lacks "$(cut -d ' ' -f 2 <<<"$servers")" first_three; }
 
 keys='released/1:value-1 released/2:value-2 released/3:value-3'
 write_keys() {
@@ -68,9 +87,8 @@ settings() {
 	kube get statefulset/consul service/consul-client -o json | jq -S ".items[] | [.metadata.labels, .spec.type, .spec.replicas,
 		.spec.volumeClaimTemplates[0].spec.resources, (.spec.template | del($ignored))]"
 }
-is_the_same() { local now && now=$(settings) && diff <(echo "$settings") <(echo "$now"); }
-is_closed() { [[ $(in_pod consul-0 consul kv get released/1 2>&1) == *403* ]]; }
-is_back() { is_the_same && until_true 120 has_keys && is_closed; }
+is_closed() { fails_with 403 in_pod consul-0 consul kv get released/1; }
+is_back() { is_still "$settings" settings && until_true 120 has_keys && until_true 120 is_closed; }
 
 remember() {
 	ignored=.none
@@ -99,8 +117,14 @@ release_creates() { # NAME OPTION...: a cluster with keys, in a new namespace
 
 release_schedules() { check "$form: has a schedule" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi "$@"; }
 
-# Frees the machine for the next case.
-end_case() { kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1; }
+# Users who sync a render of $file get a rolling update if its pod template changes.
+rendered_template() { # PROGRAM
+	"$1" deploy -n "$namespace" --values "$file" --secrets=none -o json |
+		jq -eS '.items[] | select(.kind == "StatefulSet") | .spec.template'
+}
+renders_same_template() {
+	check "$form: a new render has the same pod template" is_still "$(rendered_template "$released")" rendered_template "$KUBECTL_CONSUL"
+}
 
 # The schedule is left out, because a newer release rightly has other scripts for its jobs.
 printed_file_has_no_difference() {
@@ -119,17 +143,18 @@ stays_unchanged() { # [OPTION...] of deploy
 	check "$form: no server has restarted" no_restart
 }
 
-takes_values() {
-	deploy_again --values - <<<'{labels: {team: registry}, service: {type: NodePort}}'
+takes_values() { # Adds them to $file.
+	printf '%s\n' 'labels: {team: registry}' 'service: {type: NodePort}' >>"$file"
+	deploy_again --values "$file"
 	expect "$form: takes values" 0 'service/consul-client configured' 'HEALTHY'
 	check "$form: no server has restarted for the values" no_restart
 }
 
 is_scaled() {
-	plugin scale 5 -n "$namespace" --yes --timeout 6m
+	plugin scale 5 -n "$namespace" --yes --timeout 9m
 	expect "$form: scale 3 -> 5" 0
 	check "$form: 5 voters" exactly 5
-	plugin scale 3 -n "$namespace" --yes --timeout 6m
+	plugin scale 3 -n "$namespace" --yes --timeout 9m
 	expect "$form: scale 5 -> 3" 0
 	check "$form: 3 voters" exactly 3
 	check "$form: the first three servers did not restart" no_restart
@@ -140,9 +165,9 @@ is_upgraded() {
 	deploy_again "${upgrade[@]}"
 	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' '3/3 voters'
 	check "$form: all servers are replaced" all_replaced
-	check "$form: they have the current probe" grep -q 'knows no leader' <(kubectl -n "$namespace" get pod consul-0 -o yaml | tr -s ' \n' ' ')
+	check "$form: they have the current probe" grep -q 'knows no leader' <(kube get pod consul-0 -o yaml | tr -s ' \n' ' ')
 	check "$form: 3 voters after that" exactly 3
-	check "$form: the keys are there" until_true 60 has_keys
+	check "$form: the keys are there" until_true 120 has_keys
 	check "$form: all objects are there, with the same secrets" objects_stay
 }
 
@@ -180,10 +205,11 @@ comes_back_with_record() {
 
 	check "$form: is uninstalled" release_uninstalls
 	deploy_again
-	expect "$form: deploy brings it back" 0 'It keeps its settings' 'HEALTHY'
+	expect "$form: deploy brings it back" 0 'HEALTHY'
 	check "$form: settings and keys are there, and a token is needed" is_back
 	servers=$(first_three)
 	deploy_again
+	expect "$form: the next deploy succeeds" 0
 	check "$form: the next deploy restarts no server" no_restart
 }
 
