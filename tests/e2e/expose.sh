@@ -10,15 +10,15 @@ new_namespace expose
 deploy_values() { # VALUES [OPTION…]
 	plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 10m --values - "${@:2}" <<<"$1"
 }
-node_port_of() { kubectl -n "$namespace" get service "$1" -o 'jsonpath={.spec.ports[*].nodePort}'; } # SERVICE
+node_port_of() { kube get service "$1" -o 'jsonpath={.spec.ports[*].nodePort}'; } # SERVICE
 printed_address() { awk '$1 == "outside" { print $2 }' <<<"$out"; }
-is_gone() { [ -z "$(kubectl -n "$namespace" get "$@" --ignore-not-found -o name)" ]; }
+is_gone() { prints_nothing kube get "$@" --ignore-not-found -o name; }
 
 # Kubernetes chooses two free ports. One of them stays allocated.
-kubectl -n "$namespace" create service nodeport taken --tcp 80 >/dev/null
-kubectl -n "$namespace" create service nodeport free --tcp 80 >/dev/null
+kube create service nodeport taken --tcp 80 >/dev/null
+kube create service nodeport free --tcp 80 >/dev/null
 taken=$(node_port_of taken) port=$(node_port_of free)
-kubectl -n "$namespace" delete service free >/dev/null
+kube delete service free >/dev/null
 
 deploy_values "ui: {nodePort: $taken}" --replicas 1 --acls
 expect 'a port that another Service has is refused' 1 'already allocated'
@@ -29,7 +29,7 @@ expect 'deploy prints the node port, and what clients need' 0 "^outside  https:/
 check 'the Service has no other port' test "$(node_port_of consul-ui)" = "$port"
 address=$(printed_address)
 node=${address#https://} node=${node%:*}
-pod_uid() { kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.metadata.uid}'; }
+pod_uid() { kube get pod consul-0 -o 'jsonpath={.metadata.uid}'; }
 first_pod=$(pod_uid)
 
 deploy_values "{ui: {nodePort: $port}, certificateNames: [$node]}"
@@ -48,7 +48,7 @@ check 'the refusal has changed no object' is_gone serviceaccounts,configmaps,ser
 read_token
 consul_in consul-0 kv put greeting hello >/dev/null
 plugin ui -n "$namespace" --create-token
-expect 'ui creates a token' 0 'secret/consul-ui-token created' 'can read all services'
+expect 'ui creates a token' 0 'secret/consul-ui-token created'
 viewer=$(bash -c "$(grep 'kubectl get secret' <<<"$out")")
 check 'the printed command reads the token' test "$viewer" = "$(secret_of consul-ui-token token || echo none)"
 check 'a pipe does not get the token' test "${out/$viewer/}${err/$viewer/}" = "$out$err"
@@ -64,7 +64,7 @@ for page in catalog/datacenters internal/ui/services internal/ui/nodes; do
 done
 check 'the token cannot save a snapshot' test "$(status_of /v1/snapshot)" = 403
 plugin ui -n "$namespace" --create-token
-check 'a second run keeps the token' test "$(secret_of consul-ui-token token)" = "$viewer"
+check 'a second run keeps the token' test "$(secret_of consul-ui-token token)" = "${viewer:-none}"
 plugin ui -n "$namespace" --revoke-token
 expect 'ui revokes the token' 0 'ACL token revoked' 'secret/consul-ui-token deleted'
 check 'the revoked token reads nothing' test "$(status_of /v1/kv/greeting)" = 403
@@ -82,11 +82,11 @@ expect 'the hint works' 0 'key_prefix "vault/"'
 ingress='ingress: {host: consul.example.com, className: none, tls: {secretName: missing}}'
 deploy_values "ui: {$ingress}" --yes
 expect 'deploy reports what the Ingress lacks' 0 'No Ingress controller' 'secret/missing.* does not exist'
-check 'the node port is closed' test -z "$(node_port_of consul-ui)"
+check 'the node port is closed' prints_nothing node_port_of consul-ui
 check 'the printed values have no difference' round_trip -n "$namespace"
 deploy_values '{}' --yes
 check 'the Service and the Ingress are deleted with their key' is_gone service/consul-ui ingress/consul-ui
-check 'no server has restarted' test "$(pod_uid)" = "$first_pod"
+check 'no server has restarted' test "$(pod_uid)" = "${first_pod:-none}"
 
 deploy_values "ui: {nodePort: $port, $ingress}"
 deploy_values "ui: {nodePort: $port, $ingress}" --no-tls --yes

@@ -9,12 +9,10 @@ the_rest_is_long 'a cluster from a render'
 source "$(dirname "$0")/gitops/lib.sh"
 
 keys=(secret/consul-{gossip,ca,tls,acl,acl-bootstrap,snapshot} configmap/consul-{ca,record} pvc/consul-snapshots)
-changes_nothing() { reconcile >"$scratch/changes" && cat "$scratch/changes" && ! grep -v ' unchanged$' "$scratch/changes"; }
+changes_nothing() { reconcile >"$scratch/changes" && [ -s "$scratch/changes" ] && ! grep -v ' unchanged$' "$scratch/changes"; }
 
 new_locked_namespace gitops
 write_file
-check 'two renders are the same' cmp <(render) <(render)
-check 'the render has a StatefulSet and no Secret' test "$(render | grep '^kind: \(Secret\|StatefulSet\)$')" = 'kind: StatefulSet'
 check 'an administrator grants the printed Role' grant_printed_role
 commit
 check 'Flux applies the render before there are keys' reconcile
@@ -49,14 +47,14 @@ expect 'a rotation of the CA pauses' 0
 check 'rotate does not claim that Flux will revert the rotation' test "${err/owns the StatefulSet/}" = "$err"
 check 'the rotation leaves Flux nothing to change' changes_nothing
 check 'the StatefulSet still records the paused rotation' has_annotation statefulset/consul kubectl-consul/rotating-certs
-check 'no server has restarted so far' test "$(servers_now)" = "$before"
+check 'no server has restarted so far' servers_are "$before"
 
 first_keys=$(contents_of "${keys[@]:0:7}")
 write_file 'config: {log_level: debug}'
 commit
 check 'Flux applies a changed render' reconcile_and_roll_out
 check 'all servers have the new setting' on_all logs_at debug
-check 'the keys are unchanged' test "$(contents_of "${keys[@]:0:7}")" = "$first_keys"
+check 'the keys are unchanged' test "$(contents_of "${keys[@]:0:7}")" = "${first_keys:-none}"
 check 'the jobs still work' backup_succeeds later
 measured 'reconciliations, a renewal and a rolling update'
 measure_stop

@@ -35,13 +35,15 @@ check 'the token survives a client-side apply' keeps_token kube apply -f "$commi
 check 'the token survives deploy -f' keeps_token "$KUBECTL_CONSUL" deploy -n "$namespace" -f "$committed" --yes --force-conflicts
 check 'the token survives a reconciliation after the other tools' keeps_token reconcile
 
-old_key=$(secret_of consul-gossip 'gossip\.json')
+gossip_key() { secret_of consul-gossip 'gossip\.json'; }
+old_key=$(gossip_key)
+has_new_key() { local key && key=$(gossip_key) && [ -n "$old_key" ] && [ "$key" != "$old_key" ]; }
 plugin rotate gossip-key -n "$namespace" --timeout 10m
 expect 'the gossip key is rotated' 0
 check 'a reconciliation keeps the new key, although git has the old key' survive_reconciliation "${keys[@]}"
 plugin deploy -n "$namespace" -f "$committed" --yes
 expect 'deploy -f keeps the new key, and says so' 0 'secret/consul-gossip keeps its current data for gossip.json'
-check 'the Secret does not have the old key' test "$(secret_of consul-gossip 'gossip\.json')" != "$old_key"
+check 'the Secret does not have the old key' has_new_key
 check 'Flux reconciles' reconcile
 
 # kubectl writes these fields under the field manager name of release 4ae1c030, in place of that release.
@@ -55,15 +57,15 @@ first_keys=$(contents_of "${keys[@]}" pod/consul-0)
 plugin deploy -n "$namespace" --values "$file" --secrets=only --timeout 10m
 expect 'deploy --secrets=only takes over the keys' 0 '^HEALTHY'
 check 'Flux applies the old render once more' reconcile
-lacks_annotation() { kube get "$1" >/dev/null && ! has_annotation "$@"; }
-check "Flux removes other fields of the released manager" lacks_annotation statefulset/consul example.com/control
+check "Flux removes other fields of the released manager" \
+	lacks example.com/control kube get statefulset/consul -o 'jsonpath={.metadata.annotations}'
 check "the StatefulSet keeps the earlier release's state" has_annotation statefulset/consul kubectl-consul/upgrade-migration
 check "the CronJob keeps the earlier release's state" has_annotation cronjob/consul-snapshot "$released"
 kube annotate statefulset/consul kubectl-consul/upgrade-migration- >/dev/null
 commit
 check 'Flux applies the render without Secrets, and prunes' reconcile
 check 'Flux reconciles again' reconcile
-check 'the keys, the backups and the server are unchanged' test "$(contents_of "${keys[@]}" pod/consul-0)" = "$first_keys"
+check 'the keys, the backups and the server are unchanged' test "$(contents_of "${keys[@]}" pod/consul-0)" = "${first_keys:-none}"
 check 'the management token works' token_works
 check 'a backup succeeds' backup_succeeds after
 

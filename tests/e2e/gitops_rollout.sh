@@ -9,8 +9,8 @@ source "$(dirname "$0")/gitops/lib.sh"
 
 set_values() { printf 'replicas: 3\nimage: %s\nstorageSize: 1Gi\n%s\n' "$E2E_IMAGE" "${1:-}" >"$file"; } # [MORE LINES]
 field_of() { kube get "$1" -o "jsonpath={$2}"; } # OBJECT PATH
-field_is() { [ "$(field_of "$1" "$2")" = "$3" ]; } # OBJECT PATH VALUE
-is_replaced() { ! field_is "$1" .metadata.uid "$2"; } # POD UID
+field_is() { [ -n "$3" ] && [ "$(field_of "$1" "$2")" = "$3" ]; } # OBJECT PATH VALUE
+is_replaced() { [ -n "$2" ] && lacks "$2" kube get "$1" --ignore-not-found -o 'jsonpath={.metadata.uid}'; } # POD UID
 
 # The pod keeps its revision, and its server stays down until the pod is replaced.
 stop_first_server() {

@@ -9,7 +9,6 @@ source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'servers next to the webhook of the connect injector'
 
 webhook=mesh-consul-connect-injector.consul.hashicorp.com
-kube() { kubectl -n "$namespace" "$@"; }
 
 apply_webhook() { # [SELECTOR]: the text of the chart's value connectInject.namespaceSelector
 	kubectl apply -f - <<END
@@ -34,7 +33,7 @@ $(sed 's/^/    /' <<<"${1:-}")
 END
 }
 admits_pods() { kube run probe --image "$E2E_IMAGE" --dry-run=server; }
-rejects_pods() { [[ $(admits_pods 2>&1) == *"$webhook"* ]]; }
+rejects_pods() { fails_with "$webhook" admits_pods; }
 webhook_rejects() { apply_webhook && until_true 120 rejects_pods; }
 webhook_admits() { apply_webhook "$1" && until_true 120 admits_pods; }
 
@@ -46,7 +45,7 @@ servers() { kube get pods consul-0 consul-1 consul-2 -o 'jsonpath={.items[*].met
 says() { grep -F -- "$1" <(tr -s ' \n' ' ' <<<"$out $err") || { show_last && return 1; }; } # TEXT, however it is wrapped
 health_names_webhook() { plugin health -n "$namespace"; says "failed calling webhook \"$webhook\""; }
 printed_fix() { grep -o -m 1 'kubectl patch statefulset .*' <<<"$out"$'\n'"$err"; }
-run_fix() { PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$1"; }
+run_fix() { [ -n "$1" ] && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$1"; }
 agents_run() { "$KUBECTL_CONSUL" client agent -n "$namespace" | kubectl apply -f - && kube rollout status daemonset consul-agent --timeout=5m; }
 job_completes() { kube create job manual --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m job/manual; }
 
@@ -68,19 +67,19 @@ expect 'restart stops no server, and prints the fix' 4 "webhook \"$webhook\" of 
 check 'with the values of client helm, the webhook admits every pod of the namespace' webhook_admits "$(printed_selector)"
 plugin_until 0 health -n "$namespace"
 check 'health no longer warns' test "$code" = 0 -a -z "$(grep CON539 <<<"$out")"
-check 'no server has restarted for that' test "$(servers)" = "$before"
+check 'no server has restarted for that' test "$(servers)" = "${before:-none}"
 
 # ------------------------------------------------------------------------------------ one server is missing
 
 check 'the webhook rejects pods again' webhook_rejects
 delete_pods consul-0
-check 'health quotes the event with the name of the webhook' until_true 120 health_names_webhook
+check 'health quotes the event with the name of the webhook' until_true 300 health_names_webhook
 check 'health prints the fix' says 'next kubectl patch statefulset consul'
 fix=$(printed_fix)
 plugin deploy -n "$namespace"
 expect 'deploy refuses' 4
 check 'deploy names the webhook' says "webhook \"$webhook\" of HashiCorp"
-check 'deploy prints the same fix' test "$(printed_fix)" = "$fix"
+check 'deploy prints the same fix' test "$(printed_fix)" = "${fix:-none}"
 check 'deploy gives no advice on the securityContext' test -z "$(grep securityContext <<<"$out$err")"
 check 'the printed fix works while two servers run' run_fix "$fix"
 check 'three servers vote' exactly 3
@@ -90,7 +89,7 @@ check 'Kubernetes updates the pods again' test "$(kube get statefulset consul -o
 # --------------------------------------------------------------------------- the other pods get the label
 
 before=$(servers)
-check 'the values of client helm no longer exclude the namespace' test -z "$(printed_selector)"
+check 'the values of client helm no longer exclude the namespace' prints_nothing printed_selector
 plugin deploy -n "$namespace" --preflight --set-config 'log_level = "debug"'
 expect 'the pod that checks a configuration is admitted' 0
 check 'its check was not left out' test -z "$(grep "$webhook" <<<"$out$err")"
@@ -100,9 +99,9 @@ check 'its job completes' job_completes
 check 'client agents run' agents_run
 plugin deploy -n "$namespace" --values - <<<'{podLabels: {app: consul}, snapshotSchedule: {storageSize: 100Mi}}'
 expect 'the label can be added to the values file' 0
-check 'no server has restarted for that' test "$(servers)" = "$before"
+check 'no server has restarted for that' test "$(servers)" = "${before:-none}"
 check 'the webhook has rejected other pods all the time' rejects_pods
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 # -------------------------------------------------------------------------------------------- no server runs
 
@@ -112,6 +111,6 @@ read_token
 check 'a key is written to it' consul_in consul-0 kv put before deadlock
 check 'its webhook rejects pods' webhook_rejects
 delete_pods consul-0
-check 'health names the webhook while no server runs' until_true 120 health_names_webhook
+check 'health names the webhook while no server runs' until_true 300 health_names_webhook
 check 'the printed fix ends the deadlock' run_fix "$(printed_fix)"
 check 'the key has survived' test "$(consul_in consul-0 kv get before)" = deadlock

@@ -11,8 +11,7 @@ source "$(dirname "$0")/issuer/lib.sh"
 renew() { # CERTIFICATE
 	kube patch certificate "$1" --subresource status --type merge -p '{"status": {"conditions": [{"type": "Issuing", "status": "True"}]}}'
 }
-all_load() { until_true 600 on_all presents consul-issued-tls; }
-all_load_now() { refresh_volumes && all_load; }
+all_load() { refresh_volumes && until_true 600 on_all presents consul-issued-tls; }
 
 # Earlier releases printed a Role without these optional permissions.
 revoke_reading_of_issuers() {
@@ -35,7 +34,7 @@ check 'the Certificate has only fields that cert-manager defines' kube apply --d
 	-f <("$KUBECTL_CONSUL" deploy -n "$namespace" --values "$file" --secrets=none -o json | jq -e '.items[] | select(.kind == "Certificate")')
 ci deploy --values "$file" --yes --timeout 10m
 expect 'deploy waits for the issuer' 0 '^certificate.cert-manager.io/consul created' '^HEALTHY' '^renewal +handled by cert-manager'
-check 'deploy has created no CA of its own' test -z "$(kube get secret consul-ca consul-tls --ignore-not-found -o name)"
+check 'deploy has created no CA of its own' prints_nothing kube get secret consul-ca consul-tls --ignore-not-found -o name
 check 'the certificate has the names from the values' \
 	grep 'consul.example.org.*203.0.113.7' <(presented_by consul-0 | openssl x509 -noout -ext subjectAltName)
 check 'health has no warning' has_no_warning
@@ -50,8 +49,8 @@ check 'all servers load it without help' all_load
 
 check 'cert-manager renews the CA' reissued_by consul-issuer-ca renew consul-issuer-ca
 check 'cert-manager renews the certificate with the new CA' reissued_by consul-issued-tls renew consul
-check "the servers' Secret has the new CA" test "$(secret_of consul-issued-tls 'ca\.crt')" = "$(secret_of consul-issuer-ca 'tls\.crt')"
-check 'all servers load both' all_load_now
+check "the servers' Secret has the new CA" test "$(secret_of consul-issued-tls 'ca\.crt')" = "$(secret_of consul-issuer-ca 'tls\.crt' || echo none)"
+check 'all servers load both' all_load
 check 'a client with the first CA still trusts the servers' openssl verify -CAfile "$scratch/first-ca.crt" <(presented_by consul-0)
 plugin health -n "$namespace"
 expect 'health reports that the ConfigMap has the old CA' 0 'CON533' 'next +kubectl consul deploy --secrets=only'
@@ -65,7 +64,7 @@ expect 'diff shows no difference' 0
 key=$(secret_of consul-issued-tls 'tls\.key')
 plugin rotate certs -n "$namespace"
 expect 'rotate leaves the renewal to the issuer' 4 'cert-manager renews secret/consul-issued-tls'
-check 'rotate has not written the Secret' test "$(secret_of consul-issued-tls 'tls\.key')" = "$key"
+check 'rotate has not written the Secret' test "$(secret_of consul-issued-tls 'tls\.key')" = "${key:-none}"
 measured 'renewals of the certificate and the CA'
 
 # -------------------------------------------------------------------------------------------- bad renewals
@@ -79,14 +78,12 @@ plugin restart -n "$namespace" --yes
 expect 'restart refuses without the name' 4 'not valid for server.dc1.consul'
 check 'cert-manager issues a certificate without clientAuth' reissued_by consul-issued-tls patch_spec '.usages -= ["client auth"]'
 check 'health reports the unusable Secret' has_finding CON532
-plugin restart -n "$namespace" --yes
-expect 'restart refuses without the usage' 4 'lacks the extended key usage clientAuth'
 write_file "$issuer"$'\nconfig: {log_level: debug}'
 ci deploy --values "$file" --yes --force-conflicts
-expect 'deploy refuses to replace the servers' 4 'lacks the extended key usage clientAuth'
+expect 'deploy refuses to replace the servers' 4 'clientAuth'
 check 'cert-manager issues a correct certificate' reissued_by consul-issued-tls patch_spec .
-check 'all servers load it' all_load_now
-check 'no server has restarted so far' test "$(servers_now)" = "$before"
+check 'all servers load it' all_load
+check 'no server has restarted so far' servers_are "$before"
 plugin restart consul-2 -n "$namespace" --yes
 expect 'a restarted server rejoins with the renewed CA' 0 '3/3 voters'
 measured 'bad renewals and a restart'

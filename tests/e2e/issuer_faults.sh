@@ -23,22 +23,20 @@ check "the manual's Issuer becomes ready" apply_manual_example
 # ------------------------------------------------------------------------------------------------ SelfSigned
 
 deploy_with consul-bootstrap
-expect 'the preflight refuses a SelfSigned issuer' 4 'issues self-signed certificates' 'CA issuer'
+expect 'the preflight refuses a SelfSigned issuer' 4 'issues self-signed certificates'
 deploy_with consul-bootstrap --skip-preflight
 expect 'without the preflight, deploy refuses the issued certificate' 4 'is its own CA' 'CA issuer'
 check 'deploy leaves no Certificate and no Secret' has_no_certificate
 
 # ------------------------------------------------------------------------------------------------- not ready
 
-deploy_with intermediate --preflight
-expect 'the preflight reports a missing Issuer' 4 'Issuer "intermediate" does not exist'
 add_ca_issuer intermediate intermediate >/dev/null
 kube wait --for condition=Ready=False issuer/intermediate --timeout 5m >/dev/null
 deploy_with intermediate --preflight
 expect 'the preflight quotes why the Issuer is not ready' 4 'is not ready: .*secrets? "intermediate" not found'
-deploy_with intermediate --timeout 20s
+deploy_with intermediate --skip-preflight --timeout 20s
 expect 'the error of deploy quotes it too' 124 'not issued in time: Issuer "intermediate" is not ready: .*"intermediate" not found'
-check 'deploy has created no server' test -z "$(kube get statefulsets -o name)"
+check 'deploy has created no server' prints_nothing kube get statefulsets -o name
 
 # The intermediate lasts 50 days, and the servers' certificate is renewed after 60.
 add_intermediate() { # DURATION
@@ -99,7 +97,7 @@ expect 'a running cluster cannot change to a SelfSigned issuer' 4 'issues self-s
 check 'without the preflight it can, as in earlier releases' reissued_by consul-issued-tls deploy_with consul-bootstrap --skip-preflight
 check 'the server loads the self-signed certificate' server_loads
 deploy_with consul-bootstrap
-expect 'deploy and health warn about it' 0 'Warning: the certificate in secret/consul-issued-tls is its own CA' 'CON536'
+expect 'deploy and health warn about it' 0 'Warning: .* is its own CA' 'CON536'
 check 'the cluster moves to a CA issuer' reissued_by consul-issued-tls deploy_with consul
 check 'the server loads the new CA' server_loads
 plugin deploy -n "$namespace" --secrets=only

@@ -15,7 +15,6 @@ on_terminal() { # ANSWER
 	out=$(script -qec "'$KUBECTL_CONSUL' deploy -n $namespace --values '$file' --timeout 10m" /dev/null <<<"$1") code=$? err=
 }
 owner_of_secret() { kube get secret consul-issued-tls -o 'jsonpath={.metadata.ownerReferences[*].kind}'; }
-secret_has_no_owner() { local owner && owner=$(owner_of_secret) && [ -z "$owner" ]; }
 
 # ----------------------------------------------------------------------------------- to cert-manager and back
 
@@ -42,11 +41,11 @@ echo '{}' >"$file"
 on_terminal y
 expect 'after a yes, deploy takes the renewal back' 0 'Do you want to continue' '3/3 voters'
 check 'all servers present the certificate of deploy again' on_all presents consul-tls
-check 'the Certificate is deleted' test -z "$(kube get certificate consul --ignore-not-found -o name)"
-check 'its Secret is kept for a rollback' secret_has_no_owner
+check 'the Certificate is deleted' prints_nothing kube get certificate consul --ignore-not-found -o name
+check 'its Secret is kept for a rollback' prints_nothing owner_of_secret
 measured 'to the issuer and back'
 measure_stop
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+drop_namespace
 
 # ------------------------------------------------------------------------ another tool takes over the usual Secret
 
@@ -57,7 +56,7 @@ kube patch secret consul-tls --field-manager vault-operator -p "{\"data\": {\"tl
 plugin health -n "$namespace"
 expect 'health reports that the Secret is newer' 0 'CON529' 'next +kubectl consul rotate certs'
 check 'the printed command works' follow_advice
-check "the server presents the other tool's certificate" test "$(presented_by consul-0)" = "$renewed"
+check "the server presents the other tool's certificate" test "$(presented_by consul-0)" = "${renewed:-none}"
 deploy_values 'certificateSecret: consul-tls'
 expect 'the values name the Secret' 0 '^renewal +handled by another tool'
 renewed=$(reissued_certificate '500 days' server.dc1.consul 2>/dev/null)

@@ -47,7 +47,7 @@ start_in_background() { # LOG COMMAND…
 new_namespace recipes
 users=$namespace
 echo 'replicas: 1' >"$work/cluster.yaml"
-deploy_ours --acls --values "$work/cluster.yaml" >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+must_deploy --acls --values "$work/cluster.yaml"
 read_token
 
 # ------------------------------------------------------------------------------------------------ OpenTofu
@@ -74,7 +74,7 @@ spec: {controller: traefik.io/ingress-controller}
 END
 openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj "/CN=$host" -addext "subjectAltName=DNS:$host" \
 	-keyout "$scratch/host.key" -out "$scratch/host.crt" 2>/dev/null
-kubectl -n "$namespace" create secret tls consul-example-com --cert "$scratch/host.crt" --key "$scratch/host.key" >/dev/null
+kube create secret tls consul-example-com --cert "$scratch/host.crt" --key "$scratch/host.key" >/dev/null
 check 'Traefik: the CA certificate is saved' run_block "$section" 1
 block "$section" 2 >"$work/transport.yaml"
 block "$section" 3 >>"$work/cluster.yaml"

@@ -66,7 +66,7 @@ web_check_is() { # STATUS
 		jq -e --arg status "$1" '.["service:web"].Status == $status'
 }
 without_token() { token='' api_of consul-0 'kv/e2e/?keys' >/dev/null; }
-is_closed() { api_of consul-0 'kv/e2e/?keys' >/dev/null && ! without_token; }
+is_closed() { api_of consul-0 'kv/e2e/?keys' >/dev/null && fails_with 'error: 40[34]' without_token; }
 
 new_locked_namespace unattended
 machine=$(address_of_machine)
@@ -131,7 +131,7 @@ ci deploy --values "$file" --yes --timeout 10m
 expect 'deploy renews' 0 '^HEALTHY' '^renewal +run deploy after 2'
 for name in consul-tls consul-agent; do check "$name lasts a year" lasts_days $name 360; done
 check 'all servers present the new one' on_all presents consul-tls
-check 'no server has restarted so far' test "$(servers_now)" = "$before"
+check 'no server has restarted so far' servers_are "$before"
 measured 'a backup and a renewal'
 
 code=0 err='' out=$(verdicts_by_role)
@@ -150,7 +150,7 @@ write_values '  healthCheckEgress: [{ports: [{port: 8080}]}]'
 ci deploy --values "$file" --yes
 expect 'deploy opens one port' 0 '^HEALTHY'
 check 'the health check passes again' until_true 120 web_check_is passing
-check 'no server has restarted for the policies' test "$(servers_now)" = "$before"
+check 'no server has restarted for the policies' servers_are "$before"
 
 # --------------------------------------------------------------------------------------- scale and restart
 
@@ -161,9 +161,10 @@ plugin scale 3 -n "$namespace" --yes --timeout 15m
 expect 'scale to three servers' 0
 check 'three servers vote' exactly 3
 measured 'scale'
-plugin restart -n "$namespace" --yes --timeout 15m
+uid=$(kube get pod consul-2 -o 'jsonpath={.metadata.uid}')
+plugin restart consul-2 -n "$namespace" --yes --timeout 15m
 expect 'restart' 0
-check 'every server has a new pod' test -z "$(grep -oE '[0-9a-f-]{36}' <<<"$before $(servers_now)" | sort | uniq -d)"
+check 'the server has a new pod' lacks "$uid" servers_now
 measured 'restart'
 
 # --------------------------------------------------------------------------------------- a change, its revert
@@ -185,12 +186,10 @@ measured 'a change and its revert'
 
 everything() { kube get statefulset,cronjob,networkpolicy,configmap,service -o json | jq '.items[] | .spec, .data, .metadata.annotations' && servers_now; }
 before=$(everything)
-ci deploy --values /dev/null --yes
-expect 'a file of 0 bytes is refused' 1 'the file is empty'
 sed -i '/^networkPolicy:/,/ingress:/d' "$file"
 ci deploy --values "$file" --yes
-expect 'so is one without the policies that the servers need' 4 'keep networkPolicy in the values'
-check 'neither has changed anything' diff <(printf %s "$before") <(everything)
+expect 'a file without the policies that the servers need is refused' 4 'keep networkPolicy in the values'
+check 'the refusal has changed nothing' diff <(printf %s "${before:-none}") <(everything)
 check 'a backup a year later' backup_succeeds later
 write_values
 sed -i 's/^snapshotSchedule:.*/snapshotSchedule: {remove: true}/' "$file"

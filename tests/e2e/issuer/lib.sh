@@ -17,7 +17,7 @@ add_ca_issuer() { # NAME SECRET
 {apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: $1}, spec: {ca: {secretName: $2}}}"
 }
 
-has_changed() { [ "$(secret_of "$1" 'tls\.crt')" != "$2" ]; } # SECRET FORMER
+has_changed() { local now && now=$(secret_of "$1" 'tls\.crt') && [ "$now" != "$2" ]; } # SECRET FORMER
 
 # Runs COMMAND, and waits until cert-manager has written another certificate to SECRET.
 reissued_by() { # SECRET COMMAND…
@@ -31,5 +31,8 @@ refresh_volumes() { kube annotate pod --all --overwrite "test/renewed=$EPOCHREAL
 
 has_finding() { plugin health -n "$namespace" -o json && jq -r '.findings[].code' <<<"$out" | grep "$1"; } # CODE
 has_no_warning() { plugin health -n "$namespace" && [ "$code" = 0 ] && ! grep -A3 -E '^warning CON(5[123]|136)' <<<"$out"; }
-has_no_certificate() { [ -z "$(kube get certificate/consul secret/consul-issued-tls --ignore-not-found -o name 2>&1)" ]; }
-is_published() { [ "$(kube get configmap consul-ca -o 'jsonpath={.data.ca\.crt}')" = "$(secret_of consul-issued-tls 'ca\.crt')" ]; }
+has_no_certificate() { prints_nothing kube get certificate/consul secret/consul-issued-tls --ignore-not-found -o name; }
+is_published() {
+	local ca
+	ca=$(kube get configmap consul-ca -o 'jsonpath={.data.ca\.crt}') && [ "$ca" = "$(secret_of consul-issued-tls 'ca\.crt')" ]
+}

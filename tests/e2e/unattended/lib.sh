@@ -49,11 +49,15 @@ backup_succeeds() { # NAME of the job
 
 # Equal as long as no server restarts.
 servers_now() { kube get pods consul-{0,1,2} -o 'jsonpath={range .items[*]}{.metadata.uid} {.status.containerStatuses[*].restartCount} {end}'; }
+servers_are() { [ -n "$1" ] && [ "$(servers_now)" = "$1" ]; } # FORMER
 
 presented_by() { # POD: the certificate on its HTTPS port
 	openssl s_client -connect "$(kube get pod "$1" -o 'jsonpath={.status.podIP}'):8501" </dev/null 2>/dev/null | openssl x509
 }
-presents() { [ "$(presented_by "$1")" = "$(secret_of "$2" 'tls\.crt' | openssl x509)" ]; } # POD SECRET
+presents() { # POD SECRET
+	local presented
+	presented=$(presented_by "$1") && [ "$presented" = "$(secret_of "$2" 'tls\.crt' | openssl x509)" ]
+}
 lasts_days() { secret_of "$1" 'tls\.crt' | openssl x509 -noout -checkend $(($2 * 86400)); } # SECRET DAYS
 
 # Eleven months later: the servers present a certificate of their own CA that has 20 days left.
