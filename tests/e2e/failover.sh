@@ -24,10 +24,10 @@ was_elected() { kube logs "$1" --since-time "$began" | grep 'entering leader sta
 check 'the new leader that is told was elected' was_elected "$(jq -r '.rounds[0].marks."new-leader".who' "$scratch/out")"
 read_token
 check 'the crashed server is a voter again' exactly 3
-check 'it has the times' jq -e '.rounds[0].marks | ."new-leader".seconds > 0 and .voter.seconds > 0' "$scratch/out"
+check 'it has the times' jq -en 'input | .rounds[0].marks | ."new-leader".seconds > 0 and .voter.seconds > 0' "$scratch/out"
 check_time 'a new leader soon' at_most "$(seconds_of new-leader)" 10
 check_time 'and the old one a voter again' at_most "$(seconds_of voter)" 60
-check 'every acknowledged write was read back' jq -e '.rounds[0].probe | .checked and .lost == 0 and .writes.served > 0' "$scratch/out"
+check 'every acknowledged write was read back' jq -en 'input | .rounds[0].probe | .checked and .lost == 0 and .writes.served > 0' "$scratch/out"
 echo "#   new leader after $(seconds_of new-leader) s, voter again after $(seconds_of voter) s"
 
 the_rest_is_long 'a follower, foreign servers, several rounds'

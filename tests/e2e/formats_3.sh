@@ -23,7 +23,7 @@ keeps_its_snapshots() {
 	expect "$form: both snapshots are there" 0 ' claim +no +consul ' ' claim +yes +consul '
 	check "$form: a third job runs" job_completes third
 	plugin snapshot list -n "$namespace" -o json
-	check "$form: the oldest has gone" jq -e '.items | length == 2 and all(.verified)' <<<"$out"
+	check "$form: the oldest has gone" jq -en 'input | .items | length == 2 and all(.verified)' <<<"$out"
 }
 
 release_creates record --acls --datacenter north --set-config 'log_level = "debug"' --mesh --values "$scratch/values.yaml"

@@ -34,7 +34,7 @@ its_remote() {
 	check "$form gets another snapshot" job_completes second
 	plugin snapshot list -n "$namespace" -o json
 	check "$form: both are verified, and of one series" \
-		jq -e '.items | length == 2 and all(.verified) and (map(.series) | unique | length == 1)' <<<"$out"
+		jq -en 'input | .items | length == 2 and all(.verified) and (map(.series) | unique | length == 1)' <<<"$out"
 	check "$form gets a third" job_completes third
 	check "$form: the oldest has gone" lacks "^$first$" in_bucket
 	check "$form: two stay, and the other file" test "$(in_bucket | wc -l)" = 3

@@ -161,24 +161,24 @@ let_review_tokens() {
 	kubectl create clusterrolebinding "$namespace" --clusterrole system:auth-delegator --serviceaccount "$namespace:default" --dry-run=client -o json |
 		jq --arg uid "$(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')" \
 			'.metadata.ownerReferences = [{apiVersion: "v1", kind: "Namespace", name: .metadata.name, uid: $uid}]' | kubectl create -f - &&
-		kubectl -n "$namespace" create role accounts --verb get --resource serviceaccounts &&
-		kubectl -n "$namespace" create rolebinding accounts --role accounts --serviceaccount "$namespace:default"
+		kube create role accounts --verb get --resource serviceaccounts &&
+		kube create rolebinding accounts --role accounts --serviceaccount "$namespace:default"
 }
 
 role_for() { # USER RESOURCE…: may read the objects, and use only those subresources of pods
 	local user=$1 name=$1
 	shift
-	kubectl -n "$namespace" create role "$name" --verb=get,list \
+	kube create role "$name" --verb=get,list \
 		--resource=pods,persistentvolumeclaims,statefulsets.apps,poddisruptionbudgets.policy >/dev/null
-	kubectl -n "$namespace" create rolebinding "$name" --role="$name" --user="$user" >/dev/null
-	kubectl -n "$namespace" create role "$name-ask" --verb=get,create "${@/#/--resource=pods/}" >/dev/null
-	kubectl -n "$namespace" create rolebinding "$name-ask" --role="$name-ask" --user="$user" >/dev/null
+	kube create rolebinding "$name" --role="$name" --user="$user" >/dev/null
+	kube create role "$name-ask" --verb=get,create "${@/#/--resource=pods/}" >/dev/null
+	kube create rolebinding "$name-ask" --role="$name-ask" --user="$user" >/dev/null
 }
 
 # ------------------------------------------------------------------------------------- servers, by kubectl only
 
 in_pod() { # POD COMMAND…
-	kubectl -n "$namespace" exec "$1" -- "${@:2}"
+	kube exec "$1" -- "${@:2}"
 }
 
 # kubectl exec loses the end of a long output if its reader is slow, and may still exit with 0.
@@ -186,7 +186,7 @@ copy_once() { in_pod "$1" cat "$2" >"$3" && [ "$(in_pod "$1" sh -c 'sha256sum <"
 copy_from_pod() { until_true 600 copy_once "$@"; } # POD PATH FILE
 
 # Whoever knows the Secret may do everything: $token is the management token from now on, none where there is no Secret.
-secret_of() { kubectl -n "$namespace" get secret "$1" -o "jsonpath={.data.$2}" 2>/dev/null | base64 -d; } # NAME KEY
+secret_of() { kube get secret "$1" -o "jsonpath={.data.$2}" 2>/dev/null | base64 -d; } # NAME KEY
 read_token() { token=$(secret_of consul-acl-bootstrap token); }
 
 consul_in() { # POD ARGUMENT…: consul's own commands there; the token goes over standard input
@@ -194,7 +194,7 @@ consul_in() { # POD ARGUMENT…: consul's own commands there; the token goes ove
 		in_pod "$1" consul "${@:2}"
 		return
 	fi
-	kubectl -n "$namespace" exec -i "$1" -- sh -c \
+	kube exec -i "$1" -- sh -c \
 		'read -r CONSUL_HTTP_TOKEN && export CONSUL_HTTP_TOKEN && exec consul "$@"' sh "${@:2}" <<<"$token"
 }
 
@@ -226,13 +226,13 @@ members_that_are() { # STATUS: node names, on one line
 crash() { in_pod "$1" kill -QUIT 1; }
 # From its second end on, the kubelet waits before it starts a container again. It may say CrashLoopBackOff only much later.
 is_backing_off() { # POD
-	kubectl -n "$namespace" get pod "$1" -o json |
+	kube get pod "$1" -o json |
 		jq -e '.status.containerStatuses[0] | .restartCount > 0 and .state.running == null' >/dev/null
 }
 # Crashes the server whenever it runs, until it is down for a while.
 crash_until_down() { crash "$1" 2>/dev/null; is_backing_off "$1"; }
 
-claims() { kubectl -n "$namespace" get pvc -o jsonpath='{.items[*].metadata.name}'; }
+claims() { kube get pvc -o jsonpath='{.items[*].metadata.name}'; }
 
 first_servers() { # NUMBER: consul-0 consul-1 …
 	local i
@@ -257,7 +257,7 @@ exactly() {
 	local listed failed
 	listed=$(answer_of consul_in consul-0 operator raft list-peers |
 		awk 'NR > 1 { print $1 ($5 == "true" ? "" : "(no-vote)") }' | sort | xargs)
-	failed=$(members_that_are failed)
+	failed=$(members_that_are failed) || return
 	echo "peers: $listed; failed: $failed"
 	[ "$listed" = "$(first_servers "$1")" ] && [ -z "$failed" ]
 }
@@ -272,20 +272,20 @@ same_log() { # POD POD
 
 none_terminates() { # pod/NAME…
 	local pods
-	pods=$(kubectl -n "$namespace" get "$@" --ignore-not-found -o json) && [[ $pods != *'"deletionTimestamp"'* ]]
+	pods=$(kube get "$@" --ignore-not-found -o json) && [[ $pods != *'"deletionTimestamp"'* ]]
 }
 
 # For pods that come back under their names: the wait of kubectl delete can then hang, and it has no deadline.
 delete_pods() { # ARGUMENT… of kubectl delete pod
 	local deleted deleted_pods
-	deleted=$(kubectl -n "$namespace" delete pod "$@" --wait=false -o name) || return
+	deleted=$(kube delete pod "$@" --wait=false -o name) || return
 	mapfile -t deleted_pods <<<"$deleted"
 	[ -z "$deleted" ] || until_true 300 none_terminates "${deleted_pods[@]}"
 }
 
 # Their claims, their data and their pods, at once.
 destroy() { # POD…
-	kubectl -n "$namespace" delete pvc "${@/#/data-}" --wait=false
+	kube delete pvc "${@/#/data-}" --wait=false
 	delete_pods "$@" --grace-period=0 --force
 } >/dev/null 2>&1
 
@@ -313,8 +313,11 @@ needs_nodes_alone() {
 	disturbs_nodes=1
 }
 
+# tests/e2e/run also runs a file alone that calls this. Servers that are short of CPU time log real errors.
+needs_quiet_lab() { :; }
+
 lab_node() { tests/lab/lab node "$@"; } # NODE cut|join|stop|start
-node_of() { kubectl -n "$namespace" get pod "$1" -o jsonpath='{.spec.nodeName}'; } # POD
+node_of() { kube get pod "$1" -o jsonpath='{.spec.nodeName}'; } # POD
 other_than() { first_servers 3 | tr ' ' '\n' | grep -v "^$1$" | head -n 1; } # POD
 
 restore_nodes() {
@@ -340,15 +343,15 @@ allowVolumeExpansion: true
 END
 }
 
-directory_of() { kubectl get pv "$(kubectl -n "$namespace" get pvc "data-$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}'; }
+directory_of() { kubectl get pv "$(kube get pvc "data-$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}'; }
 on_node() { lab_node "$(node_of "$1")" exec "${@:2}"; } # POD COMMAND…
 
 drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that size
 	local pod
-	is_asked() { [ "$(kubectl -n "$namespace" get pvc "data-$pod" -o 'jsonpath={.spec.resources.requests.storage}')" = "$1" ]; }
+	is_asked() { [ "$(kube get pvc "data-$pod" -o 'jsonpath={.spec.resources.requests.storage}')" = "$1" ]; }
 	for pod in consul-0 consul-1 consul-2; do
 		until_true 600 is_asked "$1" && "${2:-true}" "$pod" &&
-			kubectl -n "$namespace" patch pvc "data-$pod" --subresource status --type merge -p "{\"status\":{\"capacity\":{\"storage\":\"$1\"}}}" >/dev/null
+			kube patch pvc "data-$pod" --subresource status --type merge -p "{\"status\":{\"capacity\":{\"storage\":\"$1\"}}}" >/dev/null
 	done
 }
 

@@ -11,6 +11,7 @@
 source "$(dirname "$0")/lib.sh"
 
 the_rest_is_long 'health, many times'
+needs_quiet_lab
 
 # What the signals of a cluster with a leader can find. CON602 is true: these ACLs let DNS read nothing.
 alarms='CON(11[89]|13[0-6]|212|31[3-9]|32[0-2]|41[45]|52[4-7]|60[15-9]|6[1-9])'

@@ -24,7 +24,7 @@ in_pod consul-0 sh -c 'consul agent -dev -config-file /tmp/original.hcl -hcl "po
 	serf_lan = 18301, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1 }" >/tmp/original.log 2>&1 &'
 check 'Consul takes the original' until_true 120 settings_at 18500
 settings_at 18500 >"$scratch/original"
-check 'its settings are seen' jq -e '.HTTPMaxConnsPerClient == 256 and (.Watches | length) == 2 and all(.[]; . != null)' \
+check 'its settings are seen' jq -en 'input | .HTTPMaxConnsPerClient == 256 and (.Watches | length) == 2 and all(.[]; . != null)' \
 	"$scratch/original"
 check 'the server has the same' diff "$scratch/original" <(settings_at 8500)
 check 'comments are not stored' lacks 'hold a key' kube get statefulset consul -o yaml
