@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What a release must be: check.sh VERSION OUT PLATFORM…, for what `make dist` has left in OUT. One line for each
-# check; ends with "dist: N passed, M failed". CLI_SUITE is the built tests/cli. Needs root, for namespaces; qemu-user runs
-# what is not for this machine.
+# check; ends with "dist: N passed, M failed". CLI_SUITE is the built tests/cli. Needs root or user namespaces; qemu-user
+# runs what is not for this machine.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../.."
@@ -188,10 +188,11 @@ make_certificates() {
 }
 
 check_names() { # PLATFORM
-	local line
+	local line namespaces=(--net --mount --propagation private)
+	[ "$(id -u)" = 0 ] || namespaces+=(--map-root-user)
 	while read -r line; do
 		case $line in ok*) ok "$1: ${line#ok }" ;; *) not_ok "$1: ${line#not ok }" ;; esac
-	done < <(timeout 120 unshare --net --mount --propagation private "$here/names.sh" "$work/$1/kubectl-consul" "$work" 2>&1 ||
+	done < <(timeout 120 unshare "${namespaces[@]}" "$here/names.sh" "$work/$1/kubectl-consul" "$work" 2>&1 ||
 		echo "not ok names.sh ended early")
 }
 
