@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# `make krew-install` with the real krew; then deploy and health from outside these sources. For tests/e2e/run, by way of
-# `make release-check`: it builds too much to run beside other tests.
+# `make krew-install` with the real krew. For tests/e2e/run, by way of `make release-check`: it builds too much to run beside
+# other tests. tests/e2e/install.sh deploys a cluster with the static program.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../../e2e/lib.sh"
 
@@ -24,13 +24,8 @@ krew_install
 expect 'make krew-install' 0 'Installed plugin: consul' 'kubectl consul completion install'
 check 'it is the static program' cmp "$installed" build/static-linux-"$(dpkg --print-architecture)"/kubectl-consul
 check 'its licences are beside it' test -s "$(dirname "$(readlink -f "$installed")")/licences/openssl"
-new_namespace krew
-outside deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 10m
-expect 'deploy' 0 '^HEALTHY .*3/3 voters'
-KUBECTL_CONSUL='env' plugin_until 0 -C "$scratch/home" kubectl consul health -n "$namespace"
-expect 'health' 0 '^HEALTHY .*3/3 voters'
-show_last
-kubectl delete namespace "$namespace" --wait=false >/dev/null
+outside version
+expect 'kubectl runs it outside these sources' 0 '^kubectl.consul.* v[0-9]'
 
 # As on a system that is not Debian.
 ln -s /bin/false "$scratch/bin/apt-get"
