@@ -51,11 +51,20 @@ cli: $(BINARY) $(BUILD)/suites/cli
 screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/run suites $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/screens.sh tests/e2e/top.sh'
+	$(Q)tests/quotations --update
 
 # What people paste: every command that the program prints.
 .PHONY: printed
 printed: $(BINARY)
 	$(Q)tests/run printed $(BINARY)
+
+# Lists the messages that the tests on a cluster quote. `check` fails when one of them is reworded.
+.PHONY: quotations quotations-check
+quotations:
+	$(Q)tests/quotations --update
+
+quotations-check:
+	$(Q)tests/run script quotations tests/quotations
 
 # The same kubeconfigs, flags and environments to every kubectl on this machine and to the plugin. ONLY: a pattern.
 $(eval $(call suite,kubectl,tests/kubectl,$(SUPPORT) $(UTIL)))
@@ -105,32 +114,34 @@ mutants: $(BUILD)/sim
 
 # Runs steps, also after a failure, and ends with a line for each: see tests/run. Tests on a cluster mostly wait, so what needs
 # no cluster runs beside them. The two sides must not build the same files.
-STEPS         := BEGAN=$(shell date +%s) tests/run steps '$(MAKE) --no-print-directory'
+STEPS         := BEGAN=$(shell date +%s) tests/run steps
 
 # Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's,
-# but nothing of it is compiled.
+# but nothing of it is compiled. Unless the caller names a variant, the plugin is not optimized: that compiles in less than half
+# the time. `check`, `e2e` and `test-all` test the optimized and hardened program.
 test: export LAB_COMPILE := none
+test: TESTED := $(if $(filter file,$(origin VARIANT)),debug,$(VARIANT))
 test: deps-test
 	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
-		$(STEPS) 'cluster & program' 'check-quick & tour'
+		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour'
 
 # Before a release or the end of a large change: every group of tests/groups.txt, on the compiled Kubernetes unless
 # LAB_COMPILE says otherwise. RESUME=1 skips the groups that have passed. `make test-NAME` runs one group.
 test-all: export LAB_COMPILE := $(or $(LAB_COMPILE),all)
-test-all: deps-test
+test-all: e2e-programs
 	+$(Q)MAKE='$(MAKE)' tests/groups $(if $(RESUME),--resume)
 
-test-%: deps-test
+test-%: e2e-programs
 	+$(Q)MAKE='$(MAKE)' tests/groups $*
 
-# The step of a group that runs its files of tests/e2e.
-e2e-%:
+# Groups run beside each other, so what several of them need is built first.
+.PHONY: e2e-programs
+e2e-programs: deps-test
 	$(Q)$(MAKE) $(JOBS) $(BINARY) $(E2E_TOOLS)
-	$(Q)files=$$(tests/groups --files $*) && $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES="$$(echo $$files)"
 
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
-CHECK_QUICK   := all cli printed unit
+CHECK_QUICK   := all cli printed unit quotations-check
 CHECK_REST    := kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
