@@ -144,6 +144,9 @@ struct cluster *catalog_start(struct catalog_script *script, const struct apiser
 	for (; first && first[count].path; count++)
 		script->routes[count] = first[count];
 	memcpy(script->routes + count, routes, sizeof(routes));
-	return cluster_start(&(struct cluster_options){
-	    .count = 3, .acl_token = "any", .acl_allows = true, .api = { .tls = true, .routes = script->routes } });
+	return cluster_start(
+	    &(struct cluster_options){ .count = 3,
+	                               .acl_token = "any",
+	                               .acl_allows = true,
+	                               .api = { .tls = !script->plain_http, .routes = script->routes } });
 }

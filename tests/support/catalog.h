@@ -12,6 +12,7 @@
 struct catalog_script {
 	size_t count;
 	size_t per_node; /* instances */
+	bool plain_http; /* The API server has no TLS, which saves a handshake for each of many connections. */
 	struct apiserver_route routes[17];
 };
 

@@ -49,6 +49,12 @@ static char *file_name(const char *text, const char *suffix)
 /* What a token, the right one, another, none and the recovery token, is shown with. */
 static const char *const shown[] = { "", ".unknown", ".anonymous", ".recovery" };
 
+/* Without ACLs the scripts read only the files without a suffix. Writing files is the costly part of an exec. */
+static size_t count_shown(const struct cluster_state *state)
+{
+	return state->options->acl_token ? ARRAY_SIZE(shown) : 1;
+}
+
 static void write_answer(const char *directory, const char *key, const struct buf *out, const struct buf *errors,
                          int status)
 {
@@ -106,7 +112,7 @@ static void furnish_cli(const struct cluster_state *state, size_t index, const c
 {
 	const char *const tokens[] = { state->options->acl_token, "unknown", NULL, recovery_of(state) };
 
-	for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
+	for (size_t i = 0; i < count_shown(state); i++) {
 		_cleanup_buf_ struct buf out = BUF_TEXT, errors = BUF_TEXT;
 		_cleanup_free_ char *key = xasprintf("%s%s", command, shown[i]);
 		int status = cluster_cli(state, index, command, tokens[i], &out, &errors);
@@ -119,7 +125,7 @@ static void furnish_http(const struct cluster_state *state, size_t index, const 
 {
 	const char *const tokens[] = { state->options->acl_token, "unknown", NULL, recovery_of(state) };
 
-	for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
+	for (size_t i = 0; i < count_shown(state); i++) {
 		_cleanup_buf_ struct buf out = BUF_TEXT, errors = BUF_TEXT;
 		_cleanup_free_ char *key = xasprintf("%s%s", path, shown[i]);
 		int status = cluster_acl(state, index, path, tokens[i], &out);
