@@ -3,12 +3,9 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "consul/manifest/clients.h"
 #include "kept.h"
 #include "util/json.h"
-#include "util/mem.h"
 #include "util/yaml.h"
 
 #define AGENTS  "/apis/apps/v1/namespaces/consul/daemonsets/consul-agent"
@@ -47,19 +44,18 @@ TestSuite(agents_manifest, .init = begin, .fini = end);
 static bool apply_says(const char *option, const char *text)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	cJSON *daemon_set = NULL;
 	const char *last = NULL;
 	bool says;
 
 	cli_run(kept.kubeconfig, RUN_ARGV("client", "agent", option), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	for (const char *at = result.output; (at = strstr(at, "---\n")); at++)
 		last = at;
 	cr_assert(last && yaml_parse_first(last, strlen(last), &daemon_set, &err) == 0);
 	json_set(kept.objects, AGENTS, daemon_set);
 	says = cli_says(&result, text);
-	run_result_release(&result);
 	return says;
 }
 

@@ -4,11 +4,7 @@
  */
 #include "cli.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -96,13 +92,12 @@ Test(badinput, kubeconfig)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(cases[i].kubeconfig, cases[i].words, &result);
 		cr_assert(str_starts_with(result.error_output, cases[i].error), "%s: %s", cases[i].name,
 		          result.error_output);
 		cli_assert_error(&result, 1, cases[i].error);
-		run_result_release(&result);
 	}
 }
 
@@ -117,12 +112,11 @@ Test(badinput, a_refused_connection)
 	    xasprintf("The connection to the server 127.0.0.1:%u was refused - did you specify "
 	              "the right host or port?",
 	              apiserver_port(server));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	apiserver_stop(server);
 	cli_run(text, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, wanted);
-	run_result_release(&result);
 }
 
 struct tls_case {
@@ -143,7 +137,7 @@ static void run_tls_case(const struct tls_case *c)
 	struct apiserver *server = apiserver_start(&options);
 	const struct pki *pki = apiserver_pki(server);
 	struct kubeconfig config = { .ca = c->no_ca ? NULL : c->other_ca ? pki_other_ca(pki) : pki_ca(pki) };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	if (c->client != PKI_CLIENT_COUNT) {
 		config.certificate = pki_client(pki, c->client)->certificate;
@@ -153,7 +147,6 @@ static void run_tls_case(const struct tls_case *c)
 	cr_assert(str_starts_with(result.error_output, c->error), "%s: %s", c->name, result.error_output);
 	cli_assert_error(&result, 1, c->error);
 	cr_assert(cli_says(&result, c->says), "%s: %s", c->name, result.error_output);
-	run_result_release(&result);
 	apiserver_stop(server);
 }
 
@@ -216,11 +209,10 @@ Test(badinput, a_good_certificate_is_all_it_takes)
 	for (size_t i = 0; i < ARRAY_SIZE(policies); i++) {
 		struct cluster_options options = { .count = 3,
 			                           .api = { .tls = true, .client_certificate = policies[i] } };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, RUN_ARGV("health"), &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
-		run_result_release(&result);
 	}
 }
 
@@ -228,20 +220,19 @@ Test(badinput, a_wrong_token_over_https)
 {
 	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .tls = true, .token = "right" });
 	struct kubeconfig config = { .ca = pki_ca(apiserver_pki(server)), .token = "wrong-secret" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_as(server, &config, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, "error: You must be logged in to the server (Unauthorized)");
 	cr_assert_not(cli_says(&result, "wrong-secret"));
-	run_result_release(&result);
 	apiserver_stop(server);
 }
 
 Test(badinput, credentials_do_not_travel_over_plain_http)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1 });
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1 });
 	struct kubeconfig config = { .token = "secret-token" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_as(cluster_api(cluster), &config, RUN_ARGV("health"), &result);
 	for (size_t i = 0; i < apiserver_request_total(cluster_api(cluster)); i++) {
@@ -251,8 +242,6 @@ Test(badinput, credentials_do_not_travel_over_plain_http)
 		cr_assert_null(sent);
 	}
 	cr_assert_not(cli_says(&result, "secret-token"));
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* ------------------------------------------------------------------------------- answers of the API server */
@@ -285,7 +274,7 @@ static const struct answer_case answers[] = {
 	                      "gone\",\"code\":500}" },
 	  .error = "Error from server: etcd is gone" },
 	{ .name = "escapes in a Status",
-	  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "\\u001b[2J\\u0007\\nno") },
+	  .answer = FORBIDDEN("\\u001b[2J\\u0007\\nno"),
 	  .error = "Error from server (Forbidden): ",
 	  .says = "^[" },
 	{ .name = "404 in plain text",
@@ -344,7 +333,7 @@ Test(badinput, answers_of_the_api_server)
 		int exit_code = c->exit_code ? c->exit_code : 1;
 		/* Where nothing is to be said the server may be asked until time is up. */
 		const char *timeout = *c->error ? "60s" : "2s";
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, RUN_ARGV("health", "--timeout", timeout), &result);
 		cr_assert(result.exit_code == exit_code || result.exit_code == 124, "%s: exit code %d: %s", c->name,
@@ -353,7 +342,6 @@ Test(badinput, answers_of_the_api_server)
 		cli_assert_error(&result, result.exit_code, c->error);
 		cr_assert(!c->says || cli_says(&result, c->says), "%s: %s", c->name, result.error_output);
 		cr_assert_lt(result.error_length, 2000, "%s: %zu bytes", c->name, result.error_length);
-		run_result_release(&result);
 	}
 }
 
@@ -370,11 +358,10 @@ Test(badinput, what_is_only_for_a_moment_is_tried_again)
 		{ 0 },
 	};
 	struct cluster_options options = { .count = 3, .api = { .routes = routes } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------------ nothing to be found */
@@ -382,45 +369,41 @@ Test(badinput, what_is_only_for_a_moment_is_tried_again)
 Test(badinput, a_namespace_without_a_cluster)
 {
 	struct cluster_options options = { .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "-n", "elsewhere"), &result);
-	cr_assert_eq(result.exit_code, 1);
+	cli_assert_exit(&result, 1);
 	cli_assert_error(&result, 1, "");
 	cli_assert_says(&result, "elsewhere");
-	run_result_release(&result);
 }
 
 Test(badinput, a_name_that_is_not_there)
 {
 	struct cluster_options options = { .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--name", "nope"), &result);
 	cli_assert_error(&result, 1, "");
 	cli_assert_says(&result, "nope");
-	run_result_release(&result);
 }
 
 Test(badinput, several_sets_that_could_be_meant)
 {
 	struct cluster_options options = { .count = 3, .set = "store", .other_sets = 1 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, "");
 	cli_assert_says(&result, "store");
 	cli_assert_says(&result, "store-b");
 	cli_assert_says(&result, "--name");
-	run_result_release(&result);
 }
 
 Test(badinput, a_set_that_is_no_consul)
 {
 	struct cluster_options options = { .count = 3, .set = "store", .not_consul = true };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, "");
-	run_result_release(&result);
 }

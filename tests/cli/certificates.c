@@ -1,21 +1,17 @@
 /* The servers' certificate: its renewal by deploy or by another tool, and a Secret that servers cannot use. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "consul/model/tls/certificate.h"
 #include "kept.h"
-#include "kube/objects/secret.h"
+#include "scripted.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
 
-#define CORE        "/api/v1/namespaces/consul/"
-#define SET         "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define CERTIFICATE "/apis/cert-manager.io/v1/namespaces/consul/certificates/consul"
 #define MANAGER     "/apis/cert-manager.io/v1/"
 #define APPLY       RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight")
@@ -68,8 +64,8 @@ static void answer_with_controllers(void *context, const struct apiserver_reques
 	                             "3,\"updateRevision\":\"consul-1\"}";
 
 	kept_answer(context, request, answer);
-	if (json_get(kept.objects, SET))
-		json_set(json_member(kept.objects, SET), "status", cJSON_Parse(status));
+	if (json_get(kept.objects, SET_PATH))
+		json_set(json_member(kept.objects, SET_PATH), "status", cJSON_Parse(status));
 	if (!issuer_is_stuck && json_get(kept.objects, CERTIFICATE) &&
 	    !json_get(kept.objects, CORE "secrets/consul-issued-tls"))
 		put_certificate("consul-issued-tls", NULL, BOTH, 90);
@@ -95,15 +91,14 @@ TestSuite(certificates, .init = begin, .fini = end);
 /* The scripted servers cannot present another certificate, so they refuse to reload. */
 static void start_servers(const char *values)
 {
-	static const struct cluster_server servers[] = { { .version = "2.1.0", .leaves_on_term = true },
-		                                         { .version = "2.1.0", .leaves_on_term = true },
-		                                         { .version = "2.1.0", .leaves_on_term = true } };
+	static const struct cluster_server servers[] = { WELL_VERSION("2.1.0"), WELL_VERSION("2.1.0"),
+		                                         WELL_VERSION("2.1.0") };
 	static const struct apiserver_route routes[] = {
 		{ .pod = "*", .path = "/v1/agent/reload", .answer = { .status = 403, .body = "Permission denied" } },
 		{ 0 }
 	};
 
-	if (!json_get(kept.objects, SET))
+	if (!json_get(kept.objects, SET_PATH))
 		kept_expect(kept.kubeconfig, APPLY, values, 0, "statefulset.apps/consul created");
 	cluster = cluster_start(&(struct cluster_options){ .servers = servers,
 	                                                   .count = 3,
@@ -130,9 +125,8 @@ static int64_t days_left(void)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_free_ char *pem = NULL;
+	_cleanup_free_ char *pem = kept_secret_text(&kept, CORE "secrets/consul-tls", "tls.crt");
 
-	cr_assert(secret_text(json_get(kept.objects, CORE "secrets/consul-tls"), "tls.crt", &pem, &err) == 0 && pem);
 	cr_assert(certificate_verify(pem, authority.certificate, clock_wall_s(), &err) == 0 &&
 	              certificate_read(pem, &certificate, &err) == 0,
 	          "%s", err.message);
@@ -342,7 +336,7 @@ static void install_cert_manager(void)
 /* The servers mount that Secret and watch its files; deploy has made no keys for TLS, and publishes that CA. */
 static void expect_servers_use(const char *secret)
 {
-	const cJSON *template = json_at(json_get(kept.objects, SET), "spec.template");
+	const cJSON *template = json_at(json_get(kept.objects, SET_PATH), "spec.template");
 	_cleanup_free_ char *text = json_text(template);
 
 	cr_assert_not_null(template);
@@ -451,7 +445,7 @@ static void expect_timeout(const char *text)
 	issuer_is_stuck = true;
 	install_cert_manager();
 	kept_expect(kept.kubeconfig, APPLY_IN_TIME, OWN_ISSUER, TIMED_OUT, text);
-	cr_expect(json_get(kept.objects, CERTIFICATE) && !json_get(kept.objects, SET));
+	cr_expect(json_get(kept.objects, CERTIFICATE) && !json_get(kept.objects, SET_PATH));
 }
 
 Test(certificates, the_timeout_quotes_the_issuer)
@@ -488,11 +482,9 @@ Test(certificates, the_timeout_quotes_the_newest_request_of_this_certificate)
 
 Test(certificates, objects_that_the_user_may_not_read_are_reported_as_not_checked)
 {
-	static const struct apiserver_route routes[] = {
-		{ .path = ISSUER_PATH, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
-		{ .path = REQUESTS_PATH, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
-		{ 0 }
-	};
+	static const struct apiserver_route routes[] = { { .path = ISSUER_PATH, .answer = FORBIDDEN("no") },
+		                                         { .path = REQUESTS_PATH, .answer = FORBIDDEN("no") },
+		                                         { 0 } };
 
 	apiserver_add(kept.server, routes, NULL, NULL);
 	install_cert_manager();
@@ -543,22 +535,13 @@ static void use_root(long from_days, long until_days)
 	put_issued(&authority);
 }
 
-static char *stored(const char *secret, const char *key)
-{
-	_cleanup_free_ char *path = xasprintf(CORE "secrets/%s", secret);
-	_cleanup_err_ struct err err = ERR_INIT;
-	char *text = NULL;
-
-	cr_assert(secret_text(json_get(kept.objects, path), key, &text, &err) == 0 && text, "%s", path);
-	return text;
-}
-
 /* Gives the Secret's Certificate a status with a renewal in so many days. */
 static void schedule_renewal(long days)
 {
 	_cleanup_(certificate_release) struct certificate leaf = CERTIFICATE_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_free_ char *pem = stored("theirs", "tls.crt"), *expires = NULL, *status = NULL;
+	_cleanup_free_ char *pem = kept_secret_text(&kept, CORE "secrets/theirs", "tls.crt"), *expires = NULL,
+	                    *status = NULL;
 	_cleanup_free_ char *renewal = clock_format_rfc3339(clock_wall_s() + days * DAY_S);
 
 	cr_assert(certificate_read(pem, &leaf, &err) == 0);
@@ -631,20 +614,18 @@ static char *run_with_ca(const char *command, const char *argument, const struct
                          const char *text)
 {
 	_cleanup_free_ char *pem = xasprintf("%s%s", ca->certificate, ca->key);
-	char path[] = "/tmp/kubectl-consul-ca-XXXXXX";
-	FILE *file = fdopen(mkstemp(path), "w");
-	char *output;
+	_cleanup_free_ char *path = cli_write_text(pem);
+	char *output = kept_output(running, RUN_ARGV(command, argument, "--tls-ca-cert", path, "--tls-ca-key", path),
+	                           NULL, exit_code, text);
 
-	cr_assert(file && fputs(pem, file) >= 0 && fclose(file) == 0);
-	output = kept_output(running, RUN_ARGV(command, argument, "--tls-ca-cert", path, "--tls-ca-key", path), NULL,
-	                     exit_code, text);
 	unlink(path);
 	return output;
 }
 
 static void expect_servers_trust_agents_in(long days)
 {
-	_cleanup_free_ char *chain = stored("consul-agent", "tls.crt"), *bundle = stored("theirs", "ca.crt");
+	_cleanup_free_ char *chain = kept_secret_text(&kept, CORE "secrets/consul-agent", "tls.crt"),
+	                    *bundle = kept_secret_text(&kept, CORE "secrets/theirs", "ca.crt");
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_expect(certificate_verify(chain, bundle, clock_wall_s() + days * DAY_S, &err) == 0, "%s", err.message);

@@ -5,8 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <criterion/criterion.h>
+#include <unistd.h>
 
 #include "util/mem.h"
 #include "util/str.h"
@@ -69,12 +68,64 @@ void cli_run_on(struct cluster *cluster, const char *const *words, struct run_re
 	cr_assert_str_empty(complaints, "%s", complaints);
 }
 
+char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text)
+{
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run_on(cluster, words, &result);
+	cli_assert_exit(&result, exit_code);
+	cli_assert_says(&result, text);
+	return TAKE(result.output);
+}
+
+void cli_expect_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text)
+{
+	free(cli_output_on(cluster, words, exit_code, text));
+}
+
 void cli_run_with(const struct cluster_options *options, const char *const *words, struct run_result *ret_result)
 {
 	struct cluster *cluster = cluster_start(options);
 
 	cli_run_on(cluster, words, ret_result);
 	cluster_stop(cluster);
+}
+
+struct running *cli_start(const struct cluster *cluster, const struct run_options *options)
+{
+	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+	struct run_options on_cluster = *options;
+
+	on_cluster.kubeconfig = kubeconfig;
+	return run_start(&on_cluster);
+}
+
+void cli_run_program(const struct cluster *cluster, const struct run_options *options, struct run_result *ret_result)
+{
+	run_finish(cli_start(cluster, options), ret_result);
+}
+
+void cli_reply(struct running *running, const char *keys)
+{
+	cr_assert(run_wait_output(running, CLI_PROMPT, 1, PATIENCE_LONG_MS), "%s", run_output(running));
+	run_type(running, keys);
+}
+
+void cli_changes_end(struct cluster_changes *changes)
+{
+	cluster_stop(changes->cluster);
+	cluster_changes_end(changes);
+}
+
+char *cli_write_bytes(const void *bytes, size_t length)
+{
+	char *path = xstrdup("/tmp/cli-file-XXXXXX");
+	int fd = mkstemp(path);
+
+	cr_assert_geq(fd, 0);
+	cr_assert_eq(write(fd, bytes, length), (ssize_t)length);
+	close(fd);
+	return path;
 }
 
 /* Lines of text that do not begin with "hint:" or white space (further lines of a hint), or name where help is. */
@@ -115,16 +166,39 @@ void cli_assert_verdict(const struct run_result *result, const char *verdict, in
 	             SHOWN, result->error_output);
 }
 
-void cli_assert_valid(const struct run_result *result, const char *kind, const char *schema)
+void cli_assert_case(const struct run_result *result, const char *name, int exit_code, const char *const *texts,
+                     size_t count)
 {
-	struct run_result verdict;
+	cr_assert_eq(result->exit_code, exit_code, "%s: %d\n%s%s", name, result->exit_code, result->output,
+	             result->error_output);
+	for (size_t i = 0; i < count && texts[i]; i++)
+		cr_assert(strstr(result->output, texts[i]) || strstr(result->error_output, texts[i]),
+		          "%s: no \"%s\" in\n%s%s", name, texts[i], result->output, result->error_output);
+}
 
-	run_program(&(struct run_options){ .program = "tests/python",
-	                                   .argv = RUN_ARGV("tests/validate", kind, schema),
-	                                   .input = result->output },
-	            &verdict);
-	cr_assert_eq(verdict.exit_code, 0, "%.*s\n%.*s", SHOWN, verdict.error_output, SHOWN, result->output);
-	run_result_release(&verdict);
+void cli_assert_rejected(const struct cli_rejection *rejections, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		_cleanup_result_ struct run_result result = { 0 };
+
+		cli_run(NULL, rejections[i].words, &result);
+		cli_assert_error(&result, 1, rejections[i].error);
+	}
+}
+
+void cli_validate(const char *text, const char *kind, const char *const *schemas)
+{
+	_cleanup_strv_ struct strv words = STRV_INIT;
+	_cleanup_result_ struct run_result verdict = { 0 };
+
+	strv_add(&words, "tests/validate");
+	strv_add(&words, kind);
+	for (; *schemas; schemas++)
+		strv_add(&words, *schemas);
+	run_program(
+	    &(struct run_options){ .program = "tests/python", .argv = (const char *const *)words.items, .input = text },
+	    &verdict);
+	cr_assert_eq(verdict.exit_code, 0, "%.*s\n%.*s", SHOWN, verdict.error_output, SHOWN, text);
 }
 
 /* Text with each run of white space as one space: screens wrap their lines. */

@@ -8,9 +8,22 @@
 #ifndef CLI_CLI_H
 #define CLI_CLI_H
 
+#include <string.h>
+
+#include <criterion/criterion.h>
+
 #include "support/cluster.h"
+#include "support/cluster_changes.h"
 #include "support/patience.h"
 #include "support/run.h"
+#include "util/mem.h"
+
+/* Each attribute releases its variable at the end of the scope. _cleanup_changes_ also stops the changes' cluster. */
+DEFINE_POINTER_CLEANUP(struct cluster *, cluster_stop)
+void cli_changes_end(struct cluster_changes *changes);
+#define _cleanup_cluster_ _cleanup_(cluster_stop_pointer)
+#define _cleanup_changes_ _cleanup_(cli_changes_end)
+#define _cleanup_result_  _cleanup_(run_result_release)
 
 /* What the first release printed, and what it took. */
 #define CLI_RELEASED "tests/cli/fixtures/3058987/"
@@ -21,8 +34,46 @@ void cli_run(const char *kubeconfig, const char *const *words, struct run_result
 /* The same against a scripted cluster; the API server must have found nothing to complain about. */
 void cli_run_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result);
 
+/* Like cli_run_on, and asserts the exit code and a text. cli_output_on returns standard output as a new string. */
+char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text);
+void cli_expect_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text);
+
 /* Starts a cluster, runs, stops it. */
 void cli_run_with(const struct cluster_options *options, const char *const *words, struct run_result *ret_result);
+
+/* Like run_start and run_program, with the cluster's kubeconfig. They assert nothing. */
+struct running *cli_start(const struct cluster *cluster, const struct run_options *options);
+void cli_run_program(const struct cluster *cluster, const struct run_options *options, struct run_result *ret_result);
+
+/* Waits for the first confirmation prompt on the terminal, and types keys. */
+#define CLI_PROMPT "Do you want to continue? (y/N): "
+void cli_reply(struct running *running, const char *keys);
+
+/* Each writes a temporary file, which the caller must remove, and returns its path as a new string. */
+char *cli_write_bytes(const void *bytes, size_t length);
+#define cli_write_text(text) cli_write_bytes(text, strlen(text))
+
+#define cli_assert_exit(result, code)                                                                                  \
+	cr_assert_eq((result)->exit_code, code, "exit code %d:\n%s%s", (result)->exit_code, (result)->output,          \
+	             (result)->error_output)
+
+/* Asserts that text contains part exactly. cli_assert_says ignores how lines are wrapped. */
+#define cli_assert_contains(text, part) cr_assert(strstr(text, part), "no \"%s\" in:\n%s", part, text)
+
+/*
+ * Checks the result of one case of a table: its exit code, and that either output contains each text exactly. The texts
+ * end after count, or at the first NULL.
+ */
+void cli_assert_case(const struct run_result *result, const char *name, int exit_code, const char *const *texts,
+                     size_t count);
+
+/* A command line that the plugin rejects without a kubeconfig, and the start of its error line. */
+struct cli_rejection {
+	const char *words[7];
+	const char *error;
+};
+
+void cli_assert_rejected(const struct cli_rejection *rejections, size_t count);
 
 /* What cli_run asserts, of a program that was run in another way (no terminal). */
 void cli_assert_harmless(const struct run_result *result);
@@ -33,8 +84,9 @@ void cli_assert_error(const struct run_result *result, int exit_code, const char
 /* The first word of standard output. */
 void cli_assert_verdict(const struct run_result *result, const char *verdict, int exit_code);
 
-/* What is on standard output passes tests/validate: kind "json" or "json-and-more" with a schema, or "openmetrics". */
-void cli_assert_valid(const struct run_result *result, const char *kind, const char *schema);
+/* Asserts that text passes tests/validate with these arguments. Python starts slowly, so join documents if you can. */
+void cli_validate(const char *text, const char *kind, const char *const *schemas);
+#define cli_assert_valid(result, kind, ...) cli_validate((result)->output, kind, RUN_ARGV(__VA_ARGS__))
 
 /*
  * A value for --timeout, where what is tested comes when time is up, but something else has to happen before. A slow

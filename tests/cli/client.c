@@ -5,9 +5,6 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
-#include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -90,19 +87,7 @@ static void end(struct scene *scene)
 	free(scene->self);
 }
 
-/* Returns standard output. */
-static char *run(struct scene *scene, const char *const *words, int exit_code, const char *text)
-{
-	struct run_result result;
-	char *output;
-
-	cli_run_on(scene->cluster, words, &result);
-	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
-	cli_assert_says(&result, text);
-	output = xstrdup(result.output);
-	run_result_release(&result);
-	return output;
-}
+#define _cleanup_scene_ _cleanup_(end)
 
 static size_t count(struct scene *scene, const char *method, const char *path)
 {
@@ -117,26 +102,16 @@ static const char *body_of(struct scene *scene, const char *path)
 	return request->body;
 }
 
-static char *key_of(const struct scene *scene, const char *key)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	char *text = NULL;
-
-	cr_assert_eq(secret_text(json_get(scene->kept.objects, SECRET_PATH), key, &text, &err), 0);
-	cr_assert_not_null(text, "%s", key);
-	return text;
-}
-
 Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 {
 	static const char *const others[] = { NULL, THEIRS };
 	_cleanup_free_ char *first = NULL, *second = NULL, *address = NULL, *output = NULL;
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	output = run(&scene, RUN_ARGV(APP), 0, "secret/consul-app-web created in namespace shop");
-	first = key_of(&scene, "CONSUL_HTTP_TOKEN");
-	address = key_of(&scene, "CONSUL_HTTP_ADDR");
+	output = cli_output_on(scene.cluster, RUN_ARGV(APP), 0, "secret/consul-app-web created in namespace shop");
+	first = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
+	address = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_ADDR");
 	cr_expect_str_eq(address, "http://consul.consul.svc:8500");
 	cr_expect(strstr(output, "envFrom") && !strstr(output, "volumes") && !strstr(output, first), "%s", output);
 	cr_expect(strstr(body_of(&scene, "/v1/acl/token"), first));
@@ -144,36 +119,35 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "Policies"));
 
 	scene.token_self = OURS;
-	free(run(&scene, RUN_ARGV(APP), 0, "can register this service"));
-	second = key_of(&scene, "CONSUL_HTTP_TOKEN");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "can register this service");
+	second = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
 	cr_expect_str_eq(first, second);
 	cr_expect_eq(count(&scene, "PUT", "*"), 1);
 
 	for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
 		scene.token_self = others[i];
-		free(run(&scene, RUN_ARGV(APP), 0, "ACL token created"));
+		cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "ACL token created");
 		replace_string(&first, TAKE(second));
-		second = key_of(&scene, "CONSUL_HTTP_TOKEN");
+		second = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
 		cr_expect_str_neq(first, second);
 	}
-	free(run(&scene, RUN_ARGV(APP, "--remove"), 0, "secret/consul-app-web deleted"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 0, "secret/consul-app-web deleted");
 	cr_expect_eq(count(&scene, "DELETE", "/v1/acl/token/ours"), 1);
 	cr_expect_eq(count(&scene, "DELETE", "/v1/*"), 1);
 	cr_expect_null(json_get(scene.kept.objects, SECRET_PATH));
-	end(&scene);
 }
 
 static void expect_key(const struct scene *scene, const char *key, const char *expected)
 {
-	_cleanup_free_ char *text = key_of(scene, key);
+	_cleanup_free_ char *text = kept_secret_text(&scene->kept, SECRET_PATH, key);
 
 	cr_expect_str_eq(text, expected);
 }
 
 Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
 {
-	struct run_result result;
-	struct scene scene;
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
 	cli_run_on(scene.cluster, RUN_ARGV(APP), &result);
@@ -184,24 +158,21 @@ Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
 	cr_expect(strstr(result.error_output, "The token can") < strstr(result.error_output, "is suitable for"));
 	cli_assert_says(&result, "The token can");
 	cr_expect(str_starts_with(result.output, "# Add this to a pod spec"), "%s", result.output);
-	run_result_release(&result);
-	end(&scene);
 }
 
 Test(client, a_secret_keeps_its_address_format_until_the_option_changes_it)
 {
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV(APP), 0, "add --address-format host-port"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "add --address-format host-port");
 	expect_key(&scene, "CONSUL_HTTP_ADDR", "http://consul.consul.svc:8500");
-	free(run(&scene, RUN_ARGV(APP, "--address-format", "host-port"), 0, "Restart the pods"));
-	free(run(&scene, RUN_ARGV(APP), 0, "with CONSUL_HTTP_SSL=false"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--address-format", "host-port"), 0, "Restart the pods");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "with CONSUL_HTTP_SSL=false");
 	expect_key(&scene, "CONSUL_HTTP_ADDR", "consul.consul.svc:8500");
 	expect_key(&scene, "CONSUL_HTTP_SSL", "false");
-	free(run(&scene, RUN_ARGV(APP, "--address-format", "url"), 0, "Address: http://"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--address-format", "url"), 0, "Address: http://");
 	cr_expect_null(json_at(json_get(scene.kept.objects, SECRET_PATH), "data.CONSUL_HTTP_SSL"));
-	end(&scene);
 }
 
 #define LOCAL_AS(application_)                                                                                         \
@@ -210,61 +181,61 @@ Test(client, a_secret_keeps_its_address_format_until_the_option_changes_it)
 Test(client, a_local_program_gets_the_token_of_the_application_or_does_not_run)
 {
 	_cleanup_free_ char *token = NULL, *output = NULL;
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 	cJSON *secret;
 
 	begin(&scene, "");
-	free(run(&scene, LOCAL_AS("shop/web"), 1, "kubectl consul client app web --to-namespace shop"));
-	free(run(&scene, LOCAL_AS("shop/"), 1, "--app must be NAME or NAMESPACE/NAME"));
-	free(run(&scene, RUN_ARGV("exec", "--app", "web", "--", "members"), 1, "--app requires --local"));
-	free(run(&scene, RUN_ARGV(APP), 0, "created"));
-	token = key_of(&scene, "CONSUL_HTTP_TOKEN");
-	output = run(&scene, LOCAL_AS("shop/web"), 0, token);
+	cli_expect_on(scene.cluster, LOCAL_AS("shop/web"), 1, "kubectl consul client app web --to-namespace shop");
+	cli_expect_on(scene.cluster, LOCAL_AS("shop/"), 1, "--app must be NAME or NAMESPACE/NAME");
+	cli_expect_on(scene.cluster, RUN_ARGV("exec", "--app", "web", "--", "members"), 1, "--app requires --local");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "created");
+	token = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
+	output = cli_output_on(scene.cluster, LOCAL_AS("shop/web"), 0, token);
 	cr_expect(str_starts_with(output, token));
 
 	secret = json_member(scene.kept.objects, SECRET_PATH);
 	json_set(secret, "data", NULL);
-	free(run(&scene, LOCAL_AS("shop/web"), 1, "has no token"));
+	cli_expect_on(scene.cluster, LOCAL_AS("shop/web"), 1, "has no token");
 	json_set(json_member(secret, "metadata"), "labels", NULL);
-	free(run(&scene, LOCAL_AS("shop/web"), 4, "secret/consul-app-web was not created by"));
-	end(&scene);
+	cli_expect_on(scene.cluster, LOCAL_AS("shop/web"), 4, "secret/consul-app-web was not created by");
 }
 
 Test(client, a_dry_run_and_a_refusal_write_nothing)
 {
 	static const char *const names[] = { "Web", "web-", "a/b", "a\"b", "", "consul" };
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, METRICS "true");
-	free(run(&scene, RUN_ARGV(APP, "--dry-run"), 0, "ACL token created (dry run)"));
-	free(run(&scene, RUN_ARGV(APP, "--dry-run", "--remove"), 0, "ACL token revoked (dry run)"));
-	free(run(&scene, RUN_ARGV("client", "dns", "--dry-run"), 0, "added to the anonymous token (dry run)"));
-	free(run(&scene, RUN_ARGV("client", "prometheus", "--to-namespace", "shop", "--dry-run"), 0, "PodMonitor"));
-	free(run(&scene, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "ConsulNoLeader"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--dry-run"), 0, "ACL token created (dry run)");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--dry-run", "--remove"), 0, "ACL token revoked (dry run)");
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "dns", "--dry-run"), 0,
+	              "added to the anonymous token (dry run)");
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "prometheus", "--to-namespace", "shop", "--dry-run"), 0,
+	              "PodMonitor");
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "ConsulNoLeader");
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-		free(run(&scene, RUN_ARGV("client", "app", names[i]), 1, "invalid service name"));
+		cli_expect_on(scene.cluster, RUN_ARGV("client", "app", names[i]), 1, "invalid service name");
 	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
-	free(run(&scene, RUN_ARGV(APP), 4, "was not created for this client"));
-	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not created for this client"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 4, "was not created for this client");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 4, "was not created for this client");
 	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "DELETE", "*"), 0);
 	for (size_t i = 0; i < count(&scene, "PATCH", "*"); i++)
 		cr_expect(strstr(apiserver_find(cluster_api(scene.cluster), "PATCH", "*", i)->query, "dryRun=All"));
-	end(&scene);
 }
 
 Test(client, dns_adds_to_what_the_anonymous_token_has)
 {
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV("client", "dns", "--remove"), 0, "is not attached to the anonymous token"));
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "dns", "--remove"), 0,
+	              "is not attached to the anonymous token");
 	cr_expect_eq(count(&scene, "PUT", "*"), 0);
-	free(run(&scene, RUN_ARGV("client", "dns"), 0, "forward . [fd00::a]:53"));
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "dns"), 0, "forward . [fd00::a]:53");
 	cr_expect_str_eq(body_of(&scene, "/v1/acl/token/*"),
 	                 "{\"Description\":\"kept\",\"Policies\":[{\"Name\":\"kubectl-consul-dns\"},{\"ID\":\"1\","
 	                 "\"Name\":\"theirs\"}]}");
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/policy"), "write"));
-	end(&scene);
 }
 
 Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
@@ -273,12 +244,13 @@ Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
 	_cleanup_json_ cJSON *documents = NULL, *file = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *endpoint;
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, METRICS "true");
-	objects = run(&scene, RUN_ARGV("client", "prometheus", "--to-namespace", "shop"), 0, "ACL token created");
-	rules =
-	    run(&scene, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "kubectl consul health -n consul");
+	objects = cli_output_on(scene.cluster, RUN_ARGV("client", "prometheus", "--to-namespace", "shop"), 0,
+	                        "ACL token created");
+	rules = cli_output_on(scene.cluster, RUN_ARGV("client", "prometheus", "--format", "rules"), 0,
+	                      "kubectl consul health -n consul");
 	cr_assert_eq(yaml_parse(objects, strlen(objects), &documents, &err), 0, "%s", err.message);
 	cr_assert_eq(yaml_parse_first(rules, strlen(rules), &file, &err), 0, "%s", err.message);
 	cr_expect(cJSON_Compare(json_get(cJSON_GetArrayItem(documents, 1), "spec"), file, true));
@@ -288,7 +260,6 @@ Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
 	cr_expect_str_eq(json_string_at(endpoint, "authorization.credentials.name"), "consul-prometheus");
 	cr_expect_null(json_get(endpoint, "tlsConfig"));
 	cr_expect_not_null(json_get(scene.kept.objects, "/api/v1/namespaces/shop/secrets/consul-prometheus"));
-	end(&scene);
 }
 
 Test(client, metrics_with_the_name_of_the_host_do_not_serve)
@@ -296,70 +267,68 @@ Test(client, metrics_with_the_name_of_the_host_do_not_serve)
 	static const char *const settings[] = { "", METRICS "false" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
-		struct scene scene;
+		_cleanup_scene_ struct scene scene = { 0 };
 
 		begin(&scene, settings[i]);
-		free(run(&scene, RUN_ARGV("client", "prometheus"), 4, "\"disable_hostname\":true"));
-		end(&scene);
+		cli_expect_on(scene.cluster, RUN_ARGV("client", "prometheus"), 4, "\"disable_hostname\":true");
 	}
 }
 
 Test(client, without_a_leader_nothing_is_given)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .leader = NO_LEADER }, RUN_ARGV(APP), &result);
 	cli_assert_error(&result, 1, "error: none of the responding servers is the leader");
-	run_result_release(&result);
 }
 
 /* The DaemonSet is written from the templates of HashiCorp's chart. */
 Test(client, only_a_new_secret_is_led_to_the_agents_unasked)
 {
 	_cleanup_free_ char *output = NULL;
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 4, "cannot determine the address of the client agents"));
-	free(run(&scene, RUN_ARGV(APP), 0, "also includes servers that are not ready"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--through", "agent"), 4,
+	              "cannot determine the address of the client agents");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "also includes servers that are not ready");
 	scene.agents = "{\"status\":{\"numberReady\":1},\"spec\":{\"template\":{\"spec\":{\"containers\":["
 	               "{\"name\":\"consul\",\"ports\":[{\"name\":\"http\",\"hostPort\":8500}]}]}}}}";
-	output = run(&scene, RUN_ARGV(APP), 0, "again with --through agent");
+	output = cli_output_on(scene.cluster, RUN_ARGV(APP), 0, "again with --through agent");
 	cr_expect_null(strstr(output, "HOST_IP"));
-	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 0, "http://$(HOST_IP):8500"));
-	free(run(&scene, RUN_ARGV(APP), 0, "http://$(HOST_IP):8500"));
-	free(run(&scene, RUN_ARGV("client", "app", "api", "--to-namespace", "shop"), 0, "http://$(HOST_IP):8500"));
-	free(run(&scene, RUN_ARGV(APP, "--address-format", "host-port"), 0, "value: \"$(HOST_IP):8500\""));
-	free(run(&scene, RUN_ARGV(APP), 0, "name: CONSUL_HTTP_SSL"));
-	end(&scene);
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--through", "agent"), 0, "http://$(HOST_IP):8500");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "http://$(HOST_IP):8500");
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "app", "api", "--to-namespace", "shop"), 0,
+	              "http://$(HOST_IP):8500");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--address-format", "host-port"), 0, "value: \"$(HOST_IP):8500\"");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "name: CONSUL_HTTP_SSL");
 }
 
 Test(client, a_key_prefix_stays_text_in_its_policy)
 {
 	static const char *const refused[] = { "", "/web", "web/*", "a\nb", "${a}" };
 	_cleanup_json_ cJSON *policy = NULL;
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
 	for (size_t i = 0; i < ARRAY_SIZE(refused); i++)
-		free(run(&scene, RUN_ARGV(APP, "--key-prefix", refused[i]), 1, "--key-prefix"));
-	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0, "These permissions were not checked"));
+		cli_expect_on(scene.cluster, RUN_ARGV(APP, "--key-prefix", refused[i]), 1, "--key-prefix");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0,
+	              "These permissions were not checked");
 	cr_expect_eq(count(&scene, "PUT", "*"), 0);
 	scene.token_self = OURS;
-	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "a\" {} acl = \"write"), 0, "attached"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--key-prefix", "a\" {} acl = \"write"), 0, "attached");
 	policy = cJSON_Parse(body_of(&scene, "/v1/acl/policy"));
 	cr_expect(str_starts_with(json_string_at(policy, "Rules"), "key_prefix \"a\\\" {} acl = \\\"write\" {"));
 	cr_expect(strstr(body_of(&scene, "/v1/acl/token/ours"), json_string_at(policy, "Name")));
-	end(&scene);
 }
 
 Test(client, the_ui_token_gets_no_access_to_operator_data)
 {
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV("ui", "--create-token"), 0, "secret/consul-ui-token"));
+	cli_expect_on(scene.cluster, RUN_ARGV("ui", "--create-token"), 0, "secret/consul-ui-token");
 	cr_expect(strstr(body_of(&scene, "/v1/acl/policy"), "service_prefix"));
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/policy"), "operator"));
-	end(&scene);
 }

@@ -1,20 +1,14 @@
 /* No server is stopped or added that cannot start: what is refused, what is only noted, and that nothing is changed. */
 #include "cli.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_state.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-#define WELL                                                                                                           \
-	{                                                                                                              \
-		.leaves_on_term = true                                                                                 \
-	}
 #define GET(path_, text)                                                                                               \
 	{                                                                                                              \
 		.method = "GET", .path = (path_), .answer = {.body = (text) }                                          \
@@ -236,30 +230,24 @@ struct edited {
 static void get_edited_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	const struct edited *edited = context;
-	cJSON *set = cluster_statefulset(&edited->cluster->state, "consul");
+	_cleanup_json_ cJSON *set = cluster_statefulset(&edited->cluster->state, "consul");
 	cJSON *spec = cJSON_GetObjectItem(cJSON_GetObjectItem(cJSON_GetObjectItem(set, "spec"), "template"), "spec");
 	_cleanup_json_ cJSON *more = cJSON_Parse(edited->spec ? edited->spec : "{}");
-	_cleanup_free_ char *text = NULL;
 	const cJSON *item;
 
 	(void)request;
 	cJSON_ArrayForEach (item, more)
 		json_set(spec, item->string, cJSON_Duplicate(item, true));
-	text = json_text_take(set);
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_adds(&answer->scratch, text);
-	answer->body = answer->scratch.data;
+	scripted_answer(answer, set);
 }
 
 TestSuite(comeback, .timeout = 300);
 
 Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 {
-	static const struct cluster_server servers[] = { WELL, WELL, WELL };
-
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct cluster *cluster = cluster_start(
-		    &(struct cluster_options){ .servers = servers, .count = 3, .api.routes = cases[i].routes });
+		    &(struct cluster_options){ .servers = three_well, .count = 3, .api.routes = cases[i].routes });
 		struct cluster_changes changes = { .cluster = cluster };
 		struct edited edited = { cluster, cases[i].spec };
 		const struct apiserver_route set[] = { { .method = "GET",
@@ -268,7 +256,7 @@ Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 			                                 .context = &edited },
 			                               GET("/version", "{}"),
 			                               { 0 } };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		apiserver_add(cluster_api(cluster), set, NULL, NULL);
 		cluster_changes_begin(&changes);
@@ -276,7 +264,6 @@ Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 		cr_expect(result.exit_code == cases[i].exit_code && cli_says(&result, cases[i].says),
 		          "%zu: exit code %d\n%s%s", i, result.exit_code, result.output, result.error_output);
 		cr_expect_eq(cluster_changes_writes(&changes), 0, "%zu", i);
-		run_result_release(&result);
 		cluster_stop(cluster);
 		cluster_changes_end(&changes);
 	}
@@ -290,7 +277,7 @@ Test(comeback, health_tells_of_a_missing_object_and_reads_no_secret)
 	const struct apiserver_route set[] = {
 		{ .method = "GET", .path = "*/statefulsets/consul", .make = get_edited_set, .context = &edited }, { 0 }
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	apiserver_add(cluster_api(cluster), set, NULL, NULL);
 	cli_run_on(cluster, RUN_ARGV("health"), &result);
@@ -298,7 +285,6 @@ Test(comeback, health_tells_of_a_missing_object_and_reads_no_secret)
 	cli_assert_says(&result, "secret/gossip does not exist");
 	accept = apiserver_request_header(apiserver_find(cluster_api(cluster), "GET", "*/secrets/gossip", 0), "Accept");
 	cr_expect(strstr(accept, "as=PartialObjectMetadata;"));
-	run_result_release(&result);
 	cluster_stop(cluster);
 }
 
@@ -317,8 +303,8 @@ Test(comeback, a_rule_that_comes_during_the_run_stops_the_next_step)
 	};
 	struct cluster *cluster = cluster_start(
 	    &(struct cluster_options){ .servers = servers, .count = 5, .replicas = 3, .api.routes = routes });
-	struct cluster_changes changes = { .cluster = cluster, .comes_as = WELL };
-	struct run_result result;
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster, .comes_as = WELL };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, RUN_ARGV("scale", "5", "--yes"), &result);
@@ -326,7 +312,4 @@ Test(comeback, a_rule_that_comes_during_the_run_stops_the_next_step)
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PATCH", "*/scale"), 1);
 	cli_assert_says(&result, "a new policy");
 	cli_assert_says(&result, "to go back: kubectl consul scale 3 -n consul");
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }

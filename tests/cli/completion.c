@@ -15,8 +15,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -83,12 +81,11 @@ static char *ask_for(const char *kubeconfig, const char *const *words, const cha
 	char *got = NULL;
 
 	do {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		free(got);
 		complete(getenv("COMPLETION_KUBECTL"), kubeconfig, words, &result);
 		got = xstrdup(result.output);
-		run_result_release(&result);
 	} while (!str_starts_with(got, wanted) && clock_monotonic_ms() < deadline_ms);
 	cr_assert(str_starts_with(got, wanted), "%s %s: not \"%s\" but \"%s\"", words[0], words[1] ? words[1] : "",
 	          wanted, got);
@@ -150,35 +147,32 @@ Test(completion, names_come_from_the_kubeconfig_and_from_the_cluster)
 		{ { "failover", "--pod", "consul-1" }, "consul-1\tfollower\n:4\n" },
 		{ { "health", "-n", "elsewhere", "--name", "" }, ":4\n" },
 	};
-	struct cluster *cluster = cluster_start(&options);
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&options);
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_answer(kubeconfig, cases[i].words, cases[i].answer);
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "P*", "/api*"), 0, "something was changed");
-	cluster_stop(cluster);
 }
 
 Test(completion, reap_offers_servers_that_are_gone)
 {
-	struct cluster *cluster = cluster_start(&options);
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&options);
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 	_cleanup_free_ char *got =
 	    ask_for(kubeconfig, (const char *const[]){ "reap", "", NULL }, "consul-3\tforce-leave consul-3");
 
 	cr_assert_not(strstr(got, "consul-0\t"), "%s", got);
 	assert_answer(kubeconfig, (const char *const[]){ "reap", "consul-3", "consul-", NULL }, ":4\n");
-	cluster_stop(cluster);
 }
 
 /* How soon is measured by make bench. */
 static void assert_nothing(const char *kubectl, const char *kubeconfig)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	complete(kubectl, kubeconfig, (const char *const[]){ "health", "-n", "", NULL }, &result);
 	cr_assert_str_eq(result.output, ":4\n");
-	run_result_release(&result);
 }
 
 Test(completion, of_a_silent_server_ends)
@@ -186,11 +180,11 @@ Test(completion, of_a_silent_server_ends)
 	static const struct apiserver_route silent[] = {
 		{ .path = "/api/v1/namespaces", .answer = { .fault = FAULT_SILENCE } }, { 0 }
 	};
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1, .api = { .routes = silent } });
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 1, .api = { .routes = silent } });
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 
 	assert_nothing(getenv("COMPLETION_KUBECTL"), kubeconfig);
-	cluster_stop(cluster);
 }
 
 /* Without kubectl: there are kubectls (Google's dispatcher) that read the configuration, and log in, before they ask
@@ -216,14 +210,13 @@ Test(completion, ends_even_if_a_file_blocks)
 {
 	char root[] = "/tmp/completion-XXXXXX";
 	_cleanup_free_ char *pipe = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert_not_null(mkdtemp(root));
 	pipe = xasprintf("%s/config", root);
 	cr_assert_eq(mkfifo(pipe, 0600), 0);
 	complete(NULL, NULL, (const char *const[]){ "health", "--kubeconfig", pipe, "--context", "", NULL }, &result);
 	cr_assert_str_eq(result.output, ":4\n");
-	run_result_release(&result);
 	(void)remove(pipe);
 	(void)remove(root);
 }
@@ -303,14 +296,13 @@ static void completion(const char *root, const char *action, bool on_path, struc
 
 static void assert_does(const char *root, const char *action, bool on_path, const char *said, const char *warned)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	completion(root, action, on_path, &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_assert(strstr(result.output, said), "not \"%s\" but: %s", said, result.output);
 	cr_assert(warned ? strstr(result.error_output, warned) != NULL : !*result.error_output, "%s",
 	          result.error_output);
-	run_result_release(&result);
 }
 
 Test(completion, is_installed_beside_the_name_it_was_called_by)
@@ -352,7 +344,7 @@ Test(completion, install_replaces_an_old_link_and_nothing_else)
 Test(completion, install_says_what_to_do_where_it_may_not_write)
 {
 	_cleanup_free_ char *root = krew_layout();
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	/* root may write everywhere: /proc takes no link from anybody */
 	run_program(
@@ -360,7 +352,6 @@ Test(completion, install_says_what_to_do_where_it_may_not_write)
 	    &result);
 	cli_assert_error(&result, 1, "error: cannot create /proc/self/kubectl_complete-consul: ");
 	cli_assert_says(&result, "~/.local/bin/kubectl_complete-consul");
-	run_result_release(&result);
 	remove_layout(root);
 }
 
@@ -369,25 +360,24 @@ Test(completion, install_tells_the_whole_path)
 {
 	_cleanup_free_ char *root = krew_layout(), *advice = xasprintf("export PATH=\"%s/bin:$PATH\"", root);
 	_cleanup_free_ char *name = xasprintf("../../../../../../../..%s/bin/kubectl-consul", root);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(&(struct run_options){ .name = name, .argv = RUN_ARGV("completion", "install") }, &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
 	cr_expect(strstr(result.error_output, advice), "%s", result.error_output);
-	run_result_release(&result);
 	remove_layout(root);
 }
 
 Test(completion, install_without_a_path_looks_on_path)
 {
 	_cleanup_free_ char *root = krew_layout(), *path = xasprintf("PATH=/nowhere:%s/bin", root);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(&(struct run_options){ .name = "kubectl-consul",
 	                                   .argv = RUN_ARGV("completion", "install"),
 	                                   .environment = (const char *const[]){ path, NULL } },
 	            &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_assert(str_starts_with(result.output, root), "%s", result.output);
 	run_result_release(&result);
 	run_program(&(struct run_options){ .name = "kubectl-consul",
@@ -395,13 +385,12 @@ Test(completion, install_without_a_path_looks_on_path)
 	                                   .environment = (const char *const[]){ "PATH=/nowhere", NULL } },
 	            &result);
 	cli_assert_error(&result, 1, "error: cannot find the directory of kubectl-consul");
-	run_result_release(&result);
 	remove_layout(root);
 }
 
 Test(completion, takes_install_and_uninstall_only)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run(NULL, RUN_ARGV("completion", "instal"), &result);
 	cli_assert_error(&result, 1, "error: unknown command \"instal\" for \"kubectl consul completion\"");
@@ -409,5 +398,4 @@ Test(completion, takes_install_and_uninstall_only)
 	run_result_release(&result);
 	cli_run(NULL, RUN_ARGV("completion"), &result);
 	cli_assert_error(&result, 1, "error: the argument install|uninstall is required");
-	run_result_release(&result);
 }

@@ -4,24 +4,12 @@
 #include <signal.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 /* ----------------------------------------------------------------------------------- what takes writes */
-
-/* The object comes back as it was sent. */
-static void echo(void *context, const struct apiserver_request *request, struct http_answer *answer)
-{
-	(void)context;
-	answer->status = 201;
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_clear(&answer->scratch);
-	buf_adds(&answer->scratch, request->body);
-	answer->body = buf_text(&answer->scratch);
-}
 
 #define NAMESPACE_ROUTE                                                                                                \
 	{                                                                                                              \
@@ -30,33 +18,43 @@ static void echo(void *context, const struct apiserver_request *request, struct 
 
 static const struct apiserver_route writable[] = {
 	NAMESPACE_ROUTE,
-	{ .method = "PATCH", .path = "*", .make = echo },
-	{ .method = "POST", .path = "*/secrets", .make = echo },
+	{ .method = "PATCH", .path = "*", .make = scripted_echo },
+	{ .method = "POST", .path = "*/secrets", .make = scripted_echo },
 	{ 0 },
 };
 
-/* An empty namespace "consul" that takes everything. */
-static void run_on_nothing(struct apiserver **ret_server, const struct apiserver_route *routes,
-                           const char *const *words, struct run_result *ret_result)
-{
-	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes });
-	struct kubeconfig config = { .server = apiserver_url(server), .namespace_name = "consul" };
-	_cleanup_free_ char *kubeconfig = kubeconfig_text(&config);
+static struct apiserver *server; /* of the last run_on_nothing */
 
-	cli_run(kubeconfig, words, ret_result);
-	*ret_server = server;
+static void stop_server(void)
+{
+	apiserver_stop(TAKE(server));
 }
 
-static size_t writes(struct apiserver *server)
+TestSuite(deploy, .fini = stop_server);
+
+/* Runs on a new API server that has only these routes. */
+static void run_on_nothing(const struct apiserver_route *routes, const char *const *words,
+                           struct run_result *ret_result)
+{
+	_cleanup_free_ char *kubeconfig = NULL;
+
+	stop_server();
+	server = apiserver_start(&(struct apiserver_options){ .routes = routes });
+	kubeconfig =
+	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(server), .namespace_name = "consul" });
+	cli_run(kubeconfig, words, ret_result);
+}
+
+static size_t writes(void)
 {
 	/* Reviews of permissions and tested pods change nothing. */
 	return apiserver_request_total(server) - apiserver_count(server, "GET", "*") -
 	       apiserver_count(server, "POST", "*selfsubject*") - apiserver_count(server, "POST", "*/pods");
 }
 
-static size_t real_writes(struct apiserver *server)
+static size_t real_writes(void)
 {
-	size_t count = writes(server);
+	size_t count = writes();
 
 	for (size_t i = 0; i < apiserver_request_total(server); i++) {
 		const struct apiserver_request *request = apiserver_request_at(server, i);
@@ -66,15 +64,24 @@ static size_t real_writes(struct apiserver *server)
 	return count;
 }
 
+static void assert_only_dry_runs(void)
+{
+	for (size_t i = 0; i < apiserver_request_total(server); i++) {
+		const struct apiserver_request *request = apiserver_request_at(server, i);
+
+		cr_assert(str_equal(request->method, "GET") || strstr(request->path, "selfsubject") ||
+		          strstr(request->query, "dryRun=All"));
+	}
+}
+
 /* ---------------------------------------------------------------------------------------- new clusters */
 
 Test(deploy, says_what_was_created_and_what_to_run_next)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--wait=false"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--wait=false"), &result);
+	cli_assert_exit(&result, 0);
 	cr_assert_str_eq(result.output, "serviceaccount/consul created\n"
 	                                "secret/consul-gossip created\n"
 	                                "secret/consul-ca created\n"
@@ -87,20 +94,17 @@ Test(deploy, says_what_was_created_and_what_to_run_next)
 	                                "statefulset.apps/consul created\n");
 	cli_assert_says(&result, "To wait for the servers: kubectl consul health --wait -n consul");
 	cli_assert_says(&result, "Warning: could not fully check whether new pods can start: cannot list nodes");
-	cr_assert_eq(real_writes(server), 10);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(real_writes(), 10);
 }
 
 Test(deploy, the_key_is_printed_nowhere_and_sent_in_its_secret_only)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 	const struct apiserver_request *post;
 	const char *mark = "{\\\"encrypt\\\":\\\"";
 	_cleanup_free_ char *key = NULL;
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--wait=false", "-v", "8"), &result);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--wait=false", "-v", "8"), &result);
 	post = apiserver_find(server, "POST", "*/secrets", 0);
 	cr_assert_not_null(strstr(post->body, mark));
 	key = xstrndup(strstr(post->body, mark) + strlen(mark), 44);
@@ -112,93 +116,71 @@ Test(deploy, the_key_is_printed_nowhere_and_sent_in_its_secret_only)
 		cr_assert(str_equal(request->body, post->body) || !strstr(request->body, key));
 		cr_assert_not(strstr(request->query, key));
 	}
-	run_result_release(&result);
-	apiserver_stop(server);
 }
 
 Test(deploy, dry_runs_say_so)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--dry-run=client", "--name", "other"), &result);
-	cr_assert_eq(result.exit_code, 0);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--dry-run=client", "--name", "other"), &result);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "statefulset.apps/other created (dry run)");
-	cr_assert_eq(writes(server), 0);
+	cr_assert_eq(writes(), 0);
 	run_result_release(&result);
-	apiserver_stop(server);
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--dry-run=server"), &result);
-	cr_assert_eq(result.exit_code, 0);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--dry-run=server"), &result);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "statefulset.apps/consul created (server dry run)");
-	for (size_t i = 0; i < apiserver_request_total(server); i++) {
-		const struct apiserver_request *request = apiserver_request_at(server, i);
-
-		cr_assert(str_equal(request->method, "GET") || strstr(request->path, "selfsubject") ||
-		          strstr(request->query, "dryRun=All"));
-	}
-	run_result_release(&result);
-	apiserver_stop(server);
+	assert_only_dry_runs();
 }
 
 Test(deploy, output_prints_the_objects_and_writes_nothing)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable,
-	               RUN_ARGV("deploy", "-o", "yaml", "--image", "mine/consul:1", "--replicas", "5"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	run_on_nothing(writable, RUN_ARGV("deploy", "-o", "yaml", "--image", "mine/consul:1", "--replicas", "5"),
+	               &result);
+	cli_assert_exit(&result, 0);
 	cr_assert(str_starts_with(result.output, "---\napiVersion: v1\nkind: ServiceAccount\n"));
 	cli_assert_says(&result, "image: mine/consul:1");
 	cli_assert_says(&result, "replicas: 5");
 	cli_assert_says(&result, "Warning: keep the output secret, because it contains newly generated keys");
-	cr_assert_eq(writes(server), 0);
+	cr_assert_eq(writes(), 0);
 	run_result_release(&result);
-	apiserver_stop(server);
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "-o", "json"), &result);
+	run_on_nothing(writable, RUN_ARGV("deploy", "-o", "json"), &result);
 	cr_assert(str_starts_with(result.output, "{\n    \"apiVersion\": \"v1\",\n    \"kind\": \"List\""));
 	run_result_release(&result);
-	apiserver_stop(server);
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "-o", "name"), &result);
+	run_on_nothing(writable, RUN_ARGV("deploy", "-o", "name"), &result);
 	cr_assert(str_starts_with(result.output, "serviceaccount/consul\n"), "%s", result.output);
 	cr_assert(strstr(result.output, "\nstatefulset.apps/consul\n") && !strchr(result.output, ' '), "%s",
 	          result.output);
 	cr_assert_str_empty(result.error_output);
-	cr_assert_eq(writes(server), 0);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(writes(), 0);
 }
 
 Test(deploy, an_even_number_of_servers_is_a_warning)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--replicas", "4", "--dry-run"), &result);
-	cr_assert_eq(result.exit_code, 0);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--replicas", "4", "--dry-run"), &result);
+	cli_assert_exit(&result, 0);
 	cr_assert(str_starts_with(result.error_output, "Warning: 4 servers tolerate 1 failure"));
-	run_result_release(&result);
-	apiserver_stop(server);
 }
 
 /* ------------------------------------------------------------------------------------ looking before */
 
 Test(deploy, a_preflight_tells_and_writes_nothing)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--preflight"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--preflight"), &result);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "namespace \"consul\" exists");
 	cli_assert_says(&result, "the pods meet the \"restricted\" Pod Security level");
 	cli_assert_says(&result, "no problems found, and nothing was changed");
-	cr_assert_eq(writes(server), 0);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(writes(), 0);
 }
 
 /* All that is wrong, not only the first of it. */
@@ -208,58 +190,43 @@ Test(deploy, a_failed_plan_reports_all_other_problems)
 		NAMESPACE_ROUTE,
 		{ .method = "GET",
 		  .path = "/apis/apps/v1/namespaces/consul/statefulsets/consul",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "statefulsets is forbidden") } },
+		  .answer = FORBIDDEN("statefulsets is forbidden") },
 		{ 0 },
 	};
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, routes, RUN_ARGV("deploy", "--storage-class", "fast"), &result);
+	run_on_nothing(routes, RUN_ARGV("deploy", "--storage-class", "fast"), &result);
 	cr_assert_neq(result.exit_code, 0);
 	cr_assert_str_empty(result.output);
 	cli_assert_says(&result, "statefulsets is forbidden");
-	cr_assert_eq(writes(server), 0);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(writes(), 0);
 }
 
 Test(deploy, a_difference_hides_what_secrets_hold)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--diff", "--acls"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--diff", "--acls"), &result);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "+++ statefulset.apps/consul after");
 	cli_assert_says(&result, "***");
 	cr_assert_null(strstr(result.output, "BEGIN PRIVATE KEY"));
 	cr_assert_null(strstr(result.output, "X-Consul-Token"));
-	for (size_t i = 0; i < apiserver_request_total(server); i++) {
-		const struct apiserver_request *request = apiserver_request_at(server, i);
-
-		cr_assert(str_equal(request->method, "GET") || strstr(request->path, "selfsubject") ||
-		          strstr(request->query, "dryRun=All"));
-	}
-	run_result_release(&result);
-	apiserver_stop(server);
+	assert_only_dry_runs();
 }
 
 Test(deploy, acls_need_wait)
 {
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--acls", "--wait=false"), &result);
-	cr_assert_eq(result.exit_code, 4);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--acls", "--wait=false"), &result);
+	cli_assert_exit(&result, 4);
 	cli_assert_says(&result, "--wait=false cannot be used: ACLs can be set up only after a leader is elected");
-	cr_assert_eq(writes(server), 0);
+	cr_assert_eq(writes(), 0);
 	run_result_release(&result);
 
-	apiserver_stop(server);
-	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--acls", "-o", "yaml"), &result);
+	run_on_nothing(writable, RUN_ARGV("deploy", "--acls", "-o", "yaml"), &result);
 	cli_assert_says(&result, "run deploy again");
-	run_result_release(&result);
-	apiserver_stop(server);
 }
 
 /* -------------------------------------------------------------------------------------------- bad input */
@@ -308,59 +275,48 @@ Test(deploy, bad_input_writes_nothing)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const char *words[8] = { "deploy" };
-		struct run_result result;
-		struct apiserver *server;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		memcpy(words + 1, cases[i].words, sizeof(cases[i].words));
-		run_on_nothing(&server, writable, words, &result);
+		run_on_nothing(writable, words, &result);
 		cli_assert_error(&result, 1, cases[i].error);
-		cr_assert_eq(writes(server), 0);
-		run_result_release(&result);
-		apiserver_stop(server);
+		cr_assert_eq(writes(), 0);
 	}
 }
 
 Test(deploy, a_missing_namespace_has_a_command_to_paste)
 {
 	static const struct apiserver_route routes[] = { { 0 } };
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, routes, RUN_ARGV("deploy"), &result);
+	run_on_nothing(routes, RUN_ARGV("deploy"), &result);
 	cli_assert_error(&result, 1, "Error from server (NotFound): namespaces \"consul\" not found");
 	cli_assert_says(&result, "hint: kubectl create namespace consul");
-	run_result_release(&result);
-	apiserver_stop(server);
 }
 
 Test(deploy, missing_permissions_are_reported_with_a_role)
 {
 	static const struct apiserver_route routes[] = {
-		{ .method = "GET",
-		  .path = "*/configmaps/*",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "configmaps is forbidden") } },
+		{ .method = "GET", .path = "*/configmaps/*", .answer = FORBIDDEN("configmaps is forbidden") },
 		{ .method = "POST",
 		  .path = "*/selfsubjectaccessreviews",
 		  .answer = { .status = 201, .body = "{\"status\":{\"allowed\":false}}" } },
 		NAMESPACE_ROUTE,
 		{ 0 },
 	};
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, routes, RUN_ARGV("deploy"), &result);
-	cr_assert_eq(result.exit_code, 4);
+	run_on_nothing(routes, RUN_ARGV("deploy"), &result);
+	cli_assert_exit(&result, 4);
 	cli_assert_says(&result, "kind: Role");
 	cli_assert_says(&result, "1 problem found; nothing was changed");
-	cr_assert_eq(writes(server), 0);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(writes(), 0);
 }
 
 static void refuse_for_real(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	if (strstr(request->query, "dryRun=All")) {
-		echo(context, request, answer);
+		scripted_echo(context, request, answer);
 		return;
 	}
 	answer->status = 403;
@@ -372,23 +328,20 @@ Test(deploy, what_was_done_before_a_failure_is_printed)
 	static const struct apiserver_route routes[] = {
 		{ .method = "PATCH", .path = "*/services/*", .make = refuse_for_real },
 		NAMESPACE_ROUTE,
-		{ .method = "PATCH", .path = "*", .make = echo },
-		{ .method = "POST", .path = "*/secrets", .make = echo },
+		{ .method = "PATCH", .path = "*", .make = scripted_echo },
+		{ .method = "POST", .path = "*/secrets", .make = scripted_echo },
 		{ 0 },
 	};
-	struct run_result result;
-	struct apiserver *server;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_on_nothing(&server, routes, RUN_ARGV("deploy", "--skip-preflight"), &result);
-	cr_assert_eq(result.exit_code, 1);
+	run_on_nothing(routes, RUN_ARGV("deploy", "--skip-preflight"), &result);
+	cli_assert_exit(&result, 1);
 	cr_assert_str_eq(result.output,
 	                 "serviceaccount/consul created\nsecret/consul-gossip created\nsecret/consul-ca created\n"
 	                 "secret/consul-tls created\nconfigmap/consul-ca created\nconfigmap/consul-server created\n");
 	cr_assert(str_starts_with(result.error_output,
 	                          "Error from server (Forbidden): service/consul: services is forbidden"));
-	cr_assert_eq(real_writes(server), 7);
-	run_result_release(&result);
-	apiserver_stop(server);
+	cr_assert_eq(real_writes(), 7);
 }
 
 /* ------------------------------------------------------------------------------- clusters that are there */
@@ -396,14 +349,12 @@ Test(deploy, what_was_done_before_a_failure_is_printed)
 Test(deploy, a_cluster_of_another_tool_is_refused)
 {
 	struct cluster_options options = { .count = 3, .api = { .routes = writable } };
-	struct cluster *cluster = cluster_start(&options);
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&options);
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("deploy"), &result);
 	cli_assert_error(&result, 4, "error: statefulset.apps/consul exists and was not created by kubectl consul");
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "PATCH", "*"), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 #define FILE_WITH_SET                                                                                                  \
@@ -419,16 +370,13 @@ static void deploy_file_by(const struct apiserver_route *routes, const struct cl
 		.count = 3, .servers = servers, .leader = leader, .api = { .routes = routes }
 	};
 	struct cluster *cluster = cluster_start(&options);
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct cluster_changes changes = { .cluster = cluster };
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
 
 	cluster_changes_begin(&changes);
-	run_program(&(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", "--timeout", timeout),
-	                                   .kubeconfig = kubeconfig,
-	                                   .input = FILE_WITH_SET },
-	            ret_result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
+	cli_run_program(cluster,
+	                &(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", "--timeout", timeout),
+	                                       .input = FILE_WITH_SET },
+	                ret_result);
 }
 
 static void deploy_file(const struct cluster_server *servers, int leader, const char *timeout,
@@ -439,28 +387,26 @@ static void deploy_file(const struct cluster_server *servers, int leader, const 
 
 Test(deploy, waits_for_the_servers_of_files_and_shows_their_health)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	deploy_file(NULL, 0, "60s", &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_assert(str_starts_with(result.output, "statefulset.apps/consul configured\n\nHEALTHY "), "%s",
 	          result.output);
-	run_result_release(&result);
 }
 
 Test(deploy, a_timeout_says_what_is_missing_and_what_to_type)
 {
 	static const struct cluster_server servers[] = { { 0 }, { .peer = 'n' }, { 0 } };
 	struct cli_timeout timeout = { "2000ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	do
 		deploy_file(servers, 0, timeout.text, &result);
 	while (cli_was_too_early(&timeout, &result, "2/3 servers are ready; consul-1: joined, not voting yet"));
-	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 124);
 	cli_assert_says(&result, "error: timed out waiting for statefulset.apps/consul");
 	cli_assert_says(&result, "to see what is wrong: kubectl consul health -n consul");
-	run_result_release(&result);
 }
 
 /* After a deploy whose image could not be pulled: server 2 is new and alone, the others are as they were. */
@@ -474,41 +420,36 @@ Test(deploy, old_pods_that_never_ran_are_deleted)
 {
 	static const struct apiserver_route routes[] = {
 		{ .method = "DELETE", .path = "*/pods/consul-1", .answer = { .body = "{\"kind\":\"Pod\"}" } },
-		{ .method = "PATCH", .path = "*", .make = echo },
+		{ .method = "PATCH", .path = "*", .make = scripted_echo },
 		{ 0 },
 	};
 	struct cli_timeout timeout = { "2000ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	do
 		deploy_file_by(routes, forced_rollback, NO_LEADER, timeout.text, &result);
 	while (cli_was_too_early(&timeout, &result, "replace pod/consul-1: it never ran, and blocks the update"));
-	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
-	run_result_release(&result);
+	cli_assert_exit(&result, 124);
 }
 
 Test(deploy, without_permission_the_command_to_delete_them_is_printed_once)
 {
 	static const struct apiserver_route routes[] = {
-		{ .method = "DELETE",
-		  .path = "*/pods/consul-1",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "pods is forbidden") },
-		  .times = 1 },
-		{ .method = "PATCH", .path = "*", .make = echo },
+		{ .method = "DELETE", .path = "*/pods/consul-1", .answer = FORBIDDEN("pods is forbidden"), .times = 1 },
+		{ .method = "PATCH", .path = "*", .make = scripted_echo },
 		{ 0 },
 	};
 	struct cli_timeout timeout = { "3000ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	do
 		deploy_file_by(routes, forced_rollback, NO_LEADER, timeout.text, &result);
 	while (cli_was_too_early(&timeout, &result,
 	                         "it never ran, and blocks the update: cannot delete pod/consul-1: pods "
 	                         "is forbidden; to delete it: kubectl delete pod consul-1 consul-0 -n consul"));
-	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 124);
 	cli_assert_says(&result, "hint: Kubernetes does not replace these pods automatically; to recreate them: "
 	                         "kubectl delete pod consul-1 consul-0 -n consul");
-	run_result_release(&result);
 }
 
 Test(deploy, an_interrupt_leaves_what_was_applied)
@@ -516,22 +457,17 @@ Test(deploy, an_interrupt_leaves_what_was_applied)
 	static const struct cluster_server servers[] = { { 0 }, { .waiting = "ErrImagePull" }, { 0 } };
 	struct cluster_options options = { .count = 3, .servers = servers, .api = { .routes = writable } };
 	struct cluster *cluster = cluster_start(&options);
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running = run_start(&(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-"),
-	                                                           .kubeconfig = kubeconfig,
-	                                                           .input = FILE_WITH_SET,
-	                                                           .terminal = true });
-	struct run_result result;
-	struct cluster_changes changes = { .cluster = cluster };
+	struct running *running = cli_start(
+	    cluster,
+	    &(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-"), .input = FILE_WITH_SET, .terminal = true });
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
 
 	cluster_changes_begin(&changes);
 	cr_assert(run_wait_output(running, "cannot pull image", 1, RUN_TIMEOUT_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	cr_assert_eq(result.exit_code, 130, "%s", result.output);
+	cli_assert_exit(&result, 130);
 	cli_assert_says(&result, "the applied changes remain");
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "DELETE", "*"), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }

@@ -6,31 +6,31 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* A file with these bytes; its path, a new string. */
-static char *write_bytes(const char *bytes, size_t length)
-{
-	char *path = xstrdup("/tmp/deploy-input-XXXXXX");
-	int fd = mkstemp(path);
+static struct kept kept;
 
-	cr_assert_geq(fd, 0);
-	cr_assert_eq(write(fd, bytes, length), (ssize_t)length);
-	close(fd);
-	return path;
+static void begin(void)
+{
+	kept_start(&kept);
 }
 
-static void run_with_file(struct kept *kept, const char *option, const char *bytes, size_t length, const char *more,
+static void end(void)
+{
+	kept_end(&kept);
+}
+
+TestSuite(deploy_inputs, .init = begin, .fini = end);
+
+static void run_with_file(const char *option, const char *bytes, size_t length, const char *more,
                           struct run_result *ret_result)
 {
-	_cleanup_free_ char *path = write_bytes(bytes, length ? length : strlen(bytes));
+	_cleanup_free_ char *path = cli_write_bytes(bytes, length ? length : strlen(bytes));
 
-	cli_run(kept->kubeconfig, RUN_ARGV("deploy", option, path, more), ret_result);
+	cli_run(kept.kubeconfig, RUN_ARGV("deploy", option, path, more), ret_result);
 	unlink(path);
 }
 
@@ -61,18 +61,14 @@ Test(deploy_inputs, settings_are_taken_in_every_form)
 		{ "all digits in HCL", "a = 9223372036854775807", 0, "a = 9223372036854775807" },
 		{ "a key twice", "{\"a\":1,\"a\":2}", 0, "{\"a\":2}" },
 	};
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_with_file(&kept, "--set-config", rows[i].bytes, rows[i].length, "--output=yaml", &result);
+		run_with_file("--set-config", rows[i].bytes, rows[i].length, "--output=yaml", &result);
 		cr_expect_eq(result.exit_code, 0, "%s: %s", rows[i].name, result.error_output);
 		cr_expect(strstr(result.output, rows[i].wanted), "%s: %s", rows[i].name, result.output);
-		run_result_release(&result);
 	}
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, wrong_settings_are_named)
@@ -101,29 +97,23 @@ Test(deploy_inputs, wrong_settings_are_named)
 		  "and "
 		  "\"acl.enabled\" (use --acls)" },
 	};
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_with_file(&kept, "--set-config", rows[i].bytes, 0, "--output=yaml", &result);
+		run_with_file("--set-config", rows[i].bytes, 0, "--output=yaml", &result);
 		cli_assert_error(&result, 1, "error: ");
 		cli_assert_says(&result, rows[i].says);
-		run_result_release(&result);
 	}
 	cr_assert_eq(kept_patches(&kept), 0);
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, settings_may_be_typed_or_piped)
 {
 	static const char *const values[] = { "log_level = \"DEBUG\"", " {\"log_level\": \"DEBUG\"}", "-" };
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_program(&(struct run_options){ .argv = RUN_ARGV("deploy", "--set-config", values[i], "-o", "yaml"),
 		                                   .kubeconfig = kept.kubeconfig,
@@ -132,9 +122,7 @@ Test(deploy_inputs, settings_may_be_typed_or_piped)
 		cr_expect_eq(result.exit_code, 0, "%s: %s", values[i], result.error_output);
 		cr_expect(strstr(result.output, i == 1 ? "{\"log_level\":\"DEBUG\"}" : "log_level = \"DEBUG\""), "%s",
 		          values[i]);
-		run_result_release(&result);
 	}
-	kept_end(&kept);
 }
 
 /* ----------------------------------------------------------------------------------------- manifests */
@@ -168,37 +156,30 @@ Test(deploy_inputs, manifests_are_taken_as_kubectl_takes_them)
 		{ "a merge key", "x: &x {name: c}\napiVersion: v1\nkind: ConfigMap\nmetadata:\n  <<: *x\n",
 		  "configmap/c" },
 	};
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *wanted = xasprintf("%s created (dry run)\n", rows[i].output);
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_with_file(&kept, "-f", rows[i].bytes, 0, "--dry-run=client", &result);
+		run_with_file("-f", rows[i].bytes, 0, "--dry-run=client", &result);
 		cr_expect_eq(result.exit_code, 0, "%s: %s", rows[i].name, result.error_output);
 		cr_expect_str_eq(result.output, wanted, "%s: %s", rows[i].name, result.output);
-		run_result_release(&result);
 	}
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, a_text_in_the_last_line_ends_with_a_newline_as_for_kubectl)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
-	run_with_file(&kept, "-f", MAP("c") "data:\n  text: |\n    last line", 0, "--output=json", &result);
+	run_with_file("-f", MAP("c") "data:\n  text: |\n    last line", 0, "--output=json", &result);
 	cr_expect(strstr(result.output, "\"last line\\n\""), "%s%s", result.output, result.error_output);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 static void refuse_wrong(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
+	(void)context;
 	if (str_equal(request->method, "GET") || !request->body || !strstr(request->body, "\"wrong\"")) {
-		kept_answer(context, request, answer);
+		answer->status = HTTP_PASS;
 		return;
 	}
 	answer->status = 422;
@@ -207,16 +188,14 @@ static void refuse_wrong(void *context, const struct apiserver_request *request,
 
 Test(deploy_inputs, nothing_is_created_if_the_last_object_is_invalid)
 {
-	struct kept kept = { .answer = refuse_wrong };
-	struct run_result result;
+	static const struct apiserver_route routes[] = { { .path = "*", .make = refuse_wrong }, { 0 } };
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
-	run_with_file(&kept, "-f", MAP("right") "---\n" MAP("wrong"), 0, "--wait=false", &result);
+	apiserver_add(kept.server, routes, NULL, NULL);
+	run_with_file("-f", MAP("right") "---\n" MAP("wrong"), 0, "--wait=false", &result);
 	cr_expect_eq(result.exit_code, 1);
 	cli_assert_says(&result, "data: Invalid value");
 	cr_expect_null(json_get(kept.objects, "/api/v1/namespaces/consul/configmaps/right"));
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, wrong_manifests_are_named)
@@ -232,18 +211,14 @@ Test(deploy_inputs, wrong_manifests_are_named)
 		{ "kind: ConfigMap\nmetadata:\n\tname: c\n", "the line is indented with a tab: use spaces" },
 		{ "# Z\xfcrich\n" MAP("c"), "line 1: byte 0xFC is not valid UTF-8" },
 	};
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_with_file(&kept, "-f", rows[i].bytes, 0, "--dry-run=client", &result);
+		run_with_file("-f", rows[i].bytes, 0, "--dry-run=client", &result);
 		cli_assert_error(&result, 1, "error: ");
 		cli_assert_says(&result, rows[i].says);
-		run_result_release(&result);
 	}
-	kept_end(&kept);
 }
 
 /* --------------------------------------------------------------------------------- the check by Consul */
@@ -261,22 +236,17 @@ Test(deploy_inputs, wrong_manifests_are_named)
 	"    metadata: {labels: {app: consul}}\n    spec:\n      containers:\n"                                        \
 	"      - {name: consul, image: \"mine/consul:1.14.0\", command: [/bin/sh, -c, exec consul agent -server]}\n"
 
-static void start_with_pod(struct kept *kept, const struct apiserver_route *pod, struct apiserver **ret_server,
-                           char **ret_kubeconfig)
+/* The pod that checks the settings or the image has this state. */
+static void add_pod(const struct apiserver_route *pod)
 {
-	static struct apiserver_route routes[4]; /* each test is a process */
-	const struct apiserver_route rows[] = {
-		*pod,
+	static struct apiserver_route routes[] = {
+		{ 0 },
 		{ .method = "DELETE", .path = "*/pods/consul-check-*", .answer = { .body = "{\"kind\":\"Pod\"}" } },
-		{ .path = "*", .make = kept_answer, .context = kept },
 		{ 0 },
 	};
-	struct kubeconfig config = { .namespace_name = "consul" };
 
-	memcpy(routes, rows, sizeof(rows));
-	*ret_server = apiserver_start(&(struct apiserver_options){ .routes = routes });
-	config.server = apiserver_url(*ret_server);
-	*ret_kubeconfig = kubeconfig_text(&config);
+	routes[0] = *pod;
+	apiserver_add(kept.server, routes, NULL, NULL);
 }
 
 Test(deploy_inputs, settings_that_consul_refuses_change_nothing)
@@ -289,20 +259,13 @@ Test(deploy_inputs, settings_that_consul_refuses_change_nothing)
 		                "validation failed: failed to parse x: 1 error occurred:\\n\\t* invalid config "
 		                "key log_levle\\n\"}}") }
 	};
-	struct kept kept = { 0 };
-	struct apiserver *server;
-	_cleanup_free_ char *kubeconfig = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
-	start_with_pod(&kept, &pod, &server, &kubeconfig);
-	cli_run(kubeconfig, RUN_ARGV("deploy", "--set-config", "log_levle = \"DEBUG\"", "--wait=false"), &result);
+	add_pod(&pod);
+	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--set-config", "log_levle = \"DEBUG\"", "--wait=false"), &result);
 	cli_assert_error(&result, 4, "error: Consul rejects the settings: invalid config key log_levle");
-	cr_assert_eq(apiserver_count(server, "PATCH", "*"), 0);
-	cr_assert_eq(apiserver_count(server, "DELETE", "*/pods/consul-check-*"), 1);
-	run_result_release(&result);
-	apiserver_stop(server);
-	kept_end(&kept);
+	cr_assert_eq(apiserver_count(kept.server, "PATCH", "*"), 0);
+	cr_assert_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 1);
 }
 
 #define POD_WITHOUT_SHELL                                                                                              \
@@ -319,57 +282,44 @@ Test(deploy_inputs, an_image_without_a_shell_is_found_before_the_first_change)
 	static const struct apiserver_route pod = { .method = "GET",
 		                                    .path = "*/pods/consul-check-*",
 		                                    .answer = { .body = POD_WITHOUT_SHELL } };
-	_cleanup_free_ char *path = write_bytes(SET_WITH_SHELL, strlen(SET_WITH_SHELL));
+	_cleanup_free_ char *path = cli_write_text(SET_WITH_SHELL);
 	const char *const runs[][6] = {
 		{ "deploy", "--image", "mine/consul:1.14.0" },
 		{ "deploy", "--image", "mine/consul:1.14.0", "--preflight" },
 		{ "deploy", "-f", path },
 	};
 
+	add_pod(&pod);
 	for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
-		struct kept kept = { 0 };
-		struct apiserver *server;
-		_cleanup_free_ char *kubeconfig = NULL;
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		kept_start(&kept);
-		start_with_pod(&kept, &pod, &server, &kubeconfig);
-		cli_run(kubeconfig, runs[i], &result);
+		cli_run(kept.kubeconfig, runs[i], &result);
 		cr_expect_eq(result.exit_code, 4, "%zu: %s", i, result.error_output);
 		cli_assert_says(&result, "the image mine/consul:1.14.0 cannot be used: it has no /bin/sh");
-		cr_assert_eq(apiserver_count(server, "PATCH", "*"), 0);
-		cr_assert_eq(apiserver_count(server, "DELETE", "*/pods/consul-check-*"), 1);
-		run_result_release(&result);
-		apiserver_stop(server);
-		kept_end(&kept);
+		cr_assert_eq(apiserver_count(kept.server, "PATCH", "*"), 0);
+		cr_assert_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), i + 1);
 	}
 	unlink(path);
 }
 
 Test(deploy_inputs, a_preflight_tries_the_image_and_deletes_the_pod)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--image", "mine/consul:1.14.0", "--preflight"), &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
 	cli_assert_says(&result, "Checking the image mine/consul:1.14.0 in a temporary pod");
 	cli_assert_says(&result, "no problems found");
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 1);
 	cr_expect_eq(kept_patches(&kept), 0);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 /* Before the Secret is applied, no node can pull the image: that is no reason to refuse it. */
 Test(deploy_inputs, an_image_whose_pull_secret_is_in_the_files_is_not_checked_first)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
-	run_with_file(&kept, "-f",
+	run_with_file("-f",
 	              SET_WITH_SHELL "      imagePullSecrets: [{name: pull}]\n---\n"
 	                             "apiVersion: v1\nkind: Secret\nmetadata: {name: pull}\n",
 	              0, "--wait=false", &result);
@@ -377,8 +327,6 @@ Test(deploy_inputs, an_image_whose_pull_secret_is_in_the_files_is_not_checked_fi
 	cli_assert_says(&result,
 	                "Warning: the image was not checked in advance, because pulling it requires secret/pull");
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 0);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, an_interrupted_check_deletes_its_pod)
@@ -386,25 +334,19 @@ Test(deploy_inputs, an_interrupted_check_deletes_its_pod)
 	static const struct apiserver_route pod = { .method = "GET",
 		                                    .path = "*/pods/consul-check-*",
 		                                    .answer = { .body = CHECK_POD("{\"running\":{}}") } };
-	struct kept kept = { 0 };
-	struct apiserver *server;
-	_cleanup_free_ char *kubeconfig = NULL;
 	struct running *running;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	kept_start(&kept);
-	start_with_pod(&kept, &pod, &server, &kubeconfig);
-	running = run_start(&(struct run_options){
-	    .argv = RUN_ARGV("deploy", "--image", "mine/consul:1.14.0"), .kubeconfig = kubeconfig, .terminal = true });
+	add_pod(&pod);
+	running = run_start(&(struct run_options){ .argv = RUN_ARGV("deploy", "--image", "mine/consul:1.14.0"),
+	                                           .kubeconfig = kept.kubeconfig,
+	                                           .terminal = true });
 	cr_assert(run_wait_output(running, "waiting for a pod that checks the image", 1, RUN_TIMEOUT_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	cr_assert_eq(result.exit_code, 130, "%s", result.output);
-	cr_assert_eq(apiserver_count(server, "DELETE", "*/pods/consul-check-*"), 1);
-	cr_assert_eq(apiserver_count(server, "PATCH", "*"), 0);
-	run_result_release(&result);
-	apiserver_stop(server);
-	kept_end(&kept);
+	cli_assert_exit(&result, 130);
+	cr_assert_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 1);
+	cr_assert_eq(apiserver_count(kept.server, "PATCH", "*"), 0);
 }
 
 /* ------------------------------------------------------------------------------------------- options */
@@ -424,62 +366,49 @@ Test(deploy_inputs, options_do_what_they_say)
 		{ { "--name", "statefulset.apps/registry" }, "  name: registry\n", NULL },
 		{ { "--name=sts/registry", "--timeout", "1.5m" }, "  name: registry\n", NULL },
 	};
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const char *words[8] = { "deploy", "--output=yaml" };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		memcpy(words + 2, rows[i].words, sizeof(rows[i].words));
 		cli_run(kept.kubeconfig, words, &result);
 		cr_expect_eq(result.exit_code, 0, "%s: %s", rows[i].words[0], result.error_output);
 		cr_expect(strstr(result.output, rows[i].says), "%s: %s", rows[i].words[0], result.output);
 		cr_expect(!rows[i].not || !strstr(result.output, rows[i].not ), "%s", rows[i].words[0]);
-		run_result_release(&result);
 	}
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, servers_are_not_removed_without_a_question)
 {
-	struct kept kept = { 0 };
-	struct cluster *cluster;
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = NULL;
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_free_ char *before = NULL, *after = NULL;
 
-	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--replicas=7", "--wait=false"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	run_result_release(&result);
 	before = kept_text(&kept);
 	cluster = cluster_start(&(struct cluster_options){ .count = 7, .deployed = true, .api.routes = kept.routes });
 	cli_run_on(cluster, RUN_ARGV("deploy", "--replicas=3"), &result);
-	cr_assert_eq(result.exit_code, 1, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 1);
 	cli_assert_says(
 	    &result, "remove servers, one at a time: consul-6, consul-5, consul-4 and consul-3; their PVCs are kept");
 	cli_assert_says(&result, "add --yes to skip the confirmation");
 	after = kept_text(&kept);
 	cr_assert_str_eq(after, before);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	kept_end(&kept);
 }
 
 Test(deploy_inputs, a_values_file_after_f_names_the_right_option)
 {
 	static const char *const more[] = { NULL, "--acls", "--name=registry" };
-	struct kept kept = { 0 };
 
-	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(more); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_with_file(&kept, "-f", "replicas: 5\n", 0, more[i], &result);
+		run_with_file("-f", "replicas: 5\n", 0, more[i], &result);
 		cr_expect_eq(result.exit_code, 1);
 		cli_assert_says(&result, "specify a values file with --values");
-		run_result_release(&result);
 	}
 	cr_expect_eq(apiserver_count(kept.server, "PATCH", "*"), 0);
-	kept_end(&kept);
 }

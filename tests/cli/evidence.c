@@ -3,10 +3,6 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
-#include "util/mem.h"
-
 #define SCHEMA    "src/consul/health/health.schema.json"
 #define NAMESPACE "/api/v1/namespaces/consul"
 #define TRIAL     "*getent hosts*"

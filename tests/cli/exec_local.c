@@ -4,11 +4,9 @@
 #include <signal.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "plugin.h"
+#include "scripted.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 #define TOKEN          "8a3c0f6e-1111-2222-3333-444455556666"
 #define LOCAL(script_) RUN_ARGV("exec", "--local", "--", "sh", "-c", (script_))
@@ -19,17 +17,14 @@
 
 static void run_local(const struct cluster_options *options, struct run_options run, struct run_result *ret_result)
 {
-	struct cluster *cluster = cluster_start(options);
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(options);
 
-	run.kubeconfig = kubeconfig;
-	run_program(&run, ret_result);
-	cluster_stop(cluster);
+	cli_run_program(cluster, &run, ret_result);
 }
 
 Test(exec_local, input_output_and_exit_code_are_those_of_the_program)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_local(&(struct cluster_options){ .count = 3 },
 	          (struct run_options){ .argv = LOCAL("cat; " ASK "; echo to stderr >&2; exit 42"), .input = "in\n" },
@@ -37,12 +32,11 @@ Test(exec_local, input_output_and_exit_code_are_those_of_the_program)
 	cr_expect_eq(result.exit_code, 42);
 	cr_expect_str_eq(result.output, "in\nanswered\n");
 	cr_expect_str_eq(result.error_output, "to stderr\n");
-	run_result_release(&result);
 }
 
 Test(exec_local, variables_for_another_cluster_are_replaced)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_local(
 	    &(struct cluster_options){ .count = 3, .acl_token = TOKEN, .secret = TOKEN },
@@ -53,40 +47,36 @@ Test(exec_local, variables_for_another_cluster_are_replaced)
 	    &result);
 	cr_expect_str_eq(result.output, "http://127.0.0.1 false " TOKEN " kept\n", "%s%s", result.output,
 	                 result.error_output);
-	run_result_release(&result);
 }
 
 Test(exec_local, servers_with_only_https)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_local(&(struct cluster_options){ .count = 3, .https = true },
 	          (struct run_options){
 	              .argv = LOCAL("echo \"${CONSUL_HTTP_ADDR%:*} $CONSUL_HTTP_SSL $CONSUL_HTTP_SSL_VERIFY\"") },
 	          &result);
 	cr_expect_str_eq(result.output, "https://127.0.0.1 true false\n");
-	run_result_release(&result);
 }
 
 Test(exec_local, the_address_can_omit_its_scheme)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_local(&(struct cluster_options){ .count = 3, .https = true },
 	          (struct run_options){ .argv = RUN_ARGV("exec", "--local", "--address-format", "host-port", "--", "sh",
 	                                                 "-c", "echo \"${CONSUL_HTTP_ADDR%:*} $CONSUL_HTTP_SSL\"") },
 	          &result);
 	cr_expect_str_eq(result.output, "127.0.0.1 true\n");
-	run_result_release(&result);
 }
 
 Test(exec_local, a_program_that_does_not_exist)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("exec", "--local", "no-such-program"), &result);
 	cli_assert_error(&result, 1, "error: cannot run \"no-such-program\": no such file");
-	run_result_release(&result);
 }
 
 Test(exec_local, a_signal_reaches_the_program_which_still_has_the_tunnel)
@@ -95,7 +85,7 @@ Test(exec_local, a_signal_reaches_the_program_which_still_has_the_tunnel)
 		int signal;
 		const char *keys;
 	} rows[] = { { SIGTERM, NULL }, { SIGINT, NULL }, { SIGHUP, NULL }, { 0, "\x03" }, { 0, "\x1c" } };
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -104,7 +94,7 @@ Test(exec_local, a_signal_reaches_the_program_which_still_has_the_tunnel)
 		                  "while [ $n = 0 ]; do sleep 0.1; done; " ASK "; exit $((10 + n))"),
 		    .kubeconfig = kubeconfig,
 		    .terminal = true });
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));
 		if (rows[i].keys)
@@ -114,9 +104,7 @@ Test(exec_local, a_signal_reaches_the_program_which_still_has_the_tunnel)
 		run_finish(running, &result);
 		cr_expect_eq(result.exit_code, 11, "row %zu: %d: %s", i, result.exit_code, result.output);
 		cr_expect(strstr(result.output, "answered"), "row %zu: %s", i, result.output);
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }
 
 /* The program has left our process group, so it could get Ctrl-C only from us. SIGTERM comes after that. */
@@ -124,13 +112,11 @@ Test(exec_local, ctrl_c_is_not_sent_a_second_time)
 {
 	static const char program[] = "import os, signal as s; s.signal(s.SIGINT, s.SIG_DFL); os.setsid(); "
 	                              "print('ready', flush=True); s.pause()";
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running =
-	    run_start(&(struct run_options){ .argv = RUN_ARGV("exec", "--local", "--", "python3", "-c", program),
-	                                     .kubeconfig = kubeconfig,
-	                                     .terminal = true });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	struct running *running = cli_start(
+	    cluster, &(struct run_options){ .argv = RUN_ARGV("exec", "--local", "--", "python3", "-c", program),
+	                                    .terminal = true });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));
 	run_type(running, "\x03");
@@ -138,8 +124,6 @@ Test(exec_local, ctrl_c_is_not_sent_a_second_time)
 	run_signal(running, SIGTERM);
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 128 + SIGTERM, "%d: %s", result.exit_code, result.output);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /*
@@ -149,11 +133,10 @@ Test(exec_local, ctrl_c_is_not_sent_a_second_time)
 Test(exec_local, an_interrupted_login_does_not_end_the_program)
 {
 	static const struct apiserver_route revoked[] = {
-		{ .path = "*",
-		  .answer = { .status = 401, .body = STATUS_FAILURE(401, "Unauthorized", "Unauthorized") } },
+		{ .path = "*", .answer = UNAUTHORIZED },
 		{ 0 },
 	};
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 	_cleanup_free_ char *user = plugin_user(
 	    &(struct plugin){ .script = "if [ -e ~/logins ]; then echo >>~/logins; kill -INT $$; fi; " PLUGIN_GIVE });
 	_cleanup_free_ char *kubeconfig = plugin_kubeconfig(cluster, user);
@@ -162,34 +145,31 @@ Test(exec_local, an_interrupted_login_does_not_end_the_program)
 	                  "while [ $(wc -l <~/logins) -lt 6 ]; do sleep 0.1; done; exit 7"),
 	    .kubeconfig = kubeconfig,
 	    .terminal = true });
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));
 	apiserver_add(cluster_api(cluster), revoked, NULL, NULL);
 	run_type(running, "\n");
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 7, "%d: %s", result.exit_code, result.output);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(exec_local, a_program_that_a_signal_ends)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_local(&(struct cluster_options){ .count = 3 }, (struct run_options){ .argv = LOCAL("kill -USR1 $$") },
 	          &result);
 	cr_expect_eq(result.exit_code, 128 + SIGUSR1);
-	run_result_release(&result);
 }
 
 Test(exec_local, a_server_is_left_before_it_stops)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 	struct running *running = run_start(&(struct run_options){
 	    .argv = LOCAL("echo ready; read -r line; " ASK), .kubeconfig = kubeconfig, .terminal = true });
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));
 	cluster_set_server(cluster, 0, &(struct cluster_server){ .deleting = true });
@@ -198,6 +178,4 @@ Test(exec_local, a_server_is_left_before_it_stops)
 	run_type(running, "\n");
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.output);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }

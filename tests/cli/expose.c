@@ -1,11 +1,8 @@
 /* The value "ui": its objects, its validation and its warnings. tests/e2e/expose.sh connects to the addresses. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "util/json.h"
-#include "util/str.h"
 
 #define SERVICE "/api/v1/namespaces/consul/services/consul-ui"
 #define CLIENT  "/api/v1/namespaces/consul/services/consul-client"
@@ -126,7 +123,7 @@ Test(expose, asks_on_a_terminal_before_exposing_a_cluster_without_acls)
 	    .argv = RUN_ARGV("deploy", "--wait=false", "--values", "tests/cli/fixtures/node_port.yaml"),
 	    .kubeconfig = kept.kubeconfig,
 	    .terminal = true });
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert(run_wait_output(running, "continue?", 1, PATIENCE_LONG_MS));
 	run_type(running, "n\n");
@@ -134,5 +131,4 @@ Test(expose, asks_on_a_terminal_before_exposing_a_cluster_without_acls)
 	cr_expect_eq(result.exit_code, 1);
 	cli_assert_says(&result, "ACLs are disabled");
 	cr_expect_eq(kept_patches(&kept), 0);
-	run_result_release(&result);
 }

@@ -3,10 +3,7 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-#include <criterion/criterion.h>
 
 #include "support/cluster_changes.h"
 #include "support/cluster_state.h"
@@ -14,8 +11,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define PATIENCE_MS PATIENCE_LONG_MS
-#define KEYS_MAX    2000
+#define KEYS_MAX 2000
 
 /* -------------------------------------------------------------------------------------------------- the play */
 
@@ -131,9 +127,10 @@ static void play_begin(struct play *play)
 static void play_end(struct play *play)
 {
 	run_result_release(&play->result);
-	cluster_stop(play->cluster);
-	cluster_changes_end(&play->changes);
+	cli_changes_end(&play->changes);
 }
+
+#define _cleanup_play_ _cleanup_(play_end)
 
 /* The leader, consul-0, crashes and consul-1 leads. */
 static void first_is_down(struct cluster_state *state, int crashes)
@@ -250,31 +247,19 @@ Test(failover, refused_and_shown_plans_crash_no_server)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(quiet); i++) {
 		const struct quiet_case *c = &quiet[i];
-		struct play play = { .options = { .servers = c->servers, .count = c->count } };
+		_cleanup_play_ struct play play = { .options = { .servers = c->servers, .count = c->count } };
 
 		play_begin(&play);
 		cli_run_on(play.cluster, c->words, &play.result);
-		cr_assert_eq(play.result.exit_code, c->exit_code, "%s: %d\n%s%s", c->name, play.result.exit_code,
-		             play.result.output, play.result.error_output);
-		for (size_t k = 0; k < ARRAY_SIZE(c->says) && c->says[k]; k++)
-			cr_assert(strstr(play.result.output, c->says[k]) ||
-			              strstr(play.result.error_output, c->says[k]),
-			          "%s: no \"%s\" in\n%s%s", c->name, c->says[k], play.result.output,
-			          play.result.error_output);
+		cli_assert_case(&play.result, c->name, c->exit_code, c->says, ARRAY_SIZE(c->says));
 		cr_assert_eq(play.crashes, 0, "%s", c->name);
 		cr_assert_eq(cluster_changes_writes(&play.changes), 0, "%s: something was written", c->name);
-		play_end(&play);
 	}
 }
 
-struct words_case {
-	const char *words[6];
-	const char *text;
-};
-
 Test(failover, what_is_wrong_is_said_before_anything_is_asked)
 {
-	static const struct words_case wrong[] = {
+	static const struct cli_rejection wrong[] = {
 		{ { "failover", "--pod", "consul-1", "--leader" }, "error: --pod and --leader cannot be combined" },
 		{ { "failover", "--pod=" }, "error: --pod: the pod name must not be empty" },
 		{ { "failover", "--rounds", "0" }, "Error: invalid argument \"0\" for \"--rounds\" flag" },
@@ -284,13 +269,7 @@ Test(failover, what_is_wrong_is_said_before_anything_is_asked)
 		{ { "failover", "consul-1" }, "error: " },
 	};
 
-	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
-		struct run_result result;
-
-		cli_run(NULL, wrong[i].words, &result);
-		cli_assert_error(&result, 1, wrong[i].text);
-		run_result_release(&result);
-	}
+	cli_assert_rejected(wrong, ARRAY_SIZE(wrong));
 }
 
 /* ---------------------------------------------------------------------------------------------------- drills */
@@ -299,8 +278,7 @@ static void run_play(struct play *play, const char *const *words, int exit_code)
 {
 	play_begin(play);
 	cli_run_on(play->cluster, words, &play->result);
-	cr_assert_eq(play->result.exit_code, exit_code, "%d\n%s%s", play->result.exit_code, play->result.output,
-	             play->result.error_output);
+	cli_assert_exit(&play->result, exit_code);
 	cr_assert(play->crashes == 0 || str_equal(cluster_changes_holder(&play->changes), ""), "the Lease stays");
 }
 
@@ -317,7 +295,7 @@ static void assert_in_order(const char *text, const char *const *parts)
 
 Test(failover, the_leader_crashes_and_each_event_is_told)
 {
-	struct play play = { STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--yes"), 0);
 	cr_assert_str_eq(play.victim, "consul-0");
@@ -330,19 +308,18 @@ Test(failover, the_leader_crashes_and_each_event_is_told)
 	                "\nready, verdict as before ", "\ntimes are accurate to ",
 	                "\nHEALTHY  consul/consul  3/3 voters");
 	cr_assert_eq(play.crashes, 1);
-	play_end(&play);
 }
 
 Test(failover, json_has_every_mark_and_nothing_else_is_on_standard_output)
 {
-	struct play play = { STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 	_cleanup_json_ cJSON *json = NULL;
 	struct err err = ERR_INIT;
 	const cJSON *round, *mark;
 
 	run_play(&play, RUN_ARGV("failover", "--leader", "-y", "-o", "json"), 0);
-	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json");
-	cli_assert_valid(&play.result, "json-and-more", CLI_RELEASED "failover.schema.json");
+	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json",
+	                 CLI_RELEASED "failover.schema.json");
 	cr_assert_eq(json_parse(play.result.output, play.result.output_length, &json, &err), 0, "%s",
 	             play.result.output);
 	cr_assert_str_eq(json_string_at(json, "apiVersion"), "kubectl-consul/v1");
@@ -358,8 +335,7 @@ Test(failover, json_has_every_mark_and_nothing_else_is_on_standard_output)
 	mark = json_at(round, "marks.new-leader");
 	cr_assert_str_eq(json_string_at(mark, "who"), "consul-1");
 	cr_assert(cJSON_IsNumber(json_get(mark, "seconds")) && !json_bool_at(mark, "unseen", true));
-	cr_assert(strstr(play.result.error_output, "consul-1 is the new leader"), "%s", play.result.error_output);
-	play_end(&play);
+	cli_assert_contains(play.result.error_output, "consul-1 is the new leader");
 }
 
 Test(failover, what_has_not_happened_in_time_is_named)
@@ -378,8 +354,8 @@ Test(failover, what_has_not_happened_in_time_is_named)
 			break;
 		play_end(&play);
 	}
-	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json");
-	cli_assert_valid(&play.result, "json-and-more", CLI_RELEASED "failover.schema.json");
+	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json",
+	                 CLI_RELEASED "failover.schema.json");
 	ASSERT_IN_ORDER(play.result.error_output,
 	                "error: timed out after the crash of consul-0; these events have not been observed yet: "
 	                "consul-0 is running again; all servers see "
@@ -394,7 +370,7 @@ Test(failover, what_has_not_happened_in_time_is_named)
 
 Test(failover, rounds_end_in_a_distribution)
 {
-	struct play play = { STAGES(follower_crashes) };
+	_cleanup_play_ struct play play = { STAGES(follower_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--pod", "consul-2", "--rounds", "3", "--yes"), 0);
 	cr_assert_eq(play.crashes, 3);
@@ -405,42 +381,38 @@ Test(failover, rounds_end_in_a_distribution)
 	    "EVENT                      ROUNDS   MIN     MEDIAN   MAX\ndown                       3        ",
 	    "\nrunning again              3 ", "\nHEALTHY");
 	cr_assert_not(strstr(play.result.output, "leader lost"), "%s", play.result.output);
-	play_end(&play);
 }
 
 Test(failover, without_exec_no_server_crashes)
 {
 	static const struct cluster_server servers[] = { { .way = WAY_TUNNEL }, { 0 }, { 0 } };
-	struct play play = { .options = { .servers = servers, .count = 3 }, STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { .options = { .servers = servers, .count = 3 }, STAGES(leader_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--yes"), 1);
-	cr_assert(strstr(play.result.error_output, "pods/exec"), "%s", play.result.error_output);
+	cli_assert_contains(play.result.error_output, "pods/exec");
 	cr_assert_not(strstr(play.result.error_output, "was crashed"), "%s", play.result.error_output);
 	cr_assert_eq(play.crashes, 0);
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }
 
 /* A proxy that removes the header Sec-WebSocket-Protocol: the server has said 101, and the signal was sent. */
 Test(failover, a_signal_is_sent_once_whatever_is_wrong_with_the_101)
 {
-	struct play play = { .options = { .api.protocols = "v4.channel.k8s.io, v5.channel.k8s.io" },
-		             .protocol = "",
-		             STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { .options = { .api.protocols = "v4.channel.k8s.io, v5.channel.k8s.io" },
+		                            .protocol = "",
+		                            STAGES(leader_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--yes"), 0);
 	cr_assert_eq(play.crashes, 1);
-	cr_assert(strstr(play.result.error_output,
-	                 "consul-0 (the leader) may have crashed: the response to the crash request was lost"),
-	          "%s", play.result.error_output);
-	play_end(&play);
+	cli_assert_contains(play.result.error_output,
+	                    "consul-0 (the leader) may have crashed: the response to the crash request was lost");
 }
 
 /* ------------------------------------------------------------------------------------------------- the probe */
 
 Test(failover, the_probe_says_what_clients_noticed)
 {
-	struct play play = { STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--yes", "--probe"), 0);
 	ASSERT_IN_ORDER(play.result.output, "\nthe longest gap between successful writes was ",
@@ -448,29 +420,26 @@ Test(failover, the_probe_says_what_clients_noticed)
 	                " acknowledged writes were lost\nHEALTHY");
 	for (size_t i = 0; i < KEYS_MAX; i++)
 		cr_assert_not(play.store.keys[i], "key %zu stays", i);
-	play_end(&play);
 }
 
 Test(failover, a_write_that_was_lost_is_an_error)
 {
-	struct play play = { STAGES(leader_crashes), .store = { .loses = 1 } };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes), .store = { .loses = 1 } };
 
 	run_play(&play, RUN_ARGV("failover", "--yes", "--probe"), 1);
-	cr_assert(strstr(play.result.output, "; LOST: 1 of "), "%s", play.result.output);
-	cr_assert(strstr(play.result.error_output, "error: DATA WAS LOST: 1 of "), "%s", play.result.error_output);
-	play_end(&play);
+	cli_assert_contains(play.result.output, "; LOST: 1 of ");
+	cli_assert_contains(play.result.error_output, "error: DATA WAS LOST: 1 of ");
 }
 
 Test(failover, writes_that_cannot_be_looked_for_are_an_error)
 {
-	struct play play = { STAGES(leader_crashes), .store = { .hides = true } };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes), .store = { .hides = true } };
 
 	run_play(&play, RUN_ARGV("failover", "--yes", "--probe"), 1);
-	cr_assert(strstr(play.result.output, "could not check whether any of the "), "%s", play.result.output);
-	cr_assert(strstr(play.result.error_output,
-	                 "error: in 1 of 1 rounds, the plugin could not check whether acknowledged writes were lost"),
-	          "%s", play.result.error_output);
-	play_end(&play);
+	cli_assert_contains(play.result.output, "could not check whether any of the ");
+	cli_assert_contains(
+	    play.result.error_output,
+	    "error: in 1 of 1 rounds, the plugin could not check whether acknowledged writes were lost");
 }
 
 Test(failover, without_the_probe_no_server_crashes)
@@ -478,31 +447,26 @@ Test(failover, without_the_probe_no_server_crashes)
 	static const struct apiserver_route denied[] = {
 		{ .pod = "*", .path = "/v1/kv/*", .answer = { .status = 403, .body = "Permission denied" } }, { 0 }
 	};
-	struct play play = { STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 
 	play_begin(&play);
 	apiserver_add(cluster_api(play.cluster), denied, NULL, NULL);
 	cli_run_on(play.cluster, RUN_ARGV("failover", "--yes", "--probe"), &play.result);
-	cr_assert_eq(play.result.exit_code, 1, "%s", play.result.error_output);
-	cr_assert(strstr(play.result.error_output, "error: no server was crashed in this round, because the read and "
-	                                           "write probe (--probe) could not start: "),
-	          "%s", play.result.error_output);
+	cli_assert_exit(&play.result, 1);
+	cli_assert_contains(play.result.error_output,
+	                    "error: no server was crashed in this round, because the read and "
+	                    "write probe (--probe) could not start: ");
 	cr_assert_eq(play.crashes, 0);
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }
 
 /* ---------------------------------------------------------------------------------------- a person in between */
 
 static struct running *start_on_terminal(struct play *play, const char *const *words)
 {
-	_cleanup_free_ char *kubeconfig = NULL;
-
 	play_begin(play);
-	kubeconfig = cluster_kubeconfig(play->cluster);
 	/* The terminal is wide enough that the expected texts are not wrapped. */
-	return run_start(
-	    &(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .terminal = true, .columns = 160 });
+	return cli_start(play->cluster, &(struct run_options){ .argv = words, .terminal = true, .columns = 160 });
 }
 
 Test(failover, only_yes_crashes_a_server)
@@ -510,52 +474,46 @@ Test(failover, only_yes_crashes_a_server)
 	static const char *const answers[] = { "n\r", "\r", "\x03" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(answers); i++) {
-		struct play play = { STAGES(leader_crashes) };
+		_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 		struct running *running = start_on_terminal(&play, RUN_ARGV("failover"));
 
-		cr_assert(run_wait_output(running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
-		run_type(running, answers[i]);
+		cli_reply(running, answers[i]);
 		run_finish(running, &play.result);
 		cr_assert_eq(play.result.exit_code, i == 2 ? 130 : 1, "%s", play.result.output);
-		cr_assert(strstr(play.result.output, "nothing was changed"), "%s", play.result.output);
+		cli_assert_contains(play.result.output, "nothing was changed");
 		cr_assert_eq(play.crashes, 0);
-		play_end(&play);
 	}
 }
 
 Test(failover, a_yes_is_for_the_named_server_only)
 {
-	struct play play = { STAGES(leader_crashes) };
+	_cleanup_play_ struct play play = { STAGES(leader_crashes) };
 	struct running *running = start_on_terminal(&play, RUN_ARGV("failover"));
 
-	cr_assert(run_wait_output(running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, CLI_PROMPT, 1, PATIENCE_LONG_MS));
 	cluster_set_leader(play.cluster, 2); /* consul-1 */
 	run_type(running, "y\r");
 	run_finish(running, &play.result);
-	cr_assert_eq(play.result.exit_code, 1, "%s", play.result.output);
-	cr_assert(
-	    strstr(play.result.output, "no server was crashed: you confirmed consul-0, but now consul-1 is the leader"),
-	    "%s", play.result.output);
+	cli_assert_exit(&play.result, 1);
+	cli_assert_contains(play.result.output,
+	                    "no server was crashed: you confirmed consul-0, but now consul-1 is the leader");
 	cr_assert_eq(play.crashes, 0);
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }
 
 Test(failover, an_interrupt_says_what_was_crashed_and_gives_the_lease_back)
 {
 	static stage *const stays_down[] = { first_is_down };
-	struct play play = { STAGES(stays_down) };
+	_cleanup_play_ struct play play = { STAGES(stays_down) };
 	struct running *running = start_on_terminal(&play, RUN_ARGV("failover"));
 
-	cr_assert(run_wait_output(running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
-	run_type(running, "y\r");
-	cr_assert(run_wait_output(running, "consul-0 is down", 1, PATIENCE_MS));
+	cli_reply(running, "y\r");
+	cr_assert(run_wait_output(running, "consul-0 is down", 1, PATIENCE_LONG_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &play.result);
-	cr_assert_eq(play.result.exit_code, 130, "%s", play.result.output);
+	cli_assert_exit(&play.result, 130);
 	ASSERT_IN_ORDER(play.result.output, "consul-0 (the leader) has crashed", "waiting for: ", "consul-0 crashed ",
 	                " s before the cluster was last checked; these events had not been observed yet: ",
 	                "interrupted", "kubectl consul health --wait -n consul");
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }

@@ -1,6 +1,7 @@
 /* health for a user who is far from the API server: how many round trips it takes, and that no check is left out. */
 #include "cli.h"
 
+#include "scripted.h"
 #include "support/cluster_state.h"
 #include "support/far.h"
 #include "support/installation.h"
@@ -35,15 +36,11 @@ static void get_own_set(void *context, const struct apiserver_request *request, 
 {
 	const struct cluster *own = *(struct cluster **)context;
 	_cleanup_json_ cJSON *set = cluster_statefulset(&own->state, "consul");
-	_cleanup_free_ char *text = NULL;
 
 	(void)request;
 	json_set(cJSON_GetObjectItem(set, "metadata"), "labels",
 	         json_object("app.kubernetes.io/managed-by", json_string("kubectl-consul"), NULL));
-	text = json_text(set);
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_adds(&answer->scratch, text);
-	answer->body = answer->scratch.data;
+	scripted_answer(answer, set);
 }
 
 static const struct apiserver_route own_set[] = {
@@ -57,7 +54,7 @@ static void start(size_t count, bool https_only)
 	static struct cluster_server servers[MOST_SERVERS];
 
 	for (size_t i = 0; i < count; i++)
-		servers[i] = (struct cluster_server){ .version = "1.14.11", .leaves_on_term = true };
+		servers[i] = (struct cluster_server)WELL_VERSION("1.14.11");
 	stop();
 	cluster = cluster_start(&(struct cluster_options){ .servers = servers,
 	                                                   .count = count,
@@ -86,13 +83,12 @@ static unsigned count_trips(int64_t silence_ms)
 	struct far *far = far_start(&(struct far_options){
 	    .port = apiserver_port(cluster_api(cluster)), .counts = true, .as_http2 = true, .ms = silence_ms });
 	_cleanup_free_ char *server = xasprintf("--server=https://127.0.0.1:%u", far_port(far));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	unsigned trips;
 
 	cli_run_on(cluster, RUN_ARGV("health", server, "--via=tunnel", "--timeout=2m", "-ojson"), &result);
 	trips = far_stop(far);
 	assert_complete(&result);
-	run_result_release(&result);
 	return trips;
 }
 
@@ -145,13 +141,12 @@ Test(far, servers_with_https_only_take_six)
 
 Test(far, without_its_plain_port_a_cluster_of_deploy_is_asked_by_https)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	start(3, true);
 	apiserver_add(cluster_api(cluster), own_set, NULL, NULL);
 	cli_run_on(cluster, RUN_ARGV("health", "--via=tunnel", "-ojson"), &result);
 	assert_complete(&result);
-	run_result_release(&result);
 }
 
 Test(far, the_plain_port_does_not_hide_a_broken_https_port)
@@ -159,14 +154,13 @@ Test(far, the_plain_port_does_not_hide_a_broken_https_port)
 	static const struct apiserver_port ports[] = { { .pod = "*", .port = 8500, .kind = PORT_HTTP },
 		                                       { .pod = "consul-1", .port = 8501, .kind = PORT_ERROR },
 		                                       { 0 } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	start(3, true);
 	apiserver_add(cluster_api(cluster), own_set, NULL, ports);
 	cli_run_on(cluster, RUN_ARGV("health", "--via=tunnel"), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cli_assert_says(&result, "consul-1 is running but does not respond: nothing listens on port 8501");
-	run_result_release(&result);
 }
 
 /* The token is needed only when the tunnels are open. */
@@ -177,7 +171,7 @@ Test(far, a_refused_tunnel_waits_for_the_token)
 		{ .path = "*/secrets/*", .make = cluster_get_secret, .answer = { .delay_ms = 300 } },
 		{ 0 },
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster = cluster_start(
 	    &(struct cluster_options){ .servers = servers, .count = 1, .acl_token = TOKEN, .secret = TOKEN });
@@ -186,5 +180,4 @@ Test(far, a_refused_tunnel_waits_for_the_token)
 	cli_run_on(cluster, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "GET", "*/portforward"), 1);
-	run_result_release(&result);
 }

@@ -1,7 +1,6 @@
 /* A file in git as the truth: the render without keys, the keys without the rest, and what a file leaves out. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
 #include <string.h>
 
 #include "kept.h"
@@ -9,8 +8,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CORE   "/api/v1/namespaces/consul/"
-#define SET    "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define APPLY  RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--yes")
 #define DIFF   RUN_ARGV("diff", "--values", "-")
 #define RENDER RUN_ARGV("deploy", "--values", "-", "--secrets=none", "-o", "json", "-n", "consul")
@@ -98,10 +95,10 @@ Test(gitops, the_keys_are_made_once_and_no_other_object)
 	cr_expect_eq((size_t)cJSON_GetArraySize(kept.objects), ARRAY_SIZE(keys) + 1, "the keys and the namespace");
 	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip unchanged");
 	kept_expect(kept.kubeconfig, SYNC, render, 0, "statefulset.apps/consul created");
-	set = json_text(json_get(kept.objects, SET));
+	set = json_text(json_get(kept.objects, SET_PATH));
 	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip unchanged");
 	second = text_of_keys();
-	set_after = json_text(json_get(kept.objects, SET));
+	set_after = json_text(json_get(kept.objects, SET_PATH));
 	cr_expect(str_equal(first, second) && str_equal(set, set_after));
 }
 
@@ -114,7 +111,7 @@ Test(gitops, keys_may_follow_the_sync_but_lost_ones_are_not_replaced)
 	json_set(kept.objects, CORE "configmaps/consul-record", NULL); /* no other tool writes one */
 	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip created");
 	free(text_of_keys());
-	pod = cJSON_Duplicate(json_at(json_get(kept.objects, SET), "spec.template"), true);
+	pod = cJSON_Duplicate(json_at(json_get(kept.objects, SET_PATH), "spec.template"), true);
 	json_set(json_member(pod, "metadata"), "name", json_string("consul-0"));
 	json_set(json_member(pod, "metadata"), "uid", json_string("pod"));
 	json_set(json_member(pod, "metadata"), "ownerReferences",
@@ -169,8 +166,9 @@ static cJSON *metadata_of(const char *path)
 /* The test's API server does not track field managers, so these tests write the entries themselves. */
 static void give_set_to_flux(void)
 {
-	json_set(json_member(metadata_of(SET), "labels"), "kustomize.toolkit.fluxcd.io/name", json_string("infra"));
-	json_set(metadata_of(SET), "managedFields",
+	json_set(json_member(metadata_of(SET_PATH), "labels"), "kustomize.toolkit.fluxcd.io/name",
+	         json_string("infra"));
+	json_set(metadata_of(SET_PATH), "managedFields",
 	         cJSON_Parse("[{\"manager\":\"kustomize-controller\",\"operation\":\"Apply\",\"fieldsV1\":"
 	                     "{\"f:metadata\":{\"f:labels\":{}},\"f:spec\":{\"f:template\":{}}}}]"));
 }
@@ -182,9 +180,9 @@ Test(gitops, a_first_setting_takes_the_annotation_over_from_flux)
 
 	kept_expect(kept.kubeconfig, APPLY, "replicas: 3", 0, "created");
 	give_set_to_flux();
-	earlier = apiserver_count(kept.server, "PATCH", SET);
+	earlier = apiserver_count(kept.server, "PATCH", SET_PATH);
 	expect_unchanged(DIFF, "config: {log_level: debug}", 1, "log_level");
-	request = apiserver_find(kept.server, "PATCH", SET, earlier);
+	request = apiserver_find(kept.server, "PATCH", SET_PATH, earlier);
 	cr_assert(request);
 	cr_expect(strstr(request->query, "force=true"), "%s", request->query);
 }
@@ -195,10 +193,11 @@ Test(gitops, state_of_an_earlier_release_gets_a_manager_that_flux_leaves_alone)
 	size_t earlier;
 
 	kept_expect(kept.kubeconfig, APPLY, "replicas: 3", 0, "created");
-	earlier = apiserver_count(kept.server, "PATCH", SET);
-	json_set(json_member(metadata_of(SET), "annotations"), "kubectl-consul/rotating-certs", json_string("paused"));
+	earlier = apiserver_count(kept.server, "PATCH", SET_PATH);
+	json_set(json_member(metadata_of(SET_PATH), "annotations"), "kubectl-consul/rotating-certs",
+	         json_string("paused"));
 	kept_expect(kept.kubeconfig, KEYS, "replicas: 3", 0, "unchanged");
-	request = apiserver_find(kept.server, "PATCH", SET, earlier);
+	request = apiserver_find(kept.server, "PATCH", SET_PATH, earlier);
 	cr_assert(request);
 	cr_expect(strstr(request->query, "fieldManager=consul-plugin-state"), "%s", request->query);
 	cr_expect(strstr(request->body, "rotating-certs") && !strstr(request->body, "spec"), "%s", request->body);
@@ -271,17 +270,17 @@ Test(gitops, only_braces_remove_the_stored_values)
 Test(gitops, a_refused_deploy_does_not_bring_a_cluster_back)
 {
 	kept_expect(kept.kubeconfig, APPLY, "replicas: 1\nstorageSize: 2Gi", 0, "created");
-	json_set(
-	    kept.objects, CORE "persistentvolumeclaims/data-consul-0",
-	    json_object(
-	        "metadata",
-	        json_object("name", json_string("data-consul-0"), "uid", json_string("claim"), "creationTimestamp",
-	                    json_string("2020-01-01T00:00:00Z"), "labels",
-	                    cJSON_Duplicate(json_at(json_get(kept.objects, SET), "spec.selector.matchLabels"), true),
-	                    NULL),
-	        "spec",
-	        cJSON_Parse("{\"storageClassName\":\"slow\",\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}"),
-	        "status", json_object("phase", json_string("Bound"), NULL), NULL));
+	json_set(kept.objects, CORE "persistentvolumeclaims/data-consul-0",
+	         json_object(
+	             "metadata",
+	             json_object(
+	                 "name", json_string("data-consul-0"), "uid", json_string("claim"), "creationTimestamp",
+	                 json_string("2020-01-01T00:00:00Z"), "labels",
+	                 cJSON_Duplicate(json_at(json_get(kept.objects, SET_PATH), "spec.selector.matchLabels"), true),
+	                 NULL),
+	             "spec",
+	             cJSON_Parse("{\"storageClassName\":\"slow\",\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}"),
+	             "status", json_object("phase", json_string("Bound"), NULL), NULL));
 	kept_expect(kept.kubeconfig, RUN_ARGV("uninstall", "--yes"), NULL, 0, "statefulset.apps/consul deleted");
 	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageSize: 1Gi", 4,
 	                 "cannot shrink");

@@ -4,14 +4,11 @@
 
 #include <signal.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/file.h"
 #include "util/mem.h"
-#include "util/str.h"
 
-#define ARCHIVE "tests/unit/consul/fixtures/1.8.7/snapshot.tgz"
 #define FILE_WITH_SET                                                                                                  \
 	"{kind: StatefulSet, apiVersion: apps/v1, metadata: {name: consul},"                                           \
 	" spec: {template: {spec: {containers: [{name: consul, image: consul}]}}}}"
@@ -58,11 +55,12 @@ static void begin(struct scene *scene, struct cluster_options options, enum http
 
 static void end(struct scene *scene)
 {
-	cluster_stop(scene->cluster);
-	cluster_changes_end(&scene->changes);
+	cli_changes_end(&scene->changes);
 	buf_release(&scene->archive);
 	free(scene->kubeconfig);
 }
+
+#define _cleanup_scene_ _cleanup_(end)
 
 Test(handle, every_command_finds_the_servers_without_their_name)
 {
@@ -93,19 +91,17 @@ Test(handle, every_command_finds_the_servers_without_their_name)
 		{ .path = "*", .query = "labelSelector=app.kubernetes.io%2F", .answer = { .body = "{\"items\":[]}" } },
 		{ 0 },
 	};
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ .set = "vault-consul" }, FAULT_NONE);
 	apiserver_add(cluster_api(scene.cluster), more, NULL, NULL);
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_program(&(struct run_options){ .argv = commands[i], .kubeconfig = scene.kubeconfig }, &result);
 		cr_expect(strstr(result.error_output, "StatefulSet \"vault-consul\""), "%s: %s", commands[i][0],
 		          result.error_output);
-		run_result_release(&result);
 	}
-	end(&scene);
 }
 
 Test(handle, printed_commands_repeat_the_options_but_no_secret)
@@ -113,8 +109,8 @@ Test(handle, printed_commands_repeat_the_options_but_no_secret)
 	static const struct cluster_server servers[] = { { 0 },
 		                                         { .waiting = "CrashLoopBackOff", .restarts = 3 },
 		                                         { 0 } };
-	struct run_result result;
-	struct scene scene;
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ .set = "vault-consul", .servers = servers }, FAULT_NONE);
 	cli_run_on(
@@ -124,8 +120,6 @@ Test(handle, printed_commands_repeat_the_options_but_no_secret)
 	cli_assert_says(&result, "kubectl consul replace vault-consul-1 -n consul --name vault-consul --context test "
 	                         "--as '100% {set}' --via tunnel");
 	cr_expect_null(strstr(result.output, "hidden"));
-	run_result_release(&result);
-	end(&scene);
 }
 
 Test(handle, all_namespaces_show_the_same_causes)
@@ -143,30 +137,26 @@ Test(handle, all_namespaces_show_the_same_causes)
 		                      "\"-server\"]}]}}}}]}" } },
 		{ 0 },
 	};
-	struct run_result result;
-	struct scene scene;
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ .servers = servers }, FAULT_NONE);
 	apiserver_add(cluster_api(scene.cluster), everywhere, NULL, NULL);
 	cli_run_on(scene.cluster, RUN_ARGV("health", "-A", "-o", "json"), &result);
 	cli_assert_says(&result, "log not found");
-	run_result_release(&result);
-	end(&scene);
 }
 
 Test(handle, a_restore_runs_to_its_end_and_gives_the_lease_back)
 {
-	struct run_result result;
-	struct scene scene;
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ 0 }, FAULT_NONE);
 	cli_run_on(scene.cluster, RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_expect_eq(apiserver_find(cluster_api(scene.cluster), "PUT", "/v1/snapshot", 0)->body_length,
 	             scene.archive.len);
 	cr_expect_str_empty(cluster_changes_holder(&scene.changes));
-	run_result_release(&result);
-	end(&scene);
 }
 
 /* The first run is stuck after its request to path. It goes on renewing the Lease, so a second run is refused. */
@@ -175,7 +165,7 @@ static void expect_lease_held(struct scene *scene, struct run_options first, con
 {
 	struct apiserver *api = cluster_api(scene->cluster);
 	struct running *running;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	first.kubeconfig = scene->kubeconfig;
 	running = run_start(&first);
@@ -187,37 +177,34 @@ static void expect_lease_held(struct scene *scene, struct run_options first, con
 	run_result_release(&result);
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	run_result_release(&result);
 	cr_expect_str_empty(cluster_changes_holder(&scene->changes));
 }
 
 Test(handle, a_long_restore_keeps_the_lease)
 {
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ 0 }, FAULT_SILENCE);
 	expect_lease_held(&scene, (struct run_options){ .argv = RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes") },
 	                  "PUT", "/v1/snapshot", "snapshot restore)");
-	end(&scene);
 }
 
 Test(handle, files_keep_the_lease_while_their_servers_start)
 {
 	static const struct cluster_server servers[] = { { 0 }, { .waiting = "ContainerCreating" }, { 0 } };
-	struct scene scene;
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ .servers = servers }, FAULT_NONE);
 	expect_lease_held(
 	    &scene,
 	    (struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", "--skip-preflight"), .input = FILE_WITH_SET },
 	    "PATCH", "*/statefulsets/consul", "deploy -f)");
-	end(&scene);
 }
 
 Test(handle, files_are_applied_without_the_right_to_use_leases)
 {
-	struct run_result result;
-	struct scene scene;
+	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, (struct cluster_options){ 0 }, FAULT_NONE);
 	scene.changes.refuse = "*/leases*";
@@ -228,6 +215,4 @@ Test(handle, files_are_applied_without_the_right_to_use_leases)
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
 	cli_assert_says(&result, "Warning: cannot lock the cluster, so other runs of the plugin may change "
 	                         "statefulset.apps/consul at the same time");
-	run_result_release(&result);
-	end(&scene);
 }

@@ -1,24 +1,12 @@
 /* What health says of clusters in every state: the verdict first, the exit code, which server, what the others know. */
 #include "cli.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-/* leave_on_terminate, so that a healthy cluster has no finding at all. */
-#define WELL                                                                                                           \
-	{                                                                                                              \
-		.leaves_on_term = true                                                                                 \
-	}
-#define THREE_WELL                                                                                                     \
-	{                                                                                                              \
-		WELL, WELL, WELL                                                                                       \
-	}
 
 /* The row of the server table that begins with this name; a new string, "" when there is none. */
 static char *row_of(const struct run_result *result, const char *server)
@@ -61,7 +49,7 @@ struct health_case {
 
 static const struct health_case cases[] = {
 	{ .name = "well",
-	  .servers = THREE_WELL,
+	  .servers = { WELL, WELL, WELL },
 	  .verdict = "HEALTHY",
 	  .exit_code = 0,
 	  .says = { "consul/consul", "3/3 voters", "leader consul-0", "tolerates 1 failure" },
@@ -103,7 +91,7 @@ static const struct health_case cases[] = {
 	  .says = { "1/3 voters", "consul-0", "consul-1" },
 	  .rows = { { "consul-2", "candidate" }, { "consul-0", "failed" }, { "consul-0", "yes" } } },
 	{ .name = "no leader, all alive",
-	  .servers = THREE_WELL,
+	  .servers = { WELL, WELL, WELL },
 	  .leader = NO_LEADER,
 	  .verdict = "CRITICAL",
 	  .exit_code = 2,
@@ -168,7 +156,7 @@ static const struct health_case cases[] = {
 	  .exit_code = 0,
 	  .says = { "1/1 voter", "tolerates no failure" } },
 	{ .name = "versions differ",
-	  .servers = { WELL, WELL, { .version = "1.9.1", .leaves_on_term = true } },
+	  .servers = { WELL, WELL, WELL_VERSION("1.9.1") },
 	  .verdict = "HEALTHY",
 	  .exit_code = 0,
 	  .says = { "1.9.1", "consul-2" } },
@@ -198,7 +186,7 @@ static void run_case(const struct health_case *c, const char *via)
 	struct cluster_options options = {
 		.servers = c->servers, .count = c->count ? c->count : 3, .leader = c->leader, .replicas = c->replicas
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--via", via, "--timeout", "60s"), &result);
 	cr_assert(str_starts_with(result.output, c->verdict), "%s by %s: not %s:\n%s%s", c->name, via, c->verdict,
@@ -210,7 +198,6 @@ static void run_case(const struct health_case *c, const char *via)
 		          result.output);
 	for (size_t i = 0; i < ARRAY_SIZE(c->rows) && c->rows[i].server; i++)
 		assert_row(&result, c->rows[i].server, c->rows[i].text);
-	run_result_release(&result);
 }
 
 Test(health, verdicts_by_tunnel)
@@ -229,9 +216,8 @@ Test(health, verdicts_by_exec)
 
 Test(health, the_screen_of_a_healthy_cluster)
 {
-	static const struct cluster_server servers[] = THREE_WELL;
-	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	struct cluster_options options = { .servers = three_well, .count = 3 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cr_assert_str_eq(
@@ -244,21 +230,18 @@ Test(health, the_screen_of_a_healthy_cluster)
 	    "consul-2   Running   alive    follower   yes     0     3/3    1.8.7     0          24h   node-2\n"
 	    "\n"
 	    "encrypted  gossip; plain: HTTP API\n");
-	run_result_release(&result);
 }
 
 Test(health, members_ends_as_the_old_example_did)
 {
-	static const struct cluster_server servers[] = THREE_WELL;
-	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	struct cluster_options options = { .servers = three_well, .count = 3 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--members"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert(str_ends_with(result.output, "cluster is healthy\n"), "%s", result.output);
 	assert_row(&result, "consul-0", "10.244.0.2:8301");
 	assert_row(&result, "consul-2", "alive");
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------------------------ JSON */
@@ -269,37 +252,34 @@ Test(health, json_for_a_program)
 	struct cluster_options options = { .servers = servers, .count = 3 };
 	_cleanup_json_ cJSON *json = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "-o", "json"), &result);
-	cr_assert_eq(result.exit_code, 3);
+	cli_assert_exit(&result, 3);
 	cr_assert_str_empty(result.error_output);
 	cr_assert_eq(json_parse(result.output, result.output_length, &json, &err), 0, "%s", err.message);
 	cr_assert_str_eq(json_string_at(json, "apiVersion"), "kubectl-consul/v1");
 	cr_assert(strstr(result.output, "\"DEGRADED\"") && strstr(result.output, "\"CON201\""));
-	run_result_release(&result);
 }
 
 Test(health, yaml_is_the_same_object)
 {
 	struct cluster_options options = { .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "-o", "yaml"), &result);
-	cr_assert_eq(result.exit_code, 0);
-	cr_assert(strstr(result.output, "apiVersion: kubectl-consul/v1\n"), "%s", result.output);
-	run_result_release(&result);
+	cli_assert_exit(&result, 0);
+	cli_assert_contains(result.output, "apiVersion: kubectl-consul/v1\n");
 }
 
 Test(health, fail_on_critical_lets_degraded_pass)
 {
 	static const struct cluster_server servers[] = { WELL, { .agent = AGENT_DOWN }, WELL };
 	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--fail-on", "critical"), &result);
 	cli_assert_verdict(&result, "DEGRADED", 0);
-	run_result_release(&result);
 }
 
 /* ----------------------------------------------------------------------------- how it asks, and what for */
@@ -316,8 +296,8 @@ static unsigned count_execs(struct cluster *cluster)
 
 Test(health, one_tunnel_for_each_server_and_no_command)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
@@ -325,23 +305,20 @@ Test(health, one_tunnel_for_each_server_and_no_command)
 	cr_assert_eq(count_execs(cluster), 0);
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/agent/members"), 3);
 	cr_assert_eq(apiserver_count(cluster_api(cluster), NULL, "/v1/*"), 9);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(health, via_exec_is_one_command_for_each_server)
 {
 	static const struct cluster_server servers[] = { { .has_wget = true }, { 0 }, { 0 } };
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("health", "--via", "exec", "-o", "wide"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	assert_row(&result, "consul-0", "exec");
 	cr_assert_eq(count_tunnels(cluster), 0);
 	cr_assert_eq(count_execs(cluster), 3 + 3); /* and one for the room, with -o wide */
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 struct way_case {
@@ -362,23 +339,22 @@ Test(health, the_other_way_is_taken_where_one_is_barred)
 	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
 		struct cluster_server server = { .way = ways[i].way };
 		struct cluster_server servers[] = { server, server, server };
-		struct cluster *cluster = cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
-		struct run_result result;
+		_cleanup_cluster_ struct cluster *cluster =
+		    cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_on(cluster, RUN_ARGV("health", "-o", "wide"), &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
 		assert_row(&result, "consul-2", ways[i].asked_by);
 		cr_assert_eq(count_execs(cluster), ways[i].execs, "%s: %u", ways[i].name, count_execs(cluster));
-		run_result_release(&result);
-		cluster_stop(cluster);
 	}
 }
 
 Test(health, requests_say_who_asks)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1 });
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1 });
 	const struct apiserver_request *request;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("health", "-n", "consul"), &result);
 	request = apiserver_find(cluster_api(cluster), "GET", "*/portforward", 0);
@@ -392,8 +368,6 @@ Test(health, requests_say_who_asks)
 		cr_assert(session && strlen(session) == 36, "%s", request->headers);
 		request = apiserver_find(cluster_api(cluster), "GET", "/apis/apps/*", 0);
 	}
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* ------------------------------------------------------------------------------- clusters of other makers */
@@ -401,25 +375,23 @@ Test(health, requests_say_who_asks)
 Test(health, a_cluster_of_another_name_is_found_and_named)
 {
 	struct cluster_options options = { .count = 3, .set = "store", .unlabelled = true, .container = "server" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	cr_assert(strstr(result.error_output, "store"), "%s", result.error_output);
+	cli_assert_contains(result.error_output, "store");
 	cli_assert_says(&result, "store-2");
-	run_result_release(&result);
 }
 
 Test(health, ordinals_do_not_begin_at_0_everywhere)
 {
 	struct cluster_options options = { .count = 3, .ordinal_start = 5 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	assert_row(&result, "consul-7", "follower");
 	cr_assert_not(cli_says(&result, "consul-0"));
-	run_result_release(&result);
 }
 
 Test(health, a_sidecar_and_a_crowd_do_not_confuse_it)
@@ -427,9 +399,9 @@ Test(health, a_sidecar_and_a_crowd_do_not_confuse_it)
 	static const struct cluster_server servers[] = { { .extra_container = "envoy" },
 		                                         { 0 },
 		                                         { .extra_container = "envoy" } };
-	struct cluster *cluster =
+	_cleanup_cluster_ struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 3, .other_pods = 200 });
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("health", "--via", "exec"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
@@ -439,14 +411,12 @@ Test(health, a_sidecar_and_a_crowd_do_not_confuse_it)
 
 		cr_assert_str_eq(container, "consul");
 	}
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(health, kubernetes_1_20_has_only_the_old_budgets)
 {
 	struct cluster_options options = { .count = 3, .old_policy = true };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
@@ -456,7 +426,6 @@ Test(health, kubernetes_1_20_has_only_the_old_budgets)
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "PodDisruptionBudget");
-	run_result_release(&result);
 }
 
 /* On standard error, each once, however many answers say it. */
@@ -469,21 +438,19 @@ Test(health, warnings_of_the_api_server_are_told)
 		{ 0 },
 	};
 	struct cluster_options options = { .count = 3, .api = { .routes = routes } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cr_assert_str_eq(result.error_output, "Warning: v1 Pod is \"old\"\nWarning: a^[[31mb\n", "%s",
 	                 result.error_output);
-	run_result_release(&result);
 }
 
 Test(health, leftover_claims_are_told)
 {
 	struct cluster_options options = { .count = 3, .leftover_claims = 2, .leftover_age_s = (int64_t)200 * 3600 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "-o", "wide"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "data-consul-4");
-	run_result_release(&result);
 }

@@ -1,9 +1,7 @@
 /* `health -A`: the clusters of all namespaces, the worst first; what cannot be checked does not hide the rest. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
-#include "util/mem.h"
+#include "scripted.h"
 
 #define SET(namespace_name)                                                                                            \
 	"{\"metadata\":{\"namespace\":\"" namespace_name "\",\"name\":\"consul\",\"uid\":\"u\"},\"spec\":{"            \
@@ -16,15 +14,14 @@ static const struct apiserver_route routes[] = {
 	  .answer = { .body = "{\"items\":[" SET("consul") "," SET("broken") "," SET("hidden") "," SET("gone") "]}" } },
 	{ .path = "/apis/apps/v1/namespaces/broken/*",
 	  .answer = { .status = 500, .body = STATUS_FAILURE(500, "InternalError", "etcd is on fire") } },
-	{ .path = "/apis/apps/v1/namespaces/hidden/*",
-	  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "not for you") } },
+	{ .path = "/apis/apps/v1/namespaces/hidden/*", .answer = FORBIDDEN("not for you") },
 	{ 0 },
 };
 
 Test(health_all, the_worst_comes_first)
 {
 	const struct cluster_options how = { .count = 3, .api = { .routes = routes } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	const char *broken, *healthy;
 
 	cli_run_with(&how, RUN_ARGV("health", "-A"), &result);
@@ -36,5 +33,4 @@ Test(health_all, the_worst_comes_first)
 	cli_assert_says(&result, "3/3 voters");
 	cli_assert_says(&result, "1 namespace was not checked: you do not have permission to read it.");
 	cr_expect_null(strstr(result.output, "gone"));
-	run_result_release(&result);
 }

@@ -2,8 +2,6 @@
  * format. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #define SCHEMA  "src/consul/health/health.schema.json"
 #define NO_ROOM "[ERROR] agent.server.raft: failed to append to logs: error=\"raft.db: no space left on device\""
 
@@ -11,46 +9,43 @@ static const struct cluster_server stalled[] = { { .uncommitted = 3 }, { .says =
 
 Test(health_signals, writes_that_do_not_commit_are_critical_with_the_full_volumes)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = stalled, .count = 3 }, RUN_ARGV("health", "-o", "json"),
 	             &result);
-	cr_assert_eq(result.exit_code, 2, "%s", result.output);
+	cli_assert_exit(&result, 2);
 	cli_assert_valid(&result, "json", SCHEMA);
 	cli_assert_says(&result, "\"writesCommit\": false");
 	cli_assert_says(&result, "the data volumes of consul-1 and consul-2 are full");
 	cli_assert_says(&result, "kubectl patch pvc data-consul-1 data-consul-2 -n consul");
-	run_result_release(&result);
 }
 
 Test(health_signals, the_start_of_a_server_is_left_out_of_its_log)
 {
 	static const struct cluster_server servers[] = { { 0 }, { .restarts = 1, .restarted_s = 60 }, { 0 } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health", "-v", "6"),
 	             &result);
 	cli_assert_says(&result, "consul-0/log?timestamps=true&sinceSeconds=300&");
 	cli_assert_says(&result, "consul-1/log?timestamps=true&sinceTime=");
-	run_result_release(&result);
 }
 
 Test(health_signals, a_timeout_that_ends_the_watch_of_the_commits_is_no_verdict)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = stalled, .count = 3 }, RUN_ARGV("health", "--timeout", "2s"),
 	             &result);
-	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 124);
 	cr_assert_str_empty(result.output);
-	run_result_release(&result);
 }
 
 Test(health_signals, room_is_read_only_when_asked_for)
 {
 	static const struct cluster_server servers[] = { { .volume_percent = 93 }, { 0 }, { 0 } };
 	const struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cr_assert(!cli_says(&result, "CON131"));
@@ -62,7 +57,6 @@ Test(health_signals, room_is_read_only_when_asked_for)
 	cli_run_with(&options, RUN_ARGV("health", "-o", "openmetrics"), &result);
 	cli_assert_valid(&result, "openmetrics", NULL);
 	cli_assert_says(&result, "consul_server_volume_used_bytes");
-	run_result_release(&result);
 }
 
 Test(health_signals, what_cannot_be_read_is_listed_and_changes_no_verdict)
@@ -70,13 +64,12 @@ Test(health_signals, what_cannot_be_read_is_listed_and_changes_no_verdict)
 	static const struct cluster_server servers[] = { { .way = WAY_TUNNEL },
 		                                         { .way = WAY_TUNNEL },
 		                                         { .way = WAY_TUNNEL } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health", "-o", "wide"),
 	             &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "not checked: volume and memory usage (no permission to exec into the pods)");
-	run_result_release(&result);
 }
 
 Test(health_signals, repeated_elections_degrade_a_cluster_that_has_a_leader)
@@ -84,17 +77,16 @@ Test(health_signals, repeated_elections_degrade_a_cluster_that_has_a_leader)
 	static const struct cluster_server servers[] = { { 0 },
 		                                         { .says = "[INFO]  agent.server: New leader elected" },
 		                                         { 0 } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cli_assert_says(&result, "6 elections in");
-	run_result_release(&result);
 }
 
 Test(health_signals, without_a_token_leader_and_voters_are_known)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .acl_token = "secret", .leader = 2 }, RUN_ARGV("health"),
 	             &result);
@@ -107,5 +99,4 @@ Test(health_signals, without_a_token_leader_and_voters_are_known)
 	             RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "CRITICAL", 2);
 	cli_assert_says(&result, "no server knows of a leader");
-	run_result_release(&result);
 }

@@ -3,25 +3,21 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "cmd/cli/manual.h"
 #include "cmd/deploy.h"
 #include "plugin.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 #define COMPLETER "kubectl_complete-consul"
 
 static char *output_of(const char *name, const char *const *words)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	char *output;
 
 	run_program(&(struct run_options){ .name = name, .argv = words }, &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	output = xstrdup(result.output);
-	run_result_release(&result);
 	return output;
 }
 

@@ -1,13 +1,9 @@
 /* What others may write into names and states must not reach the terminal as anything but text. */
 #include "cli.h"
 
-#include <string.h>
-
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "util/mem.h"
 #include "util/buf.h"
-#include "util/str.h"
 
 /* cli_run asserts that no control character is printed; here it is asserted that the text is, so that it had a chance.
  */
@@ -26,11 +22,10 @@ Test(hostile, states_of_pods)
 	const struct cluster_options options = { .servers = servers, .count = ARRAY_SIZE(servers) };
 
 	for (size_t i = 0; i < ARRAY_SIZE(outputs); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, RUN_ARGV("health", "-o", outputs[i]), &result);
 		cr_expect(cli_says(&result, "[2J"), "%s: %s%s", outputs[i], result.output, result.error_output);
-		run_result_release(&result);
 	}
 }
 
@@ -55,23 +50,21 @@ Test(hostile, templates_on_a_terminal)
 		                               "json",
 		                               "yaml",
 		                               "wide" };
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .servers = servers, .count = 2 });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 2 });
 
 	for (size_t i = 0; i < ARRAY_SIZE(outputs); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
-		run_program(&(struct run_options){ .argv = RUN_ARGV("health", "-o", outputs[i]),
-		                                   .kubeconfig = kubeconfig,
-		                                   .environment = RUN_ARGV("TERM=dumb", "NO_COLOR=1"),
-		                                   .terminal = true },
-		            &result);
+		cli_run_program(cluster,
+		                &(struct run_options){ .argv = RUN_ARGV("health", "-o", outputs[i]),
+		                                       .environment = RUN_ARGV("TERM=dumb", "NO_COLOR=1"),
+		                                       .terminal = true },
+		                &result);
 		undo_terminal(&result);
 		cli_assert_harmless(&result);
 		cr_expect(cli_says(&result, "[2J"), "%s: %s", outputs[i], result.output);
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }
 
 Test(hostile, names_in_the_kubeconfig)
@@ -90,12 +83,11 @@ Test(hostile, names_in_the_kubeconfig)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(texts[i], RUN_ARGV("health"), &result);
 		cr_expect_eq(result.exit_code, 1);
 		cli_assert_says(&result, "^[[2J");
-		run_result_release(&result);
 	}
 }
 
@@ -123,11 +115,10 @@ static void run_all_on(const struct cluster_options *options, const char *said, 
 	size_t count = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(options, commands[i], &result);
 		count += cli_says(&result, said);
-		run_result_release(&result);
 	}
 	cr_assert_geq(count, least, "\"%s\" is said by %zu commands only", said, count);
 }
@@ -170,7 +161,7 @@ Test(hostile, what_the_agents_say)
 {
 	static const struct cluster_server servers[] = { { .agent = AGENT_ESCAPES },
 		                                         { .agent = AGENT_ESCAPES, .way = WAY_EXEC },
-		                                         { .leaves_on_term = true } };
+		                                         WELL };
 	static const struct apiserver_port ports[] = { { .pod = "consul-2", .kind = PORT_ERROR, .text = "port " EVIL },
 		                                       { 0 } };
 
@@ -208,17 +199,6 @@ static const char manifest[] =
     " selector: {matchLabels: {app: y}}, template: {metadata: {labels: {app: y}}, spec: {containers: [{name: consul,"
     " image: 'consul:1.8.7'}]}}}}\n";
 
-/* Objects as they were sent. */
-static void echo(void *context, const struct apiserver_request *request, struct http_answer *answer)
-{
-	(void)context;
-	answer->status = 201;
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_clear(&answer->scratch);
-	buf_adds(&answer->scratch, request->body);
-	answer->body = buf_text(&answer->scratch);
-}
-
 Test(hostile, names_in_files)
 {
 	static const char *const ways[][3] = { { "-o=name" },
@@ -232,14 +212,14 @@ Test(hostile, names_in_files)
 	static const struct apiserver_route routes[] = { { .method = "GET",
 		                                           .path = "/api/v1/namespaces/consul",
 		                                           .answer = { .body = "{\"kind\":\"Namespace\"}" } },
-		                                         { .method = "PATCH", .path = "*", .make = echo },
+		                                         { .method = "PATCH", .path = "*", .make = scripted_echo },
 		                                         { 0 } };
 	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes });
 	struct kubeconfig config = { .server = apiserver_url(server), .namespace_name = "consul" };
 	_cleanup_free_ char *kubeconfig = kubeconfig_text(&config);
 
 	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_program(&(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", ways[i][0], ways[i][1]),
 		                                   .kubeconfig = kubeconfig,
@@ -247,7 +227,6 @@ Test(hostile, names_in_files)
 		            &result);
 		cli_assert_harmless(&result);
 		cr_expect(cli_says(&result, "[2J"), "%s: %s%s", ways[i][0], result.output, result.error_output);
-		run_result_release(&result);
 	}
 	apiserver_stop(server);
 }

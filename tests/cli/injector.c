@@ -6,17 +6,15 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "kube/objects/selector.h"
+#include "scripted.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/yaml.h"
 
-#define SET            "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define AGENTS         "/apis/apps/v1/namespaces/consul/daemonsets/consul-agent"
 #define CONFIGURATIONS "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
 #define WEBHOOK        "mesh-consul-connect-injector.consul.hashicorp.com"
@@ -84,7 +82,7 @@ Test(injector, the_values_exclude_the_namespace_of_the_servers)
 	cr_expect_not(values_inject_in("consul", "exclude namespace \"consul\" from sidecar injection"));
 	cr_expect_not(values_inject_in("kube-system", "externalServers"));
 	cr_expect(values_inject_in("shop", "externalServers"));
-	cr_expect_null(json_at(json_get(kept.objects, SET), "spec.template.metadata.labels.app"));
+	cr_expect_null(json_at(json_get(kept.objects, SET_PATH), "spec.template.metadata.labels.app"));
 }
 
 Test(injector, the_values_exclude_the_namespace_if_the_label_has_another_value)
@@ -116,8 +114,8 @@ Test(injector, client_helm_warns_that_the_anonymous_token_may_read_the_catalog)
 
 	JSON_FOR_EACH (object, json_get(list, "items"))
 		if (str_equal(json_string_at(object, "kind"), "StatefulSet"))
-			json_set(kept.objects, SET, cJSON_Duplicate(object, true));
-	json_set(json_member(json_member(kept.objects, SET), "metadata"), "uid", json_string(SET));
+			json_set(kept.objects, SET_PATH, cJSON_Duplicate(object, true));
+	json_set(json_member(json_member(kept.objects, SET_PATH), "metadata"), "uid", json_string(SET_PATH));
 	kept_expect(kept.kubeconfig, RUN_ARGV("client", "helm"), NULL, 0, "without an ACL token to read all services");
 }
 
@@ -203,7 +201,7 @@ Test(injector, health_warns_only_if_the_webhook_would_reject_a_server)
 Test(injector, health_says_if_it_may_not_read_the_webhooks)
 {
 	static const struct apiserver_route denied[] = {
-		{ .path = CONFIGURATIONS, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+		{ .path = CONFIGURATIONS, .answer = FORBIDDEN("no") },
 		{ 0 },
 	};
 
@@ -225,7 +223,7 @@ Test(injector, health_keeps_the_name_of_the_webhook_in_a_long_event)
 {
 	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
 	_cleanup_free_ char *events =
-	    xasprintf("{\"items\":[{\"involvedObject\":{\"uid\":\"" SET
+	    xasprintf("{\"items\":[{\"involvedObject\":{\"uid\":\"" SET_PATH
 	              "\"},\"reason\":\"FailedCreate\",\"lastTimestamp\":\"%s\","
 	              "\"message\":\"create Pod consul-0 in StatefulSet consul failed error: " UNREACHABLE "\"}]}",
 	              now);
@@ -248,13 +246,12 @@ static void reject_pods(int status, const char *body)
 
 static void expect_deploy_refused(const char *text)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--wait=false"), &result);
 	cr_expect_eq(result.exit_code, 4);
 	cli_assert_says(&result, text);
 	cr_expect_not(cli_says(&result, "securityContext"), "%s", result.error_output);
-	run_result_release(&result);
 }
 
 Test(injector, deploy_prints_the_patch_for_existing_servers)
@@ -273,7 +270,7 @@ Test(injector, the_preflight_tests_the_pod_with_a_label_that_kubectl_has_added)
 
 	deploy(MESH);
 	earlier = apiserver_count(kept.server, "POST", "*/pods");
-	set = json_member(kept.objects, SET);
+	set = json_member(kept.objects, SET_PATH);
 	json_set(json_member(json_member(json_member(json_member(set, "spec"), "template"), "metadata"), "labels"),
 	         "app", json_string("consul"));
 	json_set(json_member(set, "metadata"), "managedFields",

@@ -1,8 +1,7 @@
 /* health on a whole installation: the summary line, the faults of clients, and what monitoring sees of them. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/installation.h"
 #include "util/json.h"
 #include "util/str.h"
@@ -97,7 +96,7 @@ Test(installation, gives_new_pods_time_to_start)
 	expect_no_fault(NULL);
 	cli_assert_says(&result, "agents 1/3 ready");
 	run(RUN_ARGV("health", "--wait", "--fail-on=clients", "--timeout=3s"));
-	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 124);
 }
 
 Test(installation, restarts_agents_that_have_lost_all_servers)
@@ -154,7 +153,7 @@ Test(installation, knows_the_agents_in_another_namespace)
 {
 	script.workloads = WORKLOADS({ AGENTS, .namespace_name = "agents" });
 	expect_no_fault(NULL);
-	cr_assert(strstr(result.output, "agents 3/3 ready\n"), "%s", result.output);
+	cli_assert_contains(result.output, "agents 3/3 ready\n");
 
 	script.members =
 	    "[{\"Name\":\"worker-2\",\"Addr\":\"10.8.8.8\",\"Port\":8301,\"Status\":4,\"Tags\":{\"role\":\"node\"}}]";
@@ -331,8 +330,7 @@ Test(installation, shrinks_advice_to_one_line_during_a_fault)
 Test(installation, falls_back_to_the_namespace_and_says_what_was_not_checked)
 {
 	static const struct apiserver_route forbidden[] = {
-		{ .path = "/apis/apps/v1/d*s",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "forbidden") } },
+		{ .path = "/apis/apps/v1/d*s", .answer = FORBIDDEN("forbidden") },
 		{ 0 },
 	};
 
@@ -349,14 +347,14 @@ Test(installation, monitoring_sees_the_fault)
 
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3 }, { INJECTOR, .desired = 1 });
 	run(RUN_ARGV("health", "-onagios"));
-	cr_assert_eq(result.exit_code, 0);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "clients: agents 0/3 ready · injector 1/1; CON606");
 	run(RUN_ARGV("health", "-onagios", "--fail-on=clients"));
-	cr_assert_eq(result.exit_code, 1);
+	cli_assert_exit(&result, 1);
 	cr_assert(str_starts_with(result.output, "CONSUL WARNING") && strstr(result.output, " client_faults=1;"), "%s",
 	          result.output);
 	run(RUN_ARGV("health", "-A", "--fail-on=clients"));
-	cr_assert_eq(result.exit_code, 3, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 3);
 	cli_assert_says(&result, "CON606");
 	run(RUN_ARGV("health", "-oopenmetrics"));
 	cli_assert_valid(&result, "openmetrics", NULL);

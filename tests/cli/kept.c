@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "cli.h"
+#include "kube/objects/secret.h"
+#include "scripted.h"
 #include "util/base64.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -16,13 +16,8 @@
 
 static void answer_json(struct http_answer *answer, int status, const cJSON *json)
 {
-	_cleanup_free_ char *text = json_text(json);
-
 	answer->status = status;
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_clear(&answer->scratch);
-	buf_adds(&answer->scratch, text);
-	answer->body = buf_text(&answer->scratch);
+	scripted_answer(answer, json);
 }
 
 /* As Secrets are read back. */
@@ -254,9 +249,18 @@ char *kept_text(const struct kept *kept)
 	return json_text_take(objects);
 }
 
+char *kept_secret_text(const struct kept *kept, const char *path, const char *key)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	char *text = NULL;
+
+	cr_assert(secret_text(json_get(kept->objects, path), key, &text, &err) == 0 && text, "%s: %s", path, key);
+	return text;
+}
+
 char *kept_output(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	char *output;
 
 	run_program(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .input = input }, &result);
@@ -264,7 +268,6 @@ char *kept_output(const char *kubeconfig, const char *const *words, const char *
 	          "%s: exit code %d, or no \"%s\":\n%.3000s%s", words[0], result.exit_code, text, result.output,
 	          result.error_output);
 	output = xstrdup(result.output);
-	run_result_release(&result);
 	return output;
 }
 

@@ -11,7 +11,10 @@
 #include <cjson/cJSON.h>
 
 #include "support/apiserver.h"
+#include "util/mem.h"
 
+#define CORE       "/api/v1/namespaces/consul/"
+#define SET_PATH   "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define LEASE_PATH "/apis/coordination.k8s.io/v1/namespaces/consul/leases/consul-kubectl-consul"
 
 struct kept {
@@ -32,6 +35,7 @@ struct kept {
 /* With the empty namespace "consul". kept begins as zeros. */
 void kept_start(struct kept *kept);
 void kept_end(struct kept *kept);
+#define _cleanup_kept_ _cleanup_(kept_end)
 
 /* The answer to any request, context is the struct kept: for routes that do more. */
 void kept_answer(void *context, const struct apiserver_request *request, struct http_answer *answer);
@@ -47,6 +51,9 @@ void kept_put_tls(struct kept *kept, const char *name, cJSON *metadata, const st
 
 /* All objects but the Lease, as text: equal if nothing was changed. New string. */
 char *kept_text(const struct kept *kept);
+
+/* Returns the value of a key of the Secret at path, as a new string. The key must exist. */
+char *kept_secret_text(const struct kept *kept, const char *path, const char *key);
 
 /* Runs the program with input on standard input, and expects its exit code and text. Returns its output, a new string. */
 char *kept_output(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text);

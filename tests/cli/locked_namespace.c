@@ -1,7 +1,6 @@
 /* A namespace that denies by default: the NetworkPolicies of a values file, and the Role that the preflight prints. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
 #include <string.h>
 
 #include "kept.h"
@@ -11,7 +10,6 @@
 #include "util/yaml.h"
 
 #define POLICIES  "/apis/networking.k8s.io/v1/namespaces/consul/networkpolicies/"
-#define SET       "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define APPLY     RUN_ARGV("deploy", "--values", "-", "--wait=false", "--yes")
 #define PREFLIGHT RUN_ARGV("deploy", "--values", "-", "--preflight")
 #define VALUES    "networkPolicy: {clients: [{podSelector: {matchLabels: {app: web}}}]}\n"
@@ -65,8 +63,9 @@ static bool reaches_servers(const char *app, int port)
 	    json_array(cJSON_Duplicate(json_get(kept.objects, POLICIES "consul-servers"), true));
 	_cleanup_json_ cJSON *pod =
 	    json_object("metadata", json_object("labels", json_object("app", json_string(app), NULL), NULL), NULL);
-	const struct kube_connection connection = { NULL, pod, json_at(json_get(kept.objects, SET), "spec.template"),
-		                                    "TCP", port };
+	const struct kube_connection connection = { NULL, pod,
+		                                    json_at(json_get(kept.objects, SET_PATH), "spec.template"), "TCP",
+		                                    port };
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	return !kube_policies_deny(policies, &connection, &names);

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -96,12 +94,11 @@ static size_t plan_restart(struct store *store, struct run_result *ret_result)
 
 Test(locks, a_plan_names_only_the_keys_of_the_affected_sessions)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	plan_restart(&(struct store){ .big_count = 100 }, &result);
 	cli_assert_says(&result, "lost, with the lock on service/leader");
 	cr_expect_not(cli_says(&result, "service/other") || cli_says(&result, "not all keys"), "%s", result.output);
-	run_result_release(&result);
 }
 
 Test(locks, a_large_folder_is_skipped_and_named)
@@ -110,29 +107,26 @@ Test(locks, a_large_folder_is_skipped_and_named)
 
 	ARRAY_FOR_EACH (size, sizes, ARRAY_SIZE(sizes)) {
 		struct store store = { .big_count = *size };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		plan_restart(&store, &result);
 		cli_assert_says(&result, "lost, with the lock on service/leader");
 		cli_assert_says(&result, "skipped keys in big/");
 		cr_expect_leq(store.keys_read, 2048);
-		run_result_release(&result);
 	}
 }
 
 Test(locks, keys_that_acls_hide_are_reported)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	plan_restart(&(struct store){ .headers = "X-Consul-Results-Filtered-By-ACLs: true\r\n" }, &result);
 	cli_assert_says(&result, "not all keys were checked for locks: the ACL token is not allowed to read all keys");
-	run_result_release(&result);
 }
 
 Test(locks, without_a_session_no_key_is_listed)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_expect_eq(plan_restart(&(struct store){ .sessions = "[]" }, &result), 0);
-	run_result_release(&result);
 }

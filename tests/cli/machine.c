@@ -1,21 +1,18 @@
 /* `client machine`: the files, the token and the record. tests/e2e/machines.sh runs a real agent with them. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "consul/model/tls/certificate.h"
 #include "kept.h"
-#include "kube/objects/secret.h"
 #include "support/installation.h"
 #include "util/base64.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/json.h"
 
-#define CORE   "/api/v1/namespaces/consul/"
 #define RECORD CORE "configmaps/consul-machines"
 #define DAY_S  86400L
 #define SELF                                                                                                           \
@@ -122,15 +119,6 @@ static char *read_file(const char *name)
 	return buf_detach(&text);
 }
 
-static char *secret_key(const char *path, const char *key)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	char *text = NULL;
-
-	cr_assert(secret_text(json_get(kept.objects, path), key, &text, &err) == 0 && text);
-	return text;
-}
-
 static void set_secret_key(const char *path, const char *key, const char *text)
 {
 	_cleanup_free_ char *encoded = text ? base64_encode(text, strlen(text)) : NULL;
@@ -155,8 +143,8 @@ static void expect_nothing_written(void)
 
 Test(machine, writes_private_files_without_the_key_of_the_ca)
 {
-	_cleanup_free_ char *ca = secret_key(CORE "secrets/consul-ca", "tls.crt");
-	_cleanup_free_ char *ca_key = secret_key(CORE "secrets/consul-ca", "tls.key");
+	_cleanup_free_ char *ca = kept_secret_text(&kept, CORE "secrets/consul-ca", "tls.crt");
+	_cleanup_free_ char *ca_key = kept_secret_text(&kept, CORE "secrets/consul-ca", "tls.key");
 	_cleanup_free_ char *output = NULL, *secrets = NULL, *config = NULL, *objects = NULL;
 	struct stat info;
 
@@ -289,7 +277,7 @@ Test(machine, uses_the_new_ca_during_a_ca_rotation)
 {
 	_cleanup_(pki_pair_release) struct pki_pair next =
 	    pki_issue(NULL, &(struct pki_request){ .common_name = "next", .from_s = -DAY_S, .until_s = 999 * DAY_S });
-	_cleanup_free_ char *old = secret_key(CORE "secrets/consul-ca", "tls.crt");
+	_cleanup_free_ char *old = kept_secret_text(&kept, CORE "secrets/consul-ca", "tls.crt");
 	_cleanup_free_ char *both = xasprintf("%s%s", old, next.certificate), *written = NULL;
 
 	set_secret_key(CORE "secrets/consul-tls", "ca.crt", both);

@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -94,24 +92,22 @@ static void add_screen(const struct screen *screen, struct buf *out)
 {
 	static const char *const environment[] = { "NO_COLOR=1", NULL };
 	struct cluster *cluster = cluster_start(&screen->cluster);
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 	_cleanup_strv_ struct strv words = STRV_INIT, lines = STRV_INIT;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	strv_split(&words, screen->command, ' ');
-	run_program(&(struct run_options){ .argv = (const char *const *)words.items,
-	                                   .kubeconfig = kubeconfig,
-	                                   .environment = environment,
-	                                   .terminal = true,
-	                                   .columns = COLUMNS,
-	                                   .rows = 24 },
-	            &result);
+	cli_run_program(cluster,
+	                &(struct run_options){ .argv = (const char *const *)words.items,
+	                                       .environment = environment,
+	                                       .terminal = true,
+	                                       .columns = COLUMNS,
+	                                       .rows = 24 },
+	                &result);
 	cluster_stop(cluster);
 	read_terminal(result.output, &lines);
 	buf_addf(out, PROMPT "%s\n", screen->command);
 	for (size_t i = 0; i < lines.count; i++)
 		buf_addf(out, "%s%s\n", lines.items[i][0] ? INDENT : "", lines.items[i]);
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------------------ the pages */

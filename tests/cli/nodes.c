@@ -2,9 +2,6 @@
 #include "cli.h"
 
 #include <stdlib.h>
-#include <string.h>
-
-#include <criterion/criterion.h>
 
 #include "util/mem.h"
 
@@ -23,7 +20,7 @@ Test(nodes, a_lost_node_is_named_and_not_waited_for)
 		                                         { 0 },
 		                                         { .node_lost = true, .agent = AGENT_HANGS, .member = 'f' } };
 	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", UNHURRIED), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
@@ -31,7 +28,6 @@ Test(nodes, a_lost_node_is_named_and_not_waited_for)
 	cli_assert_says(&result, "kubectl describe node node-2");
 	assert_no_kubelet_is_needed(&result);
 	cr_assert_lt(result.wall_ms, PATIENCE_LONG_MS);
-	run_result_release(&result);
 }
 
 /* Kubernetes may be late to notice, or wrong. */
@@ -39,20 +35,19 @@ Test(nodes, a_server_that_answers_is_not_on_a_lost_node)
 {
 	static const struct cluster_server servers[] = { { 0 }, { 0 }, { .node_lost = true } };
 	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", UNHURRIED), &result);
 	cr_assert_not(cli_says(&result, "cannot be reached"), "%s", result.output);
 	cli_assert_says(&result, "3/3 voters");
 	cli_assert_says(&result, "Kubernetes reports the pod's node node-2 as NotReady");
-	run_result_release(&result);
 }
 
 Test(nodes, a_server_that_the_others_report_as_failed_is_not_waited_for)
 {
 	static const struct cluster_server servers[] = { { 0 }, { .agent = AGENT_HANGS, .member = 'f' }, { 0 } };
 	struct cluster_options options = { .servers = servers, .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", UNHURRIED), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
@@ -60,7 +55,6 @@ Test(nodes, a_server_that_the_others_report_as_failed_is_not_waited_for)
 	cli_assert_says(&result, "kubectl describe node node-1");
 	assert_no_kubelet_is_needed(&result);
 	cr_assert_lt(result.wall_ms, PATIENCE_LONG_MS);
-	run_result_release(&result);
 }
 
 static void wait_for_next_query(struct cluster *cluster, const char *path)
@@ -79,12 +73,11 @@ Test(nodes, the_leader_is_cut_off_while_health_runs)
 	static const struct cluster_server silent = { .agent = AGENT_HANGS },
 	                                   lost = { .agent = AGENT_HANGS, .member = 'f' };
 	const struct cluster_server servers[] = { { 0 }, { 0 }, silent };
-	struct cluster *cluster =
+	_cleanup_cluster_ struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 3, .leader = 3 });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running = run_start(
-	    &(struct run_options){ .argv = RUN_ARGV("health", "--timeout", UNHURRIED), .kubeconfig = kubeconfig });
-	struct run_result result;
+	struct running *running =
+	    cli_start(cluster, &(struct run_options){ .argv = RUN_ARGV("health", "--timeout", UNHURRIED) });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert(apiserver_wait(cluster_api(cluster), "GET", "*/pods/consul-2/portforward", 1, PATIENCE_LONG_MS));
 	cr_assert(apiserver_wait(cluster_api(cluster), "GET", "*/pods/consul-0/portforward", 2, PATIENCE_LONG_MS),
@@ -97,8 +90,6 @@ Test(nodes, the_leader_is_cut_off_while_health_runs)
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cli_assert_says(&result, "leader consul-0");
 	cr_assert_lt(result.wall_ms, PATIENCE_LONG_MS);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* The others are asked again after 2 s. Those that have no time left to answer once more are not silent. */
@@ -107,14 +98,13 @@ Test(nodes, a_server_that_the_others_see_alive_is_waited_for)
 	static const struct cluster_server servers[] = { { 0 }, { .agent = AGENT_HANGS }, { 0 } };
 	struct cluster_options options = { .servers = servers, .count = 3 };
 	struct cli_timeout timeout = { "2500ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	do
 		cli_run_with(&options, RUN_ARGV("health", "--timeout", timeout.text), &result);
 	while (cli_was_too_early(&timeout, &result, "2/3 voters"));
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cr_assert_geq(result.wall_ms, strtoll(timeout.text, NULL, 10) - 100);
-	run_result_release(&result);
 }
 
 /* ---------------------------------------------------------------------------------------------- drained */
@@ -160,12 +150,11 @@ Test(nodes, a_pod_whose_volume_is_on_a_drained_node)
 			{ 0 },
 		};
 		struct cluster_options options = { .servers = servers, .count = 3, .api = { .routes = routes } };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, RUN_ARGV("health"), &result);
 		cli_assert_verdict(&result, "DEGRADED", 3);
 		for (size_t k = 0; k < ARRAY_SIZE(c->says); k++)
 			cli_assert_says(&result, c->says[k]);
-		run_result_release(&result);
 	}
 }

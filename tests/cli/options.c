@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -34,13 +32,12 @@ Test(options, what_is_asked_for_goes_to_standard_output)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(NULL, cases[i].words, &result);
 		cr_assert_eq(result.exit_code, 0, "%s: %s", cases[i].words[0], result.error_output);
 		cr_assert(strstr(result.output, cases[i].text), "no \"%s\" in:\n%s", cases[i].text, result.output);
 		cr_assert_str_empty(result.error_output);
-		run_result_release(&result);
 	}
 }
 
@@ -73,7 +70,7 @@ Test(options, what_is_wrong_is_one_line_in_the_words_of_kubectl)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(NULL, cases[i].words, &result);
 		cr_assert_eq(result.exit_code, 1, "%s %s", cases[i].words[0], cases[i].words[1]);
@@ -84,7 +81,6 @@ Test(options, what_is_wrong_is_one_line_in_the_words_of_kubectl)
 		cr_assert(strstr(result.error_output, cases[i].text), "not \"%s\" but: %s", cases[i].text,
 		          result.error_output);
 		cr_assert(!cases[i].usage || strstr(result.error_output, cases[i].usage), "%s", result.error_output);
-		run_result_release(&result);
 	}
 }
 
@@ -97,27 +93,27 @@ Test(options, are_taken_in_every_form)
 		{ { "health", "--namespace=other" }, NULL, NULL }, { { "-n", "other", "health" }, NULL, NULL },
 		{ { "--namespace=other", "health" }, NULL, NULL },
 	};
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 1, .namespace_name = "other" });
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 1, .namespace_name = "other" });
 	struct kubeconfig config = { .server = apiserver_url(cluster_api(cluster)), .namespace_name = "wrong" };
 	_cleanup_free_ char *kubeconfig = kubeconfig_text(&config);
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(kubeconfig, cases[i].words, &result);
 		cr_assert(strstr(result.output, "other/consul"), "form %zu: %s%s", i, result.output,
 		          result.error_output);
-		run_result_release(&result);
 	}
 	cr_assert_eq(apiserver_count(cluster_api(cluster), NULL, "*/namespaces/wrong/*"), 0);
-	cluster_stop(cluster);
 }
 
 Test(options, a_repeated_option_uses_the_last_value_and_warns_without_the_values)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .namespace_name = "other" });
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 3, .namespace_name = "other" });
 	_cleanup_json_ cJSON *report = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("-n", "wrong", "health", "--namespace=other", "-oyaml", "--output", "json"),
 	           &result);
@@ -133,30 +129,26 @@ Test(options, a_repeated_option_uses_the_last_value_and_warns_without_the_values
 	           &result);
 	cr_expect_str_eq(result.error_output,
 	                 "Warning: --token was given more than once; only the last value is used.\n");
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(options, the_name_it_is_called_by_is_the_name_it_has)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(
 	    &(struct run_options){ .argv = RUN_ARGV("health", "--bogus"), .name = "/opt/krew/bin/kubectl-consul" },
 	    &result);
-	cr_assert(strstr(result.error_output, "'kubectl consul health --help'"), "%s", result.error_output);
-	run_result_release(&result);
+	cli_assert_contains(result.error_output, "'kubectl consul health --help'");
 }
 
 Test(options, writing_to_a_full_disk_is_an_error)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(
 	    &(struct run_options){ .program = "/bin/sh",
 	                           .argv = RUN_ARGV("-c", "exec \"$0\" --help >/dev/full", getenv("KUBECTL_CONSUL")) },
 	    &result);
-	cr_assert_eq(result.exit_code, 1);
+	cli_assert_exit(&result, 1);
 	cr_assert(str_starts_with(result.error_output, "error: "), "%s", result.error_output);
-	run_result_release(&result);
 }

@@ -3,11 +3,7 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
-
-#define QUESTION "Do you want to continue? (y/N): "
 
 static const struct apiserver_route release[] = {
 	{ .path = "/apis/apps/v1/namespaces/consul/statefulsets",
@@ -27,35 +23,30 @@ static void begin(struct kept *kept)
 
 Test(owned, deploy_asks_on_a_terminal)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 	struct running *running;
 
 	begin(&kept);
 	running = run_start(
 	    &(struct run_options){ .argv = RUN_ARGV("deploy"), .kubeconfig = kept.kubeconfig, .terminal = true });
-	cr_assert(run_wait_output(running, QUESTION, 1, PATIENCE_LONG_MS));
-	run_type(running, "n\r");
+	cli_reply(running, "n\r");
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 1);
 	cr_expect(strstr(result.output, "Helm release m runs Consul servers"), "%s", result.output);
 	cr_expect_eq(kept_patches(&kept), 0);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 static void expect_deploy(const char *const *words, bool names_release, bool creates)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	begin(&kept);
 	cli_run(kept.kubeconfig, words, &result);
 	cr_expect_eq(cli_says(&result, "kubectl consul health -n consul --name m-consul-server"), names_release, "%s",
 	             result.error_output);
 	cr_expect_eq(kept_patches(&kept) > 0, creates, "%s", result.error_output);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(owned, a_script_is_warned_and_goes_on)
@@ -74,16 +65,14 @@ Test(owned, the_owner_of_deploys_own_objects_is_named)
 		                  "managed-by\":\"kubectl-consul\",\"argocd.argoproj.io/instance\":\"shop\"}}}]}" } },
 		{ 0 },
 	};
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&kept);
 	apiserver_add(kept.server, synced, NULL, NULL);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--skip-preflight", "--wait=false"), &result);
 	cli_assert_says(&result, "Argo CD application shop owns the StatefulSet and will revert this change");
 	cli_assert_says(&result, "remove spec.syncPolicy.automated from it");
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(owned, a_name_says_that_a_second_cluster_is_wanted)

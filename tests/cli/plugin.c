@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "util/json.h"
 #include "util/mem.h"
 

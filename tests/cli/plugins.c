@@ -6,14 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define EXPIRED "\"expirationTimestamp\":\"2001-01-01T00:00:00Z\""
-#define NOT_IN  PLUGIN_PREFIX "exec: executable here not found\n"
+#define NOT_IN PLUGIN_PREFIX "exec: executable here not found\n"
 
 TestSuite(plugins, .timeout = 300);
 
@@ -30,44 +28,11 @@ static void run_script(struct cluster *cluster, const char *user, const char *sc
 	            ret_result);
 }
 
-/* -------------------------------------------------------------------------------- what has expired already */
-
-/* Whose clock is wrong is not known: the server decides, and the plugin does not run for each request. */
-Test(plugins, what_comes_expired_is_used_as_it_came)
-{
-	const struct plugin plugin = { .status = "{\"token\":\"good\"," EXPIRED "}" };
-	struct cluster *cluster = plugin_cluster(NULL);
-	struct run_result result;
-
-	plugin_run(cluster, &plugin, &result);
-	cli_assert_verdict(&result, "HEALTHY", 0);
-	cr_assert_eq(plugin_count(result.error_output, "ran"), 1, "%s", result.error_output);
-	cr_assert_eq(plugin_count_status(cluster, 401), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
-}
-
-Test(plugins, what_comes_expired_and_is_refused_is_asked_for_once_more)
-{
-	const struct plugin plugin = { .status = "{\"token\":\"bad\"," EXPIRED "}" };
-	struct cluster *cluster = plugin_cluster(NULL);
-	struct run_result result;
-
-	plugin_run(cluster, &plugin, &result);
-	cr_assert_eq(result.exit_code, 1);
-	cli_assert_says(&result, "error: You must be logged in to the server (Unauthorized)");
-	cr_assert_eq(plugin_count(result.error_output, "ran"), 2, "%s", result.error_output);
-	cr_assert_leq(apiserver_count(cluster_api(cluster), "GET", "*/statefulsets*"), 2);
-	run_result_release(&result);
-	cluster_stop(cluster);
-}
-
 /* ---------------------------------------------------------------------------------------- sent once more */
 
 Test(plugins, a_change_is_sent_once_more_as_it_was)
 {
-	static const struct http_answer unauthorized = { .status = 401,
-		                                         .body = STATUS_FAILURE(401, "Unauthorized", "Unauthorized") };
+	static const struct http_answer unauthorized = UNAUTHORIZED;
 	static const struct {
 		const char *method, *path;
 	} changes_made[] = { { "POST", "*/leases" }, { "PATCH", "*/scale" } };
@@ -77,14 +42,14 @@ Test(plugins, a_change_is_sent_once_more_as_it_was)
 		{ 0 },
 	};
 	struct cluster *cluster = plugin_cluster(NULL);
-	struct cluster_changes changes = { .cluster = cluster, .comes_as = { .leaves_on_term = true } };
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster, .comes_as = WELL };
 	_cleanup_free_ char *user = plugin_user(&(struct plugin){ 0 });
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
 	plugin_run_as(cluster, user, RUN_ARGV("scale", "2", "--force", "--yes"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(changes_made); i++) {
 		struct apiserver *server = cluster_api(cluster);
 		const char *method = changes_made[i].method, *path = changes_made[i].path;
@@ -99,31 +64,24 @@ Test(plugins, a_change_is_sent_once_more_as_it_was)
 	}
 	cr_assert_eq(plugin_count_status(cluster, 401), 2);
 	cr_assert_eq(plugin_count(result.error_output, "ran"), 3, "%s", result.error_output);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }
 
 Test(plugins, a_websocket_is_not_asked_for_a_third_time)
 {
 	static const struct apiserver_route routes[] = {
-		{ .path = "*/pods/*/portforward",
-		  .answer = { .status = 401, .body = STATUS_FAILURE(401, "Unauthorized", "Unauthorized") } },
-		{ .path = "*/pods/*/exec",
-		  .answer = { .status = 401, .body = STATUS_FAILURE(401, "Unauthorized", "Unauthorized") } },
+		{ .path = "*/pods/*/portforward", .answer = UNAUTHORIZED },
+		{ .path = "*/pods/*/exec", .answer = UNAUTHORIZED },
 		{ 0 },
 	};
-	struct cluster *cluster = plugin_cluster(routes);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(routes);
 	struct apiserver *server = cluster_api(cluster);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	plugin_run(cluster, &(struct plugin){ 0 }, &result);
 	cr_assert_neq(result.exit_code, 0, "%s", result.output);
 	cli_assert_says(&result, "You must be logged in to the server");
 	cr_assert_leq(apiserver_count(server, NULL, "*/pods/*/portforward"), 6);
 	cr_assert_leq(apiserver_count(server, NULL, "*/pods/*/exec"), 6);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* ------------------------------------------------------------------------------------ where it is looked for */
@@ -155,10 +113,10 @@ Test(plugins, one_is_not_run_from_the_current_directory_by_its_name)
 		  "install the credential plugin" },
 	};
 	_cleanup_free_ char *user = plugin_user(&(struct plugin){ .command = "here" });
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_script(cluster, user, rows[i].script, &result);
 		if (rows[i].error) {
@@ -167,9 +125,7 @@ Test(plugins, one_is_not_run_from_the_current_directory_by_its_name)
 		} else {
 			cli_assert_verdict(&result, "HEALTHY", 0);
 		}
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }
 
 /* $KUBECONFIG's own directory counts, not current, be it absolute or not. */
@@ -182,16 +138,14 @@ Test(plugins, a_path_is_relative_to_the_kubeconfig)
 		                    "\"$HOME/conf/config\"",
 	};
 	_cleanup_free_ char *user = plugin_user(&(struct plugin){ .command = "bin/here" });
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(scripts); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_script(cluster, user, scripts[i], &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }
 
 Test(plugins, nulls_are_empty_strings)
@@ -203,14 +157,12 @@ Test(plugins, nulls_are_empty_strings)
 	    "v1\",\"kind\":\"ExecCredential\",\"status\":{\"token\":\"good\"}}'''\n"
 	    "      - sh\n      -\n      - null\n"
 	    "      env:\n      - name: A\n        value: null\n      - name: B\n        value:\n      - name: C\n";
-	struct cluster *cluster = plugin_cluster(NULL);
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_result_ struct run_result result = { 0 };
 
 	plugin_run_as(cluster, user, PLUGIN_HEALTH, &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert(str_starts_with(result.error_output, "2----\n"), "%s", result.error_output);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* --------------------------------------------------------------------------------------------- how it ends */
@@ -226,20 +178,18 @@ Test(plugins, its_end_is_known_though_sigchld_was_ignored)
 		{ "kill -TERM $$", PLUGIN_PREFIX "exec: executable sh was terminated by signal 15\n" },
 		{ NULL, NULL },
 	};
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *user = plugin_user(&(struct plugin){ .script = rows[i].script });
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_script(cluster, user, "trap '' CHLD; exec \"$TOOL\" health", &result);
 		if (rows[i].error)
 			cli_assert_error(&result, 1, rows[i].error);
 		else
 			cli_assert_verdict(&result, "HEALTHY", 0);
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }
 
 /* The number that a plugin wrote as "pid N". */
@@ -264,12 +214,12 @@ Test(plugins, whatever_one_does_the_deadline_holds)
 		{ "sleep 30 2>&- & echo pid $! >&2; echo \"$ANSWER\"", false },
 		{ "echo pid $$ >&2; while :; do printf x; sleep 0.01; done", true },
 	};
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *user = plugin_user(&(struct plugin){ .script = rows[i].script });
 		struct cli_timeout timeout = { "1000ms" };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 		pid_t pid;
 
 		do
@@ -282,10 +232,8 @@ Test(plugins, whatever_one_does_the_deadline_holds)
 			cr_assert(kill(pid, 0) < 0 && errno == ESRCH, "case %zu is still there", i);
 		else
 			kill(pid, SIGKILL);
-		run_result_release(&result);
 	}
 	cr_assert_eq(apiserver_request_total(cluster_api(cluster)), 0);
-	cluster_stop(cluster);
 }
 
 /* ------------------------------------------------------------------------------------------ what it writes */
@@ -318,30 +266,26 @@ Test(plugins, nothing_of_what_one_writes_reaches_the_terminal_or_a_header)
 		{ { .status = "{\"clientCertificateData\":\"\\u001b[31m\",\"clientKeyData\":\"secret\\u001b\"}" },
 		  PLUGIN_PREFIX "failed parsing client key/certificate: " },
 	};
-	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		struct plugin plugin = rows[i].plugin;
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		plugin.script = "printf '%s\\n' \"$ANSWER\"";
 		plugin_run(cluster, &plugin, &result);
 		cli_assert_error(&result, 1, rows[i].error);
 		cr_assert_not(strstr(result.error_output, "secret"), "%s", result.error_output);
-		run_result_release(&result);
 	}
 	cr_assert_eq(apiserver_request_total(cluster_api(cluster)), 0);
-	cluster_stop(cluster);
 }
 
 Test(plugins, a_hundred_megabytes_are_not_read)
 {
 	const struct plugin plugin = { .script = "head -c 104857600 /dev/zero" };
-	struct cluster *cluster = plugin_cluster(NULL);
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_result_ struct run_result result = { 0 };
 
 	plugin_run(cluster, &plugin, &result);
 	cli_assert_error(&result, 1, PLUGIN_PREFIX "exec: executable sh wrote more than 1048576 bytes\n");
-	run_result_release(&result);
-	cluster_stop(cluster);
 }

@@ -1,19 +1,11 @@
 /* `reap`: what is left of servers that are gone, shown and removed; who could come back is left alone. */
 #include "cli.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/mem.h"
-#include "util/str.h"
-
-#define WELL                                                                                                           \
-	{                                                                                                              \
-		.leaves_on_term = true                                                                                 \
-	}
 
 struct reap_case {
 	const char *name;
@@ -95,22 +87,15 @@ Test(reap, plans_are_shown_and_nothing_is_written)
 		const struct reap_case *c = &cases[i];
 		struct cluster_options options = { .servers = c->servers, .count = c->count, .replicas = 3 };
 		struct cluster *cluster = cluster_start(&options);
-		struct cluster_changes changes = { .cluster = cluster };
-		struct run_result result;
+		_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cluster_changes_begin(&changes);
 		cli_run_on(cluster, c->words, &result);
-		cr_assert_eq(result.exit_code, c->exit_code, "%s: %d\n%s%s", c->name, result.exit_code, result.output,
-		             result.error_output);
-		for (size_t k = 0; k < ARRAY_SIZE(c->says) && c->says[k]; k++)
-			cr_assert(strstr(result.output, c->says[k]) || strstr(result.error_output, c->says[k]),
-			          "%s: no \"%s\" in\n%s%s", c->name, c->says[k], result.output, result.error_output);
+		cli_assert_case(&result, c->name, c->exit_code, c->says, ARRAY_SIZE(c->says));
 		cr_assert(!c->lacks || !strstr(result.output, c->lacks), "%s: \"%s\" in\n%s", c->name, c->lacks,
 		          result.output);
 		cr_assert_eq(cluster_changes_writes(&changes), 0, "%s: something was written", c->name);
-		run_result_release(&result);
-		cluster_stop(cluster);
-		cluster_changes_end(&changes);
 	}
 }
 
@@ -121,22 +106,19 @@ static void reap(const char *via)
 	};
 	struct cluster_options options = { .servers = servers, .count = 5, .replicas = 3 };
 	struct cluster *cluster = cluster_start(&options);
-	struct cluster_changes changes = { .cluster = cluster };
-	struct run_result result;
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, RUN_ARGV("reap", "--yes", "--via", via), &result);
 	cr_assert_eq(result.exit_code, 0, "%s: %d\n%s%s", via, result.exit_code, result.output, result.error_output);
-	cr_assert(strstr(result.error_output, ": force-leave consul-3 ("), "%s", result.error_output);
-	cr_assert(strstr(result.error_output, ": force-leave consul-4 ("), "%s", result.error_output);
-	cr_assert(strstr(result.error_output, "step 2 done in "), "%s", result.error_output);
-	cr_assert(strstr(result.output, "\nconsul/consul: nothing is left to reap\n"), "%s", result.output);
-	cr_assert(strstr(result.output, "\nHEALTHY  consul/consul  3/3 voters"), "%s", result.output);
+	cli_assert_contains(result.error_output, ": force-leave consul-3 (");
+	cli_assert_contains(result.error_output, ": force-leave consul-4 (");
+	cli_assert_contains(result.error_output, "step 2 done in ");
+	cli_assert_contains(result.output, "\nconsul/consul: nothing is left to reap\n");
+	cli_assert_contains(result.output, "\nHEALTHY  consul/consul  3/3 voters");
 	cr_assert_str_eq(cluster_changes_holder(&changes), "");
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "PATCH", NULL), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }
 
 Test(reap, yes_carries_it_out_by_either_way)
@@ -150,18 +132,14 @@ Test(reap, the_command_to_continue_is_quoted_for_a_shell)
 	static const struct cluster_server servers[] = { WELL, WELL, WELL, { .no_pod = true, .member = 'f' } };
 	struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 4, .replicas = 3 });
-	struct cluster_changes changes = { .cluster = cluster, .refuse = "*/leases*" };
-	struct run_result result;
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster, .refuse = "*/leases*" };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, RUN_ARGV("reap", "consul-3", "it's gone", "--prune", "-y"), &result);
-	cr_assert_eq(result.exit_code, 1, "%d %s", result.exit_code, result.error_output);
-	cr_assert(strstr(result.error_output, "leases"), "%s", result.error_output);
-	cr_assert(strstr(result.error_output, "nothing was changed"), "%s", result.error_output);
-	cr_assert(strstr(result.error_output,
-	                 "to resume: kubectl consul reap consul-3 'it'\\''s gone' --prune --yes -n consul\n"),
-	          "%s", result.error_output);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
+	cli_assert_exit(&result, 1);
+	cli_assert_contains(result.error_output, "leases");
+	cli_assert_contains(result.error_output, "nothing was changed");
+	cli_assert_contains(result.error_output,
+	                    "to resume: kubectl consul reap consul-3 'it'\\''s gone' --prune --yes -n consul\n");
 }

@@ -1,8 +1,6 @@
 /* deploy, on a cluster that the first release made: no server restarts. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "util/buf.h"
 #include "util/file.h"
@@ -11,7 +9,6 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-#define SET_PATH    "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define CONFIG_PATH "/api/v1/namespaces/consul/configmaps/consul-server"
 
 /* What its pods are made of is what counts; these are only there. */
@@ -59,8 +56,8 @@ static void assert_template_stays(const struct kept *kept, const cJSON *template
 
 static void deploy_released(const char *name)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_json_ cJSON *template = NULL;
 
 	kept_start(&kept);
@@ -68,11 +65,9 @@ static void deploy_released(const char *name)
 	template = cJSON_Duplicate(json_at(json_get(kept.objects, SET_PATH), "spec.template"), true);
 	cr_assert_not_null(template);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--wait=false"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "statefulset.apps/consul unchanged");
 	assert_template_stays(&kept, template);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(released, servers_of_the_first_release_are_not_restarted)
@@ -105,8 +100,8 @@ static void add_selector(struct kept *kept)
 
 Test(released, what_its_files_have_set_stays)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_json_ cJSON *sent = NULL;
 	const struct apiserver_request *patch;
 
@@ -121,6 +116,4 @@ Test(released, what_its_files_have_set_stays)
 	cr_expect_str_eq(json_string_at(sent, "spec.template.spec.nodeSelector.disk"), "ssd");
 	cr_expect_str_eq(json_string_at(json_at(sent, "spec.template.spec.containers")->child, "image"),
 	                 "hashicorp/consul:1.16.6");
-	run_result_release(&result);
-	kept_end(&kept);
 }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "scripted.h"
 #include "support/cluster_state.h"
 #include "util/json.h"
 
@@ -79,11 +80,8 @@ static cJSON *parse(const char *text)
 
 static void answer_with(struct http_answer *answer, cJSON *json)
 {
-	_cleanup_free_ char *text = json_text_take(json);
-
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_adds(&answer->scratch, text);
-	answer->body = answer->scratch.data;
+	scripted_answer(answer, json);
+	cJSON_Delete(json);
 }
 
 static void get_text(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -161,7 +159,7 @@ TestSuite(report, .init = set_up, .fini = tear_down, .timeout = 300);
 /* What the system's tar prints. A new string. */
 static char *tar(const char *options)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	char *output;
 
 	run_program(
@@ -169,7 +167,6 @@ static char *tar(const char *options)
 	    &result);
 	cr_assert(result.exit_code == 0 && !*result.error_output, "%s", result.error_output);
 	output = TAKE(result.output);
-	run_result_release(&result);
 	return output;
 }
 
@@ -189,7 +186,7 @@ static void expect_all(const char *text, const char *const *parts)
 Test(report, it_has_health_objects_events_answers_and_logs)
 {
 	_cleanup_free_ char *names = NULL, *all = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	struct stat info;
 
 	save(&result);
@@ -206,14 +203,13 @@ Test(report, it_has_health_objects_events_answers_and_logs)
 	                         "\"ID\": \"5d3e4a62-66fb-3971-84a9-000000000002\"",
 	                         "responses of consul-2: container consul of pod consul-2 is not running"));
 	cr_assert(stat(path, &info) == 0 && (info.st_mode & 0777) == 0600);
-	run_result_release(&result);
 }
 
 Test(report, no_planted_secret_is_in_it_and_nothing_is_changed)
 {
 	struct apiserver *api = cluster_api(cluster);
 	_cleanup_free_ char *all = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	save(&result);
 	all = tar("-xOzf");
@@ -224,25 +220,19 @@ Test(report, no_planted_secret_is_in_it_and_nothing_is_changed)
 	cr_expect_eq(apiserver_count(api, "GET", "*") + apiserver_count(api, "STDIN", "*"),
 	             apiserver_request_total(api));
 	cr_expect_eq(apiserver_count(api, NULL, "/v1/kv*") + apiserver_count(api, NULL, "/v1/snapshot*"), 0);
-	run_result_release(&result);
 }
-
-#define FORBIDDEN(what)                                                                                                \
-	{                                                                                                              \
-		.status = 403, .body = STATUS_FAILURE(403, "Forbidden", what " is forbidden")                          \
-	}
 
 Test(report, what_cannot_be_read_is_listed)
 {
 	static const struct apiserver_route barred[] = {
-		{ .path = "*/events", .answer = FORBIDDEN("events") },
-		{ .path = "*/consul-0/log", .answer = FORBIDDEN("the log") },
-		{ .path = "*/secrets/extra", .answer = FORBIDDEN("the Secret") },
+		{ .path = "*/events", .answer = FORBIDDEN("events is forbidden") },
+		{ .path = "*/consul-0/log", .answer = FORBIDDEN("the log is forbidden") },
+		{ .path = "*/secrets/extra", .answer = FORBIDDEN("the Secret is forbidden") },
 		{ .pod = "*", .path = "/v1/agent/metrics", .answer = { .body = "<html>" } },
 		{ 0 },
 	};
 	_cleanup_free_ char *all = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	apiserver_add(cluster_api(cluster), barred, NULL, NULL);
 	save(&result);
@@ -252,21 +242,20 @@ Test(report, what_cannot_be_read_is_listed)
 	                  "secrets/extra (needed to redact the Secret's values from the logs): the Secret is forbidden",
 	                  "/v1/agent/metrics of consul-0: ", "the present line"));
 	cli_assert_says(&result, "listed in missing.txt in the archive");
-	run_result_release(&result);
 }
 
 Test(report, without_the_pods_it_has_the_rest)
 {
-	static const struct apiserver_route barred[] = { { .path = "*/pods", .answer = FORBIDDEN("pods") }, { 0 } };
+	static const struct apiserver_route barred[] = { { .path = "*/pods", .answer = FORBIDDEN("pods is forbidden") },
+		                                         { 0 } };
 	_cleanup_free_ char *all = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	apiserver_add(cluster_api(cluster), barred, NULL, NULL);
 	save(&result);
 	all = tar("-xOzf");
 	expect_all(all, RUN_ARGV("health: pods is forbidden", "kind: StatefulSet", "BackOff"));
 	cr_expect_null(strstr(all, MARK));
-	run_result_release(&result);
 }
 
 static size_t count_files(void)
@@ -283,20 +272,13 @@ static size_t count_files(void)
 
 Test(report, a_file_is_replaced_only_if_asked)
 {
-	struct run_result result;
+	_cleanup_free_ char *names = NULL;
 
-	save(&result);
-	run_result_release(&result);
-	cli_run_on(cluster, RUN_ARGV("report", path), &result);
-	cr_assert_eq(result.exit_code, 1);
-	cli_assert_says(&result, "already exists");
-	run_result_release(&result);
-	cli_run_on(cluster, RUN_ARGV("report", path, "--overwrite", "--tail=0"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
-	run_result_release(&result);
-	result.output = tar("-tzf");
-	cr_assert_null(strstr(result.output, ".log"));
-	free(result.output);
+	cli_expect_on(cluster, RUN_ARGV("report", path), 0, "report saved: ");
+	cli_expect_on(cluster, RUN_ARGV("report", path), 1, "already exists");
+	cli_expect_on(cluster, RUN_ARGV("report", path, "--overwrite", "--tail=0"), 0, "report saved: ");
+	names = tar("-tzf");
+	cr_assert_null(strstr(names, ".log"));
 }
 
 Test(report, a_failure_or_an_interrupt_leaves_no_file)
@@ -304,28 +286,26 @@ Test(report, a_failure_or_an_interrupt_leaves_no_file)
 	static const struct apiserver_route silent[] = {
 		{ .path = "*/log", .query = "tailLines=20000", .answer = { .fault = FAULT_SILENCE } }, { 0 }
 	};
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	struct running *running;
 
 	cli_run_on(cluster, RUN_ARGV("report", path, "--name=other"), &result);
-	cr_assert_eq(result.exit_code, 1, "%s", result.error_output);
+	cli_assert_exit(&result, 1);
 	run_result_release(&result);
 	apiserver_add(cluster_api(cluster), silent, NULL, NULL);
-	running = run_start(&(struct run_options){ .argv = RUN_ARGV("report", path), .kubeconfig = kubeconfig });
+	running = cli_start(cluster, &(struct run_options){ .argv = RUN_ARGV("report", path) });
 	cr_assert(apiserver_wait(cluster_api(cluster), "GET", "/v1/agent/metrics", 1, PATIENCE_LONG_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	cr_assert_eq(result.exit_code, 130, "%s", result.error_output);
+	cli_assert_exit(&result, 130);
 	cr_assert_eq(count_files(), 0);
-	run_result_release(&result);
 }
 
 Test(report, it_goes_to_standard_output_but_not_to_a_terminal)
 {
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 	struct run_options options = { .argv = RUN_ARGV("report", "-"), .kubeconfig = kubeconfig };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(&options, &result);
 	cr_assert(result.exit_code == 0 && str_starts_with(result.output, "\037\213"), "%s", result.error_output);
@@ -333,7 +313,6 @@ Test(report, it_goes_to_standard_output_but_not_to_a_terminal)
 	run_result_release(&result);
 	options.terminal = true;
 	run_program(&options, &result);
-	cr_assert_eq(result.exit_code, 1);
+	cli_assert_exit(&result, 1);
 	cli_assert_says(&result, "cannot write a compressed archive to a terminal");
-	run_result_release(&result);
 }

@@ -2,15 +2,11 @@
 #include "cli.h"
 
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/mem.h"
 
-#define ARCHIVE "tests/unit/consul/fixtures/1.8.7/snapshot.tgz"
 #define ANSWER(path_, ...)                                                                                             \
 	{                                                                                                              \
 		.pod = "*", .method = "GET", .path = (path_), .answer = { __VA_ARGS__ }                                \
@@ -28,18 +24,17 @@ Test(restore, counts_lists_and_reads_no_snapshot)
 		ANSWER("/v1/health/state/any", .status = 500, .body = "no"),
 		{ 0 },
 	};
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("snapshot", "restore", ARCHIVE, "--dry-run"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "keys 3 ");
 	cli_assert_says(&result, "nodes 2 ");
 	cli_assert_says(&result, " 9003 ");
 	cli_assert_says(&result, "checks ? ");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/snapshot"), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(restore, without_a_tunnel_no_plan_is_shown)
@@ -47,14 +42,13 @@ Test(restore, without_a_tunnel_no_plan_is_shown)
 	static const struct cluster_server servers[] = { { .way = WAY_EXEC },
 		                                         { .way = WAY_EXEC },
 		                                         { .way = WAY_EXEC } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 },
 	             RUN_ARGV("snapshot", "restore", ARCHIVE, "--via", "exec", "--yes"), &result);
 	cr_expect_eq(result.exit_code, 1);
 	cr_expect_str_empty(result.output);
 	cli_assert_says(&result, "a restore requires a tunnel");
-	run_result_release(&result);
 }
 
 Test(restore, a_token_that_may_not_restore_shows_before_the_plan)
@@ -62,14 +56,13 @@ Test(restore, a_token_that_may_not_restore_shows_before_the_plan)
 	static const struct apiserver_route routes[] = {
 		ANSWER("/v1/acl/tokens", .status = 403, .body = "Permission denied"), { 0 }
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .api.routes = routes },
 	             RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes"), &result);
 	cr_expect_eq(result.exit_code, 1);
 	cr_expect_str_empty(result.output);
 	cli_assert_says(&result, "acl = \"write\"");
-	run_result_release(&result);
 }
 
 Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the_lease_back)
@@ -82,14 +75,13 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 	signal(SIGHUP, SIG_DFL); /* the tests may run below nohup */
 	for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
 		struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
-		struct cluster_changes changes = { .cluster = cluster };
-		_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+		_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
 		struct running *running;
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cluster_changes_begin(&changes);
-		running = run_start(&(struct run_options){ .argv = RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes"),
-		                                           .kubeconfig = kubeconfig });
+		running = cli_start(cluster,
+		                    &(struct run_options){ .argv = RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes") });
 		cr_assert(apiserver_wait(cluster_api(cluster), "PUT", "/v1/snapshot", 1, RUN_TIMEOUT_MS));
 		run_signal(running, signals[i]);
 		run_finish(running, &result);
@@ -98,8 +90,5 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 		cli_assert_says(&result,
 		                "to finish the restore: kubectl consul snapshot restore " ARCHIVE " --yes -n consul");
 		cr_expect_str_empty(cluster_changes_holder(&changes));
-		run_result_release(&result);
-		cluster_stop(cluster);
-		cluster_changes_end(&changes);
 	}
 }

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
 #include "support/archive.h"
 #include "support/cluster_changes.h"
 #include "util/file.h"
@@ -87,7 +85,7 @@ static void start(struct apiserver_route first)
 static void run_restore(const char *const *words, int exit_code)
 {
 	cli_run_on(cluster, words, &result);
-	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+	cli_assert_exit(&result, exit_code);
 }
 
 #define RESTORE(exit_code_, ...) run_restore(RUN_ARGV("snapshot", "restore", path, __VA_ARGS__), exit_code_)

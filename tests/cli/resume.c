@@ -1,8 +1,6 @@
 /* The command that is printed for resuming after a failure. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "support/cluster_changes.h"
 
 TestSuite(resume, .timeout = 300);
@@ -11,21 +9,18 @@ TestSuite(resume, .timeout = 300);
 static void run_denied(const char *forbidden, const char *const *words, struct run_result *ret_result)
 {
 	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
-	struct cluster_changes changes = { .cluster = cluster, .refuse = forbidden };
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster, .refuse = forbidden };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, words, ret_result);
 	cr_expect_eq(ret_result->exit_code, 1, "%s", ret_result->error_output);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }
 
 Test(resume, restart_replaces_an_age_with_the_time_of_the_first_run)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_denied("*/leases*", RUN_ARGV("restart", "--older-than=1s", "consul-1", "--skip-preflight", "-y"), &result);
 	cli_assert_says(&result, "kubectl consul restart consul-1 --skip-preflight --yes --older-than 20");
 	cr_expect_not(cli_says(&result, "--older-than 1s"));
-	run_result_release(&result);
 }

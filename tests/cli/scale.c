@@ -2,23 +2,13 @@
 #include "cli.h"
 
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define PATIENCE_MS PATIENCE_LONG_MS
-
-#define WELL                                                                                                           \
-	{                                                                                                              \
-		.leaves_on_term = true                                                                                 \
-	}
 /* A place that a server may come to. */
 #define FREE                                                                                                           \
 	{                                                                                                              \
@@ -63,11 +53,8 @@ static const struct plan_case cases[] = {
 	  .lacks = "transfers leadership" },
 	{ .name = "the leader is among those that go",
 	  .words = { "scale", "3", "--replicas", "3", "--dry-run" },
-	  .servers = { { .version = "1.15.2", .leaves_on_term = true },
-	               { .version = "1.15.2", .leaves_on_term = true },
-	               { .version = "1.15.2", .leaves_on_term = true },
-	               { .version = "1.15.2", .leaves_on_term = true },
-	               { .version = "1.15.2", .leaves_on_term = true } },
+	  .servers = { WELL_VERSION("1.15.2"), WELL_VERSION("1.15.2"), WELL_VERSION("1.15.2"), WELL_VERSION("1.15.2"),
+	               WELL_VERSION("1.15.2") },
 	  .count = 5,
 	  .leader = 5,
 	  .says = { "leader consul-4", "1      consul-4 transfers leadership", "5        3        2\n",
@@ -121,22 +108,15 @@ static void run_plan_case(const struct plan_case *c)
 		                           .leader = c->leader,
 		                           .min_quorum = c->min_quorum };
 	struct cluster *cluster = cluster_start(&options);
-	struct cluster_changes changes = { .cluster = cluster };
-	struct run_result result;
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, c->words, &result);
-	cr_assert_eq(result.exit_code, c->exit_code, "%s: %d\n%s%s", c->name, result.exit_code, result.output,
-	             result.error_output);
-	for (size_t i = 0; i < ARRAY_SIZE(c->says) && c->says[i]; i++)
-		cr_assert(strstr(result.output, c->says[i]) || strstr(result.error_output, c->says[i]),
-		          "%s: no \"%s\" in\n%s%s", c->name, c->says[i], result.output, result.error_output);
+	cli_assert_case(&result, c->name, c->exit_code, c->says, ARRAY_SIZE(c->says));
 	cr_assert(!c->lacks || !strstr(result.output, c->lacks), "%s: \"%s\" in\n%s", c->name, c->lacks, result.output);
 	cr_assert(c->exit_code == 0 || !*result.output, "%s: %s", c->name, result.output);
 	cr_assert_eq(cluster_changes_writes(&changes), 0, "%s: something was written", c->name);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }
 
 Test(scale, plans_are_shown_and_nothing_is_written)
@@ -148,40 +128,35 @@ Test(scale, plans_are_shown_and_nothing_is_written)
 /* An election may be all: it is looked at again for a moment, then refused. */
 Test(scale, without_a_leader_nothing_is_begun)
 {
-	static const struct cluster_server servers[] = { WELL, WELL, WELL };
 	struct cluster *cluster =
-	    cluster_start(&(struct cluster_options){ .servers = servers, .count = 3, .leader = NO_LEADER });
-	struct cluster_changes changes = { .cluster = cluster };
-	struct run_result result;
+	    cluster_start(&(struct cluster_options){ .servers = three_well, .count = 3, .leader = NO_LEADER });
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, RUN_ARGV("scale", "5", "--yes", "--via", "tunnel"), &result);
-	cr_assert_eq(result.exit_code, 4, "%d %s", result.exit_code, result.error_output);
-	cr_assert(strstr(result.error_output, "refused: there is no leader"), "%s", result.error_output);
-	cr_assert(strstr(result.error_output, "kubectl consul health -n consul"), "%s", result.error_output);
+	cli_assert_exit(&result, 4);
+	cli_assert_contains(result.error_output, "refused: there is no leader");
+	cli_assert_contains(result.error_output, "kubectl consul health -n consul");
 	cr_assert_str_empty(result.output);
 	cr_assert_eq(cluster_changes_writes(&changes), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
 }
 
 Test(scale, another_name_that_is_used_is_named)
 {
 	struct cluster_options options = { .count = 3, .set = "store" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("scale", "5", "--dry-run"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_assert(str_starts_with(result.error_output, "Using StatefulSet \"store\""), "%s", result.error_output);
 	cr_assert(str_starts_with(result.output, "consul/store  3/3 voters"), "%s", result.output);
-	run_result_release(&result);
 }
 
 Test(scale, a_plan_fits_a_terminal_of_80_columns)
 {
 	static const char *const no_color[] = { "NO_COLOR=1", NULL };
-	struct cluster *cluster =
+	_cleanup_cluster_ struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .count = 5, .set = "a-rather-long-name-of-a-cluster" });
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
 	struct run_options options = { .argv = RUN_ARGV("scale", "1", "--force", "--dry-run", "--name",
@@ -192,29 +167,22 @@ Test(scale, a_plan_fits_a_terminal_of_80_columns)
 		                       .columns = 80,
 		                       .rows = 40 };
 	_cleanup_strv_ struct strv lines = STRV_INIT;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(&options, &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.output);
+	cli_assert_exit(&result, 0);
 	cr_assert(strstr(result.output, "STEP") && strstr(result.output, "TOLERATES"), "%s", result.output);
 	cr_assert_not(strstr(result.output, "\x1b[3"), "%s", result.output);
 	strv_split(&lines, result.output, '\n');
 	for (size_t i = 0; i < lines.count; i++)
 		cr_assert_leq(strlen(lines.items[i]), 80 + 8, "%s", lines.items[i]); /* bytes, and a sign is some */
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* -------------------------------------------------------------------------------------- wrong words */
 
-struct words_case {
-	const char *words[6];
-	const char *text;
-};
-
 Test(scale, what_is_wrong_is_said_before_anything_is_asked)
 {
-	static const struct words_case wrong[] = {
+	static const struct cli_rejection wrong[] = {
 		{ { "scale" }, "error: the number of servers is required: kubectl consul scale N" },
 		{ { "scale", "abc" }, "error: invalid number of servers \"abc\": must be a whole number from 1 to " },
 		{ { "scale", "0" }, "error: invalid number of servers \"0\"" },
@@ -231,35 +199,31 @@ Test(scale, what_is_wrong_is_said_before_anything_is_asked)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(NULL, wrong[i].words, &result);
-		cli_assert_error(&result, 1, wrong[i].text);
-		cr_assert(strstr(result.error_output, "See 'kubectl consul scale --help' for usage."), "%s",
-		          result.error_output);
-		run_result_release(&result);
+		cli_assert_error(&result, 1, wrong[i].error);
+		cli_assert_contains(result.error_output, "See 'kubectl consul scale --help' for usage.");
 	}
 }
 
 Test(scale, a_file_that_exists_is_not_overwritten)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run(NULL, RUN_ARGV("scale", "5", "--snapshot", "/dev/null"), &result);
 	cli_assert_error(&result, 1, "error: --snapshot /dev/null: the file already exists");
-	run_result_release(&result);
 }
 
 Test(scale, help_tells_of_the_exit_codes)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run(NULL, RUN_ARGV("scale", "-h"), &result);
-	cr_assert_eq(result.exit_code, 0);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "4 refused by a safety rule; 124 timed out; 130 interrupted");
 	cli_assert_says(&result, "kubectl consul scale N [options]");
 	cli_assert_says(&result, "-y, --yes");
-	run_result_release(&result);
 }
 
 /* -------------------------------------------------------------------------------------- the question */
@@ -285,21 +249,20 @@ static void scene_begin(struct scene *scene, const struct cluster_server *server
 static void scene_start(struct scene *scene, const char *const *words, bool terminal)
 {
 	static const char *const environment[] = { "USER=alice", NULL };
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(scene->cluster);
 
-	scene->running = run_start(&(struct run_options){ .argv = words,
-	                                                  .kubeconfig = kubeconfig,
-	                                                  .environment = environment,
-	                                                  .terminal = terminal,
-	                                                  .timeout_ms = 2 * RUN_TIMEOUT_MS });
+	scene->running = cli_start(scene->cluster, &(struct run_options){ .argv = words,
+	                                                                  .environment = environment,
+	                                                                  .terminal = terminal,
+	                                                                  .timeout_ms = 2 * RUN_TIMEOUT_MS });
 }
 
 static void scene_end(struct scene *scene)
 {
 	run_result_release(&scene->result);
-	cluster_stop(scene->cluster);
-	cluster_changes_end(&scene->changes);
+	cli_changes_end(&scene->changes);
 }
+
+#define _cleanup_scene_ _cleanup_(scene_end)
 
 static size_t patches(const struct scene *scene)
 {
@@ -308,33 +271,30 @@ static size_t patches(const struct scene *scene)
 
 Test(scale, without_a_terminal_and_yes_nothing_changes)
 {
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, three_of_five, 3);
 	cli_run_on(scene.cluster, RUN_ARGV("scale", "5"), &scene.result);
-	cr_assert_eq(scene.result.exit_code, 1);
-	cr_assert(strstr(scene.result.output, "STEP"), "%s", scene.result.output);
+	cli_assert_exit(&scene.result, 1);
+	cli_assert_contains(scene.result.output, "STEP");
 	cr_assert(strstr(scene.result.error_output,
 	                 "error: cannot ask for confirmation without a terminal: nothing was changed"));
-	cr_assert(strstr(scene.result.error_output, "--yes"), "%s", scene.result.error_output);
+	cli_assert_contains(scene.result.error_output, "--yes");
 	cr_assert_eq(cluster_changes_writes(&scene.changes), 0);
-	scene_end(&scene);
 }
 
 static void answer_question(const char *typed, int exit_code, const char *says)
 {
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5"), true);
-	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
-	run_type(scene.running, typed);
+	cli_reply(scene.running, typed);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, exit_code, "%d: %s", scene.result.exit_code, scene.result.output);
+	cli_assert_exit(&scene.result, exit_code);
 	cr_assert(strstr(scene.result.output, says), "%s", scene.result.output);
 	cr_assert_eq(patches(&scene), 0);
 	cr_assert_eq(cluster_changes_writes(&scene.changes), 0);
-	scene_end(&scene);
 }
 
 Test(scale, any_answer_but_yes_changes_nothing)
@@ -349,72 +309,59 @@ Test(scale, any_answer_but_yes_changes_nothing)
 
 Test(scale, yes_carries_it_out)
 {
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5"), true);
-	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
-	run_type(scene.running, "Yes\r");
+	cli_reply(scene.running, "Yes\r");
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 0, "%d: %s", scene.result.exit_code, scene.result.output);
-	cr_assert(strstr(scene.result.output, "step 2 done in "), "%s", scene.result.output);
-	cr_assert(strstr(scene.result.output, "consul/consul has 5 servers, all voting\r\n"), "%s",
-	          scene.result.output);
+	cli_assert_exit(&scene.result, 0);
+	cli_assert_contains(scene.result.output, "step 2 done in ");
+	cli_assert_contains(scene.result.output, "consul/consul has 5 servers, all voting\r\n");
 	cr_assert_eq(patches(&scene), 2);
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
-	scene_end(&scene);
 }
 
 Test(scale, a_yes_is_for_the_shown_plan_only)
 {
 	static const struct cluster_server gone = { .no_pod = true, .member = 'f' };
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5"), true);
-	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(scene.running, CLI_PROMPT, 1, PATIENCE_LONG_MS));
 	cluster_set_server(scene.cluster, 4, &gone);
 	run_type(scene.running, "y\r");
-	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 2, PATIENCE_MS));
+	cr_assert(run_wait_output(scene.running, CLI_PROMPT, 2, PATIENCE_LONG_MS));
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "", "no Lease is held during a question");
 	run_type(scene.running, "n\r");
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 1, "%d: %s", scene.result.exit_code, scene.result.output);
+	cli_assert_exit(&scene.result, 1);
 	cli_assert_says(&scene.result, "The cluster has changed since the plan was shown");
 	cli_assert_says(&scene.result, "force-leave consul-4");
 	cr_assert_eq(patches(&scene), 0);
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
-	scene_end(&scene);
 }
 
 /* ------------------------------------------------------------------------------------- end to end */
 
 Test(scale, down_without_a_terminal_each_change_is_a_line)
 {
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, five, 5);
 	scene_start(&scene, RUN_ARGV("scale", "3", "-y"), false);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 0, "%d: %s%s", scene.result.exit_code, scene.result.output,
-	             scene.result.error_output);
-	cr_assert(
-	    strstr(scene.result.error_output,
-	           " step 1: replicas 5 -> 4: consul-4 leaves and stops (voters 5 -> 4, quorum 3, tolerates 2 -> 1)\n"),
-	    "%s", scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, " step 2 done in "), "%s", scene.result.error_output);
-	cr_assert(strstr(scene.result.output, "\n"
-	                                      "consul/consul has 3 servers, all voting\n"),
-	          "%s", scene.result.output);
-	cr_assert(strstr(scene.result.output, "kubectl delete pvc "), "%s", scene.result.output);
-	cr_assert(strstr(scene.result.output, "\nHEALTHY  consul/consul  3/3 voters"), "%s", scene.result.output);
+	cli_assert_exit(&scene.result, 0);
+	cli_assert_contains(
+	    scene.result.error_output,
+	    " step 1: replicas 5 -> 4: consul-4 leaves and stops (voters 5 -> 4, quorum 3, tolerates 2 -> 1)\n");
+	cli_assert_contains(scene.result.error_output, " step 2 done in ");
+	cli_assert_contains(scene.result.output, "\n"
+	                                         "consul/consul has 3 servers, all voting\n");
+	cli_assert_contains(scene.result.output, "kubectl delete pvc ");
+	cli_assert_contains(scene.result.output, "\nHEALTHY  consul/consul  3/3 voters");
 	cr_assert_eq(patches(&scene), 2);
-	scene_end(&scene);
-}
-
-static void assert_says_how_to_go_on(const struct run_result *result, const char *command)
-{
-	cr_assert(strstr(result->error_output, command), "no \"%s\" in\n%s", command, result->error_output);
 }
 
 Test(scale, a_timeout_prints_the_started_step_and_the_command_to_continue)
@@ -427,47 +374,43 @@ Test(scale, a_timeout_prints_the_started_step_and_the_command_to_continue)
 		scene_begin(&scene, three_of_five, 3);
 		scene_start(&scene, RUN_ARGV("scale", "5", "--yes", "--timeout", timeout.text), false);
 		run_finish(scene.running, &scene.result);
-		cr_assert_eq(scene.result.exit_code, 124, "%d: %s", scene.result.exit_code, scene.result.error_output);
+		cli_assert_exit(&scene.result, 124);
 		if (!cli_was_too_early(&timeout, &scene.result,
 		                       " started: replicas 3 -> 4: consul-3 joins Kubernetes has finished this step"))
 			break;
 		scene_end(&scene);
 	}
-	assert_says_how_to_go_on(&scene.result, "to resume: kubectl consul scale 5 --yes -n consul\n");
+	cli_assert_contains(scene.result.error_output, "to resume: kubectl consul scale 5 --yes -n consul\n");
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
 	scene_end(&scene);
 }
 
 Test(scale, ctrl_c_ends_in_order_and_gives_the_lease_back)
 {
-	struct scene scene = { .changes = { .comes_as = { .peer = 'n', .leaves_on_term = true } } };
+	_cleanup_scene_ struct scene scene = { .changes = { .comes_as = { .peer = 'n', .leaves_on_term = true } } };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5", "--yes", "--force"), true);
-	cr_assert(run_wait_output(scene.running, "waiting: consul-3", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(scene.running, "waiting: consul-3", 1, PATIENCE_LONG_MS));
 	run_type(scene.running, "\x03");
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 130, "%d: %s", scene.result.exit_code, scene.result.output);
-	cr_assert(strstr(scene.result.output, "started: replicas 3 -> 4"), "%s", scene.result.output);
-	cr_assert(strstr(scene.result.output, "kubectl consul scale 5 --yes --force -n consul"), "%s",
-	          scene.result.output);
+	cli_assert_exit(&scene.result, 130);
+	cli_assert_contains(scene.result.output, "started: replicas 3 -> 4");
+	cli_assert_contains(scene.result.output, "kubectl consul scale 5 --yes --force -n consul");
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
-	scene_end(&scene);
 }
 
 Test(scale, what_may_not_be_written_is_named)
 {
-	struct scene scene = { .changes = { .refuse = "*/scale" } };
+	_cleanup_scene_ struct scene scene = { .changes = { .refuse = "*/scale" } };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5", "--yes", "--context", "test"), false);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 1, "%d: %s", scene.result.exit_code, scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "nothing was changed"), "%s", scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "\"patch\" on \"statefulsets/scale\""), "%s",
-	          scene.result.error_output);
-	assert_says_how_to_go_on(&scene.result, "kubectl consul scale 5 --yes -n consul --context test\n");
-	scene_end(&scene);
+	cli_assert_exit(&scene.result, 1);
+	cli_assert_contains(scene.result.error_output, "nothing was changed");
+	cli_assert_contains(scene.result.error_output, "\"patch\" on \"statefulsets/scale\"");
+	cli_assert_contains(scene.result.error_output, "kubectl consul scale 5 --yes -n consul --context test\n");
 }
 
 /* Not only between the steps: a look ends in time, too. */
@@ -477,82 +420,72 @@ Test(scale, a_silent_api_server_is_a_timeout)
 		{ .path = "/apis/apps/v1/*", .answer = { .fault = FAULT_SILENCE } },
 		{ 0 },
 	};
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api = { .routes = silent } });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 3, .api = { .routes = silent } });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("scale", "5", "--yes", "--timeout", "1s"), &result);
-	cr_assert_eq(result.exit_code, 124, "%d: %s", result.exit_code, result.error_output);
-	cr_assert(strstr(result.error_output, "timed out"), "%s", result.error_output);
-	cr_assert(strstr(result.error_output, "hint: to see what is wrong: kubectl consul health -n consul"), "%s",
-	          result.error_output);
-	run_result_release(&result);
-	cluster_stop(cluster);
+	cli_assert_exit(&result, 124);
+	cli_assert_contains(result.error_output, "timed out");
+	cli_assert_contains(result.error_output, "hint: to see what is wrong: kubectl consul health -n consul");
 }
 
 /* ---------------------------------------------------------------------------------------- the lease */
 
 Test(scale, the_holder_of_the_lease_is_named_before_the_question)
 {
-	struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)", .renews = true } };
+	_cleanup_scene_ struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)", .renews = true } };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5"), true);
-	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
-	run_type(scene.running, "n\r");
+	cli_reply(scene.running, "n\r");
 	run_finish(scene.running, &scene.result);
-	cr_assert(strstr(scene.result.output, "\nnote: this cluster is currently being changed by bob@desk (pid 7,"),
-	          "%s", scene.result.output);
+	cli_assert_contains(scene.result.output, "\nnote: this cluster is currently being changed by bob@desk (pid 7,");
 	cr_assert_eq(cluster_changes_writes(&scene.changes), 0);
-	scene_end(&scene);
 }
 
 Test(scale, the_holder_of_the_lease_is_named)
 {
-	struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)", .renews = true } };
+	_cleanup_scene_ struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)", .renews = true } };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5", "--yes"), false);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 4, "%d: %s", scene.result.exit_code, scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "held by bob@desk (pid 7, reap)"), "%s", scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "nothing was changed"), "%s", scene.result.error_output);
+	cli_assert_exit(&scene.result, 4);
+	cli_assert_contains(scene.result.error_output, "held by bob@desk (pid 7, reap)");
+	cli_assert_contains(scene.result.error_output, "nothing was changed");
 	cr_assert_eq(patches(&scene), 0);
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "bob@desk (pid 7, reap)");
-	scene_end(&scene);
 }
 
 Test(scale, an_expired_lease_is_taken_over)
 {
-	struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)" } };
+	_cleanup_scene_ struct scene scene = { .changes = { .holder = "bob@desk (pid 7, reap)" } };
 	const struct apiserver_request *taken;
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5", "--yes"), false);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 0, "%d: %s", scene.result.exit_code, scene.result.error_output);
-	cr_assert(
-	    strstr(scene.result.error_output, " waiting: the cluster is being changed by bob@desk (pid 7, reap)\n"),
-	    "%s", scene.result.error_output);
+	cli_assert_exit(&scene.result, 0);
+	cli_assert_contains(scene.result.error_output,
+	                    " waiting: the cluster is being changed by bob@desk (pid 7, reap)\n");
 	taken = apiserver_find(cluster_api(scene.cluster), "PUT", "*/leases/consul-kubectl-consul", 0);
 	cr_assert(taken && strstr(taken->body, "alice@") && strstr(taken->body, ", scale 5)"), "%s",
 	          taken ? taken->body : "");
-	scene_end(&scene);
 }
 
 /* ------------------------------------------------------------------------------------- the snapshot */
 
 Test(scale, a_snapshot_that_cannot_be_saved_stops_everything)
 {
-	struct scene scene = { 0 };
+	_cleanup_scene_ struct scene scene = { 0 };
 
 	scene_begin(&scene, three_of_five, 3);
 	scene_start(&scene, RUN_ARGV("scale", "5", "--yes", "--snapshot", "/nonexistent/x.snap"), false);
 	run_finish(scene.running, &scene.result);
-	cr_assert_eq(scene.result.exit_code, 1, "%d: %s", scene.result.exit_code, scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "error: cannot save a snapshot: "), "%s",
-	          scene.result.error_output);
-	cr_assert(strstr(scene.result.error_output, "nothing was changed"), "%s", scene.result.error_output);
-	assert_says_how_to_go_on(&scene.result, "--yes --snapshot /nonexistent/x.snap -n consul\n");
+	cli_assert_exit(&scene.result, 1);
+	cli_assert_contains(scene.result.error_output, "error: cannot save a snapshot: ");
+	cli_assert_contains(scene.result.error_output, "nothing was changed");
+	cli_assert_contains(scene.result.error_output, "--yes --snapshot /nonexistent/x.snap -n consul\n");
 	cr_assert_eq(patches(&scene), 0);
-	scene_end(&scene);
 }

@@ -2,11 +2,8 @@
 #include "cli.h"
 #include "kept.h"
 
-#include <criterion/criterion.h>
-
 #include "consul/manifest/cronjob.h"
 #include "util/json.h"
-#include "util/str.h"
 
 #define CRON_JOB  "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot"
 #define CLAIM     "/api/v1/namespaces/consul/persistentvolumeclaims/consul-snapshots"
@@ -51,12 +48,7 @@ TestSuite(schedule, .init = begin, .fini = end);
 
 static void run(const char *const *words, int exit_code, const char *text)
 {
-	struct run_result result;
-
-	cli_run_on(cluster, words, &result);
-	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
-	cli_assert_says(&result, text);
-	run_result_release(&result);
+	cli_expect_on(cluster, words, exit_code, text);
 }
 
 static struct schedule_settings live(void)
@@ -112,7 +104,7 @@ Test(schedule, refuses_what_is_no_remote_and_keys_on_the_command_line)
 	static const char *const wrong[] = {
 		"bucket", "/mnt/a:b", "s3://bucket", "--config=x:", "s3:$(HOME)", "s3:a\nb"
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
 		run(RUN_ARGV(SCHEDULE, "--to", wrong[i]), 1, "invalid rclone remote");
@@ -121,7 +113,6 @@ Test(schedule, refuses_what_is_no_remote_and_keys_on_the_command_line)
 	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--to", ":s3,secret_access_key=hunter2:b"), &result);
 	cli_assert_says(&result, "keys and passwords must be stored in the Secret");
 	cr_expect_null(strstr(result.error_output, "hunter2"));
-	run_result_release(&result);
 	cr_expect_null(kept.objects->child);
 }
 
@@ -154,12 +145,11 @@ Test(schedule, says_when_the_jobs_will_remove_more)
 
 Test(schedule, a_new_schedule_says_that_no_backup_exists)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run(RUN_ARGV(SCHEDULE), 0, "No backup exists yet");
 	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--keep", "9"), &result);
 	cr_expect_null(strstr(result.error_output, "No backup"));
-	run_result_release(&result);
 	json_set(kept.objects, CRON_JOB, NULL);
 	run(RUN_ARGV(SCHEDULE), 0, "kubectl create job consul-snapshot-first --from cronjob/consul-snapshot -n consul");
 }

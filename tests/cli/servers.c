@@ -7,10 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "util/mem.h"
-#include "util/str.h"
 
 struct server_case {
 	const char *name;
@@ -76,7 +73,7 @@ Test(servers, many_that_hang_do_not_keep_others_from_being_asked)
 	struct cluster_server servers[COUNT] = { 0 };
 	const struct cluster_options options = { .servers = servers, .count = COUNT, .leader = COUNT };
 	struct cli_timeout timeout = { "2000ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	for (size_t i = 0; i < HANGING; i++)
 		servers[i].agent = AGENT_HANGS;
@@ -84,14 +81,13 @@ Test(servers, many_that_hang_do_not_keep_others_from_being_asked)
 		cli_run_with(&options, RUN_ARGV("health", "--timeout", timeout.text), &result);
 	while (cli_was_too_early(&timeout, &result, "consul-69 Running alive"));
 	cli_assert_says(&result, "consul-69 Running alive");
-	run_result_release(&result);
 }
 
 Test(servers, one_that_is_broken_does_not_hide_the_others)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct server_case *c = &cases[i];
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_case(c, &result);
 		if (c->verdict)
@@ -104,7 +100,6 @@ Test(servers, one_that_is_broken_does_not_hide_the_others)
 			          result.output);
 		cr_assert(c->verdict || strstr(result.output, " consul-1"), "%s:\n%s", c->name, result.output);
 		cr_assert_lt(result.output_length, 20000, "%s", c->name);
-		run_result_release(&result);
 	}
 }
 
@@ -139,26 +134,24 @@ Test(servers, values_of_megabytes_are_cut)
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
 		struct cluster_options options = { .count = 3, .api = { .routes = routes } };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, commands[i], &result);
 		cli_assert_verdict(&result, "DEGRADED", 3);
 		cr_assert_lt(result.output_length, 100000);
-		run_result_release(&result);
 	}
 }
 
 Test(servers, too_many_servers_are_an_error)
 {
 	struct cluster_options options = { .count = 3, .replicas = 2000000000 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", "60s"), &result);
-	cr_assert_eq(result.exit_code, 1);
+	cli_assert_exit(&result, 1);
 	cr_assert_str_eq(result.error_output, "error: StatefulSet \"consul\" is scaled to 2000000000 servers; the "
 	                                      "maximum is 5000\n");
 	cr_assert_str_empty(result.output);
-	run_result_release(&result);
 }
 
 /* ---------------------------------------------------------------------------------- upgrades that are refused */
@@ -168,7 +161,7 @@ static void run_refused(const struct upgrade_refusal *refusal, const char *subre
 	_cleanup_free_ char *path = xasprintf("/api/v1/namespaces/*/pods/consul-0/%s", subresource);
 	const struct apiserver_route routes[] = { { .path = path, .answer = refusal->answer }, { 0 } };
 	struct cluster_options options = { .count = 3, .leader = 2, .api = { .routes = routes } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--via", via, "--timeout", "60s"), &result);
 	cr_assert_eq(result.exit_code, 3, "%s of %s: %d\n%s", refusal->name, subresource, result.exit_code,
@@ -176,7 +169,6 @@ static void run_refused(const struct upgrade_refusal *refusal, const char *subre
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cr_assert(strstr(result.output, " consul-0"), "%s:\n%s", refusal->name, result.output);
 	cr_assert_lt(result.wall_ms, 60000, "%s: waited until time was up", refusal->name);
-	run_result_release(&result);
 }
 
 Test(servers, refused_execs)
@@ -199,11 +191,10 @@ Test(servers, frames_and_writes_of_one_byte_make_no_difference)
 
 	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
 		struct cluster_options options = { .count = 3, .frame_bytes = 1, .write_bytes = 1 };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, RUN_ARGV("health", "--via", ways[i], "--timeout", "60s"), &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
-		run_result_release(&result);
 	}
 }
 
@@ -212,11 +203,10 @@ Test(servers, a_slow_network_delays_each_answer_and_changes_none)
 	struct cluster_options options = {
 		.count = 3, .frame_bytes = 100, .write_bytes = 33, .api = { .delay_ms = 50 }
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	run_result_release(&result);
 }
 
 /* Without a leader Consul holds the raft question for seconds: nobody waits for it who knows that already. */
@@ -227,13 +217,12 @@ Test(servers, without_a_leader_a_held_raft_request_is_not_waited_for)
 		{ 0 },
 	};
 	struct cluster_options options = { .count = 3, .leader = NO_LEADER, .api = { .routes = held } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--via", "tunnel", "--timeout", "60s"), &result);
 	cli_assert_verdict(&result, "CRITICAL", 2);
 	cr_assert_lt(result.wall_ms, 60000);
-	cr_assert(strstr(result.output, "no leader"), "%s", result.output);
-	run_result_release(&result);
+	cli_assert_contains(result.output, "no leader");
 }
 
 /* Nor when they still name the leader that is gone: what they say of themselves has to do. */
@@ -244,10 +233,9 @@ Test(servers, a_held_raft_request_delays_health_only_briefly)
 		{ 0 },
 	};
 	struct cluster_options options = { .count = 3, .api = { .routes = held } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "--via", "tunnel", "--timeout", "60s"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_lt(result.wall_ms, 60000);
-	run_result_release(&result);
 }

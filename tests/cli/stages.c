@@ -3,14 +3,12 @@
 
 #include <string.h>
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
+#include "scripted.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CORE   "/api/v1/namespaces/consul/"
 #define RECORD CORE "configmaps/consul-record"
 #define IMAGE  "hashicorp/consul:"
 
@@ -21,9 +19,8 @@ static char *kubeconfig;
 /* Starts three healthy servers whose objects were rendered from these values. */
 static void begin(const char *values)
 {
-	static const struct cluster_server servers[] = { { .version = "1.14.11", .leaves_on_term = true },
-		                                         { .version = "1.14.11", .leaves_on_term = true },
-		                                         { .version = "1.14.11", .leaves_on_term = true } };
+	static const struct cluster_server servers[] = { WELL_VERSION("1.14.11"), WELL_VERSION("1.14.11"),
+		                                         WELL_VERSION("1.14.11") };
 	/* The scripted cluster would take a path that ends in "s" for a list. */
 	static const struct apiserver_route routes[] = {
 		{ .path = "*", .make = kept_answer, .context = &kept },
@@ -162,9 +159,7 @@ Test(stages, an_object_that_a_later_stage_writes_is_not_printed_as_unchanged)
 Test(stages, the_command_to_resume_repeats_the_values_of_the_options)
 {
 	static const struct apiserver_route routes[] = {
-		{ .method = "DELETE",
-		  .path = "*/pods/consul-?",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "denied") } },
+		{ .method = "DELETE", .path = "*/pods/consul-?", .answer = FORBIDDEN("denied") },
 		{ 0 },
 	};
 

@@ -1,15 +1,13 @@
 /* Tests `top` with snapshot files. Except for the fixture of Consul 1.8.7, their records are written by hand. */
-#include <criterion/criterion.h>
 
 #include <unistd.h>
 
 #include "cli.h"
+#include "scripted.h"
 #include "support/archive.h"
 #include "util/json.h"
 
 TestSuite(top, .timeout = 300);
-
-#define REAL_SNAPSHOT "tests/unit/consul/fixtures/1.8.7/snapshot.tgz"
 
 /* The header, and one record with an index, as in every real snapshot. */
 #define START "\x81\xa9LastIndex\x05\x10\x80"
@@ -114,10 +112,10 @@ static struct buf full_state(void)
 
 static cJSON *json_of(const char *const *words)
 {
-	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_result_ struct run_result result;
 
 	cli_run(NULL, words, &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_assert_null(strstr(result.output, "SECRET"));
 	return json_parse_or_null(result.output, result.output_length);
 }
@@ -126,10 +124,10 @@ Test(top, shows_the_largest_items_without_values_or_control_characters)
 {
 	_cleanup_buf_ struct buf state = full_state();
 	_cleanup_file_ struct file file = write_archive(&state, 0);
-	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_result_ struct run_result result;
 
 	cli_run(NULL, RUN_ARGV("top", file.path), &result);
-	cr_assert_eq(result.exit_code, 0);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "vault/sys/expire/id/auth/approle/login/* 3,000 ");
 	cli_assert_says(&result, "evil^[[2J\\n\\xff/* ");
 	cli_assert_says(&result, "service instances (top: web) ");
@@ -144,7 +142,7 @@ Test(top, shortens_a_long_prefix_in_the_middle_to_fit_the_terminal)
 {
 	_cleanup_buf_ struct buf state = BUF_TEXT;
 	_cleanup_file_ struct file file = { "" };
-	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_result_ struct run_result result;
 
 	buf_adds(&state, START);
 	add_keys(&state, "first/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/last/",
@@ -160,7 +158,7 @@ Test(top, explains_a_prefix_without_rows)
 {
 	_cleanup_buf_ struct buf state = full_state();
 	_cleanup_file_ struct file file = write_archive(&state, 0);
-	_cleanup_(run_result_release) struct run_result none, even;
+	_cleanup_result_ struct run_result none, even;
 
 	cli_run(NULL, RUN_ARGV("top", file.path, "--prefix", "/vault"), &none);
 	cli_assert_says(&none, "do not start with a slash");
@@ -226,7 +224,7 @@ Test(top, shows_a_small_prefix_that_grew_although_the_total_shrank)
 
 Test(top, reads_a_real_snapshot)
 {
-	_cleanup_json_ cJSON *json = json_of(RUN_ARGV("top", REAL_SNAPSHOT, "-o", "json"));
+	_cleanup_json_ cJSON *json = json_of(RUN_ARGV("top", ARCHIVE, "-o", "json"));
 
 	cr_expect_eq(json_int_at(json, "data.kinds.nodes.count", -1), 3);
 	cr_expect_eq(json_int_at(json, "data.kinds.unknown.bytes", -1), 0);
@@ -235,7 +233,7 @@ Test(top, reads_a_real_snapshot)
 
 static void expect_error(const char *const *words, const char *text)
 {
-	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_result_ struct run_result result;
 
 	cli_run(NULL, words, &result);
 	cr_expect(result.exit_code == 1 && result.output_length == 0, "%d: %s", result.exit_code, result.output);
@@ -249,11 +247,11 @@ Test(top, rejects_damaged_files_and_wrong_options)
 	_cleanup_file_ struct file other = write_bytes("\x81\x01\x02", 3);
 
 	expect_error(RUN_ARGV("top", cut.path), "is damaged");
-	expect_error(RUN_ARGV("top", cut.path, REAL_SNAPSHOT), "is damaged");
+	expect_error(RUN_ARGV("top", cut.path, ARCHIVE), "is damaged");
 	expect_error(RUN_ARGV("top", bare.path), "incomplete record");
 	expect_error(RUN_ARGV("top", other.path), "is not a complete snapshot");
 	expect_error(RUN_ARGV("top", "vault/sys/"), "use --prefix");
 	expect_error(RUN_ARGV("top", "-", "-"), "only one of the two");
-	expect_error(RUN_ARGV("top", REAL_SNAPSHOT, "--fresh"), "cannot be used with a file");
+	expect_error(RUN_ARGV("top", ARCHIVE, "--fresh"), "cannot be used with a file");
 	expect_error(RUN_ARGV("top", "--sample", "1h"), "from 1s to 5m");
 }

@@ -2,22 +2,17 @@
 #include "cli.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/descriptors.h"
 #include "util/mem.h"
-#include "util/str.h"
 
-#define PATIENCE_MS PATIENCE_LONG_MS
-#define TOKEN       "8a3c0f6e-1111-2222-3333-444455556666"
+#define TOKEN "8a3c0f6e-1111-2222-3333-444455556666"
 
-static const struct cluster_server well = { .leaves_on_term = true }, down = { .agent = AGENT_DOWN };
 static const struct apiserver_route page[] = { { .pod = "*", .path = "/ui/", .answer.body = "Consul" }, { 0 } };
 
 static struct sockaddr_in local(uint16_t port)
@@ -45,9 +40,7 @@ static bool load_page(uint16_t port)
 
 static struct running *open_ui(struct cluster *cluster, const char *const *words)
 {
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-
-	return run_start(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .terminal = true });
+	return cli_start(cluster, &(struct run_options){ .argv = words, .terminal = true });
 }
 
 static uint16_t port_of(const struct running *running)
@@ -67,67 +60,61 @@ static void interrupt(struct running *running, struct run_result *ret_result)
 
 Test(ui, another_server_is_used_when_one_goes)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = page });
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 3, .api.routes = page });
 	struct running *running = open_ui(cluster, RUN_ARGV("ui"));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	uint16_t port;
 
-	cr_assert(run_wait_output(running, "Connected to consul-0. Press Ctrl-C to stop.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Connected to consul-0. Press Ctrl-C to stop.", 1, PATIENCE_LONG_MS));
 	port = port_of(running);
 	cr_assert(load_page(port));
 	for (size_t i = 0; i < 3; i++)
 		cluster_set_server(cluster, i, &down);
 	cr_assert_not(load_page(port));
-	cr_assert(run_wait_output(running, "connection refused", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "connection refused", 1, PATIENCE_LONG_MS));
 	cr_assert_not(load_page(port));
 	cluster_set_server(cluster, 1, &well);
-	cr_assert(run_wait_output(running, "Connected to consul-1.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Connected to consul-1.", 1, PATIENCE_LONG_MS));
 	cr_assert(load_page(port));
 	interrupt(running, &result);
 	cr_assert_null(strstr(strstr(result.output, "refused") + 1, "refused"), "told once: %s", result.output);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(ui, a_user_without_the_secret_logs_in_with_another_token)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){
 	    .count = 3, .api.routes = page, .acl_token = TOKEN, .secret = TOKEN, .secret_is_barred = true });
 	struct running *running = open_ui(cluster, RUN_ARGV("ui"));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_LONG_MS));
 	interrupt(running, &result);
-	cr_assert(strstr(result.output, "Log in with your own ACL token"), "%s", result.output);
+	cli_assert_contains(result.output, "Log in with your own ACL token");
 	cr_assert_null(strstr(result.output, TOKEN));
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* It needs our token, not one that is typed into a browser. */
 Test(ui, a_snapshot_without_a_token_is_refused)
 {
 	struct cluster_options options = { .count = 3, .acl_token = TOKEN, .secret = TOKEN, .secret_is_barred = true };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("snapshot", "save", "-"), &result);
 	cli_assert_error(&result, 1, "error: no Consul server of consul in namespace consul responds: Consul denied");
-	run_result_release(&result);
 }
 
 Test(ui, the_warning_of_the_browser_is_foretold)
 {
-	struct cluster *cluster =
+	_cleanup_cluster_ struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .count = 3, .api.routes = page, .https = true });
 	struct running *running = open_ui(cluster, RUN_ARGV("ui"));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
-	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_LONG_MS));
 	interrupt(running, &result);
-	cr_assert(strstr(result.output, "https://127.0.0.1:"), "%s", result.output);
-	cr_assert(strstr(result.output, "The browser will show a warning"), "%s", result.output);
-	run_result_release(&result);
-	cluster_stop(cluster);
+	cli_assert_contains(result.output, "https://127.0.0.1:");
+	cli_assert_contains(result.output, "The browser will show a warning");
 }
 
 Test(ui, a_port_that_is_taken_is_an_error)
@@ -137,7 +124,7 @@ Test(ui, a_port_that_is_taken_is_an_error)
 	socklen_t size = sizeof(address);
 	int fd = descriptor_socket();
 	_cleanup_free_ char *port = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cr_assert_eq(bind(fd, (const struct sockaddr *)&address, size), 0);
 	cr_assert_eq(listen(fd, 1), 0);
@@ -146,6 +133,5 @@ Test(ui, a_port_that_is_taken_is_an_error)
 	cli_run_with(&options, RUN_ARGV("ui", "--port", port), &result);
 	cli_assert_error(&result, 1, "error: cannot listen on 127.0.0.1:");
 	cli_assert_says(&result, "hint: omit --port to let the plugin choose a free port");
-	run_result_release(&result);
 	close(fd);
 }

@@ -2,15 +2,12 @@
 #include "kept.h"
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define POLICY      "/apis/policy/v1/namespaces/consul/poddisruptionbudgets"
 #define POLICY_BETA "/apis/policy/v1beta1/namespaces/consul/poddisruptionbudgets"
-#define CORE        "/api/v1/namespaces/consul/"
 
 /* Who made an object: with the labels that each gives it. */
 #define NAME(instance) "app.kubernetes.io/name=consul,app.kubernetes.io/instance=" instance
@@ -82,8 +79,8 @@ static void uninstall(struct kept *kept, const char *unserved, const char *const
 Test(uninstall, deletes_only_what_deploy_made)
 {
 	for (int all = 0; all <= 1; all++) {
-		struct kept kept = { 0 };
-		struct run_result result;
+		_cleanup_kept_ struct kept kept = { 0 };
+		_cleanup_result_ struct run_result result = { 0 };
 
 		kept_start(&kept);
 		for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
@@ -96,8 +93,6 @@ Test(uninstall, deletes_only_what_deploy_made)
 		for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
 			cr_expect_eq(json_get(kept.objects, rows[i].path) == NULL,
 			             all ? rows[i].goes_with_all : rows[i].goes, "%s, all: %d", rows[i].path, all);
-		run_result_release(&result);
-		kept_end(&kept);
 	}
 }
 
@@ -113,8 +108,8 @@ Test(uninstall, finds_the_budget_in_each_version_of_kubernetes)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
-		struct kept kept = { 0 };
-		struct run_result result;
+		_cleanup_kept_ struct kept kept = { 0 };
+		_cleanup_result_ struct run_result result = { 0 };
 		const char *first;
 
 		kept_start(&kept);
@@ -126,8 +121,6 @@ Test(uninstall, finds_the_budget_in_each_version_of_kubernetes)
 		cr_expect_not_null(first, "%zu: %s", i, result.output);
 		cr_expect_null(first ? strstr(first + 1, "poddisruptionbudget") : NULL, "%s", result.output);
 		cr_expect_null(json_get(kept.objects, versions[i].paths[0]));
-		run_result_release(&result);
-		kept_end(&kept);
 	}
 }
 
@@ -138,8 +131,8 @@ static cJSON *metadata_of(struct kept *kept, const char *path)
 
 Test(uninstall, never_calls_a_claim_kept_that_is_being_deleted)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&kept);
 	add(&kept, rows[0].path, OURS);
@@ -153,8 +146,6 @@ Test(uninstall, never_calls_a_claim_kept_that_is_being_deleted)
 	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--dry-run", "--snapshot", "/tmp/no-such.snap"), &result);
 	cli_assert_says(&result, "persistentvolumeclaim/data-consul-0");
 	cr_expect_not(cli_says(&result, "Kept"), "%s", result.output);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(uninstall, says_what_becomes_of_the_volumes)
@@ -168,8 +159,8 @@ Test(uninstall, says_what_becomes_of_the_volumes)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(policies); i++) {
-		struct kept kept = { 0 };
-		struct run_result result;
+		_cleanup_kept_ struct kept kept = { 0 };
+		_cleanup_result_ struct run_result result = { 0 };
 
 		kept_start(&kept);
 		add(&kept, CORE "persistentvolumeclaims/data-consul-0", SERVERS);
@@ -183,7 +174,5 @@ Test(uninstall, says_what_becomes_of_the_volumes)
 			                     NULL));
 		uninstall(&kept, NULL, RUN_ARGV("uninstall", "--delete-data", "--dry-run"), &result);
 		cli_assert_says(&result, policies[i].says);
-		run_result_release(&result);
-		kept_end(&kept);
 	}
 }

@@ -1,14 +1,9 @@
 /* deploy --values, --show-values, --values-schema: what they print, ask and write. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "util/json.h"
-#include "util/mem.h"
-#include "util/str.h"
 
-#define SET_PATH     "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define SERVICE_PATH "/api/v1/namespaces/consul/services/consul-client"
 
 static void run(struct kept *kept, const char *const *words, const char *input, struct run_result *ret_result)
@@ -22,43 +17,40 @@ static void run(struct kept *kept, const char *const *words, const char *input, 
 
 Test(values, a_wrong_key_is_an_error_before_anything_is_sent)
 {
-	struct kept kept = { 0 };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&kept);
 	run(&kept, RUN_ARGV("deploy", "--values", "-"), "nodeSelektor: {a: b}\n", &result);
 	cli_assert_error(&result, 1,
 	                 "error: --values -: line 1: unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?");
 	cr_expect_eq(apiserver_request_total(kept.server), 0);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(values, the_schema_needs_no_cluster)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_json_ cJSON *schema = NULL;
 
 	cli_run(NULL, RUN_ARGV("deploy", "--values-schema"), &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	schema = cJSON_Parse(result.output);
 	cr_expect_not_null(json_at(schema, "properties.nodeSelector"));
-	run_result_release(&result);
 }
 
 Test(values, what_is_printed_can_be_given_back_and_taken_back)
 {
-	struct kept kept = { 0 };
+	_cleanup_kept_ struct kept kept = { 0 };
 	struct run_result result, shown;
 
 	kept_start(&kept);
 	run(&kept, RUN_ARGV("deploy", "--wait=false", "--values", "-"), "service: {type: NodePort}\n", &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	run_result_release(&result);
 	run(&kept, RUN_ARGV("deploy", "--show-values"), NULL, &shown);
 	cr_expect_str_eq(shown.output, "service:\n  type: NodePort\n");
 	run(&kept, RUN_ARGV("deploy", "--wait=false", "--values", "-"), shown.output, &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "service/consul-client unchanged");
 	run_result_release(&result);
 
@@ -69,12 +61,11 @@ Test(values, what_is_printed_can_be_given_back_and_taken_back)
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, SERVICE_PATH), "spec.type"), "NodePort");
 	run_result_release(&result);
 	run(&kept, RUN_ARGV("deploy", "--wait=false", "--yes", "--values", "-"), "{}", &result);
-	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	cli_assert_exit(&result, 0);
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, SERVICE_PATH), "spec.type"), "ClusterIP");
 	run_result_release(&result);
 	run_result_release(&shown);
 	run(&kept, RUN_ARGV("deploy", "--show-values"), NULL, &shown);
 	cr_expect_str_eq(shown.output, "{}\n");
 	run_result_release(&shown);
-	kept_end(&kept);
 }

@@ -1,12 +1,10 @@
 /* One file for a cluster: its keys that are options, `diff`, and the objects without a cluster. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
 #include <string.h>
 
 #include "consul/model/tls/certificate.h"
 #include "kept.h"
-#include "kube/objects/secret.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/json.h"
@@ -21,20 +19,10 @@ static void run(const char *kubeconfig, const char *const *words, const char *in
 	           ret_result);
 }
 
-static void expect_run(struct kept *kept, const char *const *words, const char *input, int exit_code, const char *says)
-{
-	struct run_result result;
-
-	run(kept->kubeconfig, words, input, &result);
-	cr_expect_eq(result.exit_code, exit_code, "%s: %s%s", input, result.output, result.error_output);
-	cli_assert_says(&result, says);
-	run_result_release(&result);
-}
-
 /* The objects of a new cluster, without those that have random keys. New string. */
 static char *objects_of(const char *const *words, const char *file)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_json_ cJSON *list = NULL;
 	cJSON *item;
 
@@ -42,7 +30,6 @@ static char *objects_of(const char *const *words, const char *file)
 	cr_assert_eq(result.exit_code, 0, "%s: %s", file, result.error_output);
 	cli_assert_says(&result, "there is no kubeconfig, so these are the objects of a new cluster");
 	list = cJSON_Parse(result.output);
-	run_result_release(&result);
 	cJSON_ArrayForEach (item, json_get(list, "items")) {
 		json_set(item, "stringData", NULL);
 		if (json_at(item, "data|ca.crt"))
@@ -105,7 +92,7 @@ Test(values_file, the_example_as_people_save_and_type_it)
 	cr_expect(strstr(expected, "\"CronJob\"") && strstr(expected, "\"20Gi\"") && strstr(expected, "LoadBalancer"));
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *typed = replaced(file, rows[i].old, rows[i].new), *objects = NULL;
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		if (!rows[i].error) {
 			objects = objects_of(RUN_ARGV(PRINT), typed);
@@ -115,7 +102,6 @@ Test(values_file, the_example_as_people_save_and_type_it)
 		run(NULL, RUN_ARGV(PRINT), typed, &result);
 		cr_expect_eq(result.exit_code, 1, "%s", typed);
 		cli_assert_says(&result, rows[i].error);
-		run_result_release(&result);
 	}
 }
 
@@ -152,51 +138,49 @@ Test(values_file, the_printed_file_has_every_key_that_is_an_option)
 	    "replicas: 5\nimage: a/b:1.16.6\ndatacenter: north\ntls: false\nacls: false\nmesh: true\nmetrics: true\n"
 	    "storageSize: 3Gi\nstorageClass: fast\nclusterDomain: corp.example\n"
 	    "licenseSecret: ours\nlabels:\n  a: b\n";
-	struct kept kept = { .lists = true };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { .lists = true };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&kept);
-	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"), file, 0, "created");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"), file, 0,
+	            "created");
 	run(kept.kubeconfig, RUN_ARGV("deploy", "--show-values=all"), NULL, &result);
 	cr_expect_str_eq(result.output, file);
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 Test(values_file, diff_tells_by_its_exit_code_and_changes_nothing)
 {
-	struct kept kept = { .lists = true };
+	_cleanup_kept_ struct kept kept = { .lists = true };
 	const char *const *diff = RUN_ARGV("diff", "--values", "-");
 	size_t patches;
 
 	kept_start(&kept);
-	expect_run(&kept, diff, "replicas: 3", 1, "+++ statefulset.apps/consul after");
-	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false"), "replicas: 3", 0, "created");
+	kept_expect(kept.kubeconfig, diff, "replicas: 3", 1, "+++ statefulset.apps/consul after");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--wait=false"), "replicas: 3", 0, "created");
 	patches = kept_patches(&kept);
-	expect_run(&kept, diff, "replicas: 3", 0, "no object would change");
-	expect_run(&kept, diff, "replicas: 5", 1, "replicas: 3 -> 5");
-	expect_run(&kept, RUN_ARGV("deploy", "--replicas", "5", "--diff"), "", 0,
-	           "one at a time: consul-3 and consul-4");
-	expect_run(&kept, diff, "tls: false", 1, "tls: true -> false");
-	expect_run(&kept, diff, "tls: false", 1, "3. restart the servers to disable TLS (step 3 of 3)");
-	expect_run(&kept, diff, "labels: {a: b}", 1, "labels: added");
-	expect_run(&kept, diff, "replicas: 4", 4, "use an odd number");
-	expect_run(&kept, diff, "replica: 3", 2, "did you mean \"replicas\"?");
-	expect_run(&kept, diff, "datacenter: dc2", 4, "in the values file: --datacenter is \"datacenter\"");
-	expect_run(&kept, diff, "storageSize: 1", 2, "in the values file: --storage-size is \"storageSize\"");
-	expect_run(&kept, RUN_ARGV("diff", "--nonsense"), "", 2, "unknown flag");
+	kept_expect(kept.kubeconfig, diff, "replicas: 3", 0, "no object would change");
+	kept_expect(kept.kubeconfig, diff, "replicas: 5", 1, "replicas: 3 -> 5");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--replicas", "5", "--diff"), "", 0,
+	            "one at a time: consul-3 and consul-4");
+	kept_expect(kept.kubeconfig, diff, "tls: false", 1, "tls: true -> false");
+	kept_expect(kept.kubeconfig, diff, "tls: false", 1, "3. restart the servers to disable TLS (step 3 of 3)");
+	kept_expect(kept.kubeconfig, diff, "labels: {a: b}", 1, "labels: added");
+	kept_expect(kept.kubeconfig, diff, "replicas: 4", 4, "use an odd number");
+	kept_expect(kept.kubeconfig, diff, "replica: 3", 2, "did you mean \"replicas\"?");
+	kept_expect(kept.kubeconfig, diff, "datacenter: dc2", 4, "in the values file: --datacenter is \"datacenter\"");
+	kept_expect(kept.kubeconfig, diff, "storageSize: 1", 2,
+	            "in the values file: --storage-size is \"storageSize\"");
+	kept_expect(kept.kubeconfig, RUN_ARGV("diff", "--nonsense"), "", 2, "unknown flag");
 	cr_expect_eq(kept_patches(&kept), patches);
-	kept_end(&kept);
 }
 
 Test(values_file, only_a_dry_run_on_the_client_needs_no_namespace)
 {
-	struct kept kept = { 0 };
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	kept_start(&kept);
-	expect_run(&kept, RUN_ARGV(PRINT, "-n", "other"), "", 0, "there is no such namespace");
-	expect_run(&kept, RUN_ARGV("deploy", "-o", "json", "-n", "other"), "", 1, "not found");
-	kept_end(&kept);
+	kept_expect(kept.kubeconfig, RUN_ARGV(PRINT, "-n", "other"), "", 0, "there is no such namespace");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "-o", "json", "-n", "other"), "", 1, "not found");
 }
 
 /* ------------------------------------------------------------------------------- what clients trust */
@@ -205,43 +189,31 @@ Test(values_file, only_a_dry_run_on_the_client_needs_no_namespace)
 #define TLS_SECRET "/api/v1/namespaces/consul/secrets/consul-tls"
 #define APPLY      RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight")
 
-/* New string. */
-static char *of_tls_secret(const struct kept *kept, const char *key)
-{
-	struct err err = ERR_INIT;
-	char *text = NULL;
-
-	cr_assert(secret_text(json_get(kept->objects, TLS_SECRET), key, &text, &err) == 0 && text);
-	return text;
-}
-
 Test(values_file, the_authority_is_in_a_config_map_also_for_an_earlier_cluster)
 {
-	struct kept kept = { .lists = true };
+	_cleanup_kept_ struct kept kept = { .lists = true };
 	_cleanup_free_ char *authority = NULL;
 
 	kept_start(&kept);
-	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca created");
-	authority = of_tls_secret(&kept, "ca.crt");
+	kept_expect(kept.kubeconfig, APPLY, "", 0, "configmap/consul-ca created");
+	authority = kept_secret_text(&kept, TLS_SECRET, "ca.crt");
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), authority);
 	cr_expect_eq(cJSON_GetArraySize(json_get(json_get(kept.objects, CA_MAP), "data")), 1);
 	json_set(kept.objects, CA_MAP, NULL);
-	expect_run(&kept, RUN_ARGV("diff", "--values", "-"), "", 1, "no server is restarted");
-	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca created");
+	kept_expect(kept.kubeconfig, RUN_ARGV("diff", "--values", "-"), "", 1, "no server is restarted");
+	kept_expect(kept.kubeconfig, APPLY, "", 0, "configmap/consul-ca created");
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), authority);
-	kept_end(&kept);
 }
 
 Test(values_file, a_config_map_of_the_user_with_that_name_stays)
 {
-	struct kept kept = { .lists = true };
+	_cleanup_kept_ struct kept kept = { .lists = true };
 
 	kept_start(&kept);
 	json_set(kept.objects, CA_MAP,
 	         cJSON_Parse("{\"metadata\":{\"name\":\"consul-ca\"},\"data\":{\"ca.crt\":\"mine\"}}"));
-	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca: it was not created by kubectl consul");
+	kept_expect(kept.kubeconfig, APPLY, "", 0, "configmap/consul-ca: it was not created by kubectl consul");
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), "mine");
-	kept_end(&kept);
 }
 
 Test(values_file, more_names_for_the_certificate)
@@ -251,45 +223,43 @@ Test(values_file, more_names_for_the_certificate)
 	static const char file[] = "certificateNames: [lb.example, 203.0.113.7, \"2001:DB8:0::1\"]";
 	const char *const *diff = RUN_ARGV("diff", "--values", "-");
 	struct certificate certificate = CERTIFICATE_INIT;
-	struct kept kept = { .lists = true };
+	_cleanup_kept_ struct kept kept = { .lists = true };
 	struct err err = ERR_INIT;
 	_cleanup_free_ char *pem = NULL;
 
 	kept_start(&kept);
-	expect_run(&kept, APPLY, file, 0, "created");
-	pem = of_tls_secret(&kept, "tls.crt");
+	kept_expect(kept.kubeconfig, APPLY, file, 0, "created");
+	pem = kept_secret_text(&kept, TLS_SECRET, "tls.crt");
 	cr_assert_eq(certificate_read(pem, &certificate, &err), 0);
 	cr_expect(certificate_has_name(&certificate, "lb.example") && certificate_has_name(&certificate, "localhost"));
 	cr_expect(strv_contains(&certificate.names, "203.0.113.7") && strv_contains(&certificate.names, "2001:db8::1"));
-	expect_run(&kept, diff, file, 0, "no object would change");
-	expect_run(&kept, diff, "certificateNames: [lb.example, b.example]", 1,
-	           "a new certificate, also valid for b.example");
-	expect_run(&kept, diff, "{}", 1, "secret/consul-tls: a new certificate");
+	kept_expect(kept.kubeconfig, diff, file, 0, "no object would change");
+	kept_expect(kept.kubeconfig, diff, "certificateNames: [lb.example, b.example]", 1,
+	            "a new certificate, also valid for b.example");
+	kept_expect(kept.kubeconfig, diff, "{}", 1, "secret/consul-tls: a new certificate");
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
 		_cleanup_free_ char *typed = xasprintf("certificateNames: [%s]", wrong[i]);
 
-		expect_run(&kept, diff, typed, 2, "is neither a lowercase DNS name nor an IP address");
+		kept_expect(kept.kubeconfig, diff, typed, 2, "is neither a lowercase DNS name nor an IP address");
 	}
 	certificate_release(&certificate);
-	kept_end(&kept);
 }
 
 Test(values_file, the_address_of_the_service_is_set_once)
 {
-	struct kept kept = { .lists = true };
+	_cleanup_kept_ struct kept kept = { .lists = true };
 	size_t patches;
 
 	kept_start(&kept);
-	expect_run(&kept, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: None}", 1,
-	           "must be an IP address");
-	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"),
-	           "service: {clusterIP: 10.96.0.53}", 0, "service/consul-client created");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: None}", 1,
+	            "must be an IP address");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"),
+	            "service: {clusterIP: 10.96.0.53}", 0, "service/consul-client created");
 	cr_expect_str_eq(json_string_at(json_get(kept.objects, "/api/v1/namespaces/consul/services/consul-client"),
 	                                "spec.clusterIP"),
 	                 "10.96.0.53");
 	patches = kept_patches(&kept);
-	expect_run(&kept, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: 10.96.0.54}", 4,
-	           "cannot be changed to 10.96.0.54");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: 10.96.0.54}", 4,
+	            "cannot be changed to 10.96.0.54");
 	cr_expect_eq(kept_patches(&kept), patches);
-	kept_end(&kept);
 }

@@ -1,17 +1,12 @@
 /* `restart`, `upgrade`, `rotate` and `status`. Upgrades through versions: versions.c. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_rollout.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-static const struct cluster_server well[] = { { .leaves_on_term = true },
-	                                      { .leaves_on_term = true },
-	                                      { .leaves_on_term = true } };
 
 static const struct apiserver_route routes[] = {
 	{ .path = "/version", .answer = { .body = "{}" } },
@@ -22,13 +17,13 @@ static const struct apiserver_route routes[] = {
 static void expect_restarts(const char *const *words, int exit_code, const char *pods)
 {
 	struct cluster *cluster =
-	    cluster_start(&(struct cluster_options){ .servers = well, .count = 3, .api = { .routes = routes } });
+	    cluster_start(&(struct cluster_options){ .servers = three_well, .count = 3, .api = { .routes = routes } });
 	struct cluster_changes changes = { .cluster = cluster };
 	struct cluster_rollout rollout = { .cluster = cluster };
 	_cleanup_strv_ struct strv deleted = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 	const struct apiserver_request *request;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_changes_begin(&changes);
 	cluster_rollout_begin(&rollout);
@@ -38,7 +33,6 @@ static void expect_restarts(const char *const *words, int exit_code, const char 
 	list = strv_join(&deleted, " ", " ");
 	cr_expect_eq(result.exit_code, exit_code, "%s%s", result.output, result.error_output);
 	cr_expect_str_eq(list, pods);
-	run_result_release(&result);
 	cluster_stop(cluster);
 	cluster_rollout_end(&rollout);
 	cluster_changes_end(&changes);
@@ -63,12 +57,11 @@ Test(verbs, restart_changes_nothing_for_a_wrong_name_or_time)
 
 Test(verbs, status_is_health)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("status", "-o", "jsonpath={.verdict}"), &result);
 	cr_expect_eq(result.exit_code, 0);
 	cr_expect_str_eq(result.output, "HEALTHY");
-	run_result_release(&result);
 }
 
 Test(verbs, upgrade_and_rotate_create_nothing)
@@ -77,38 +70,32 @@ Test(verbs, upgrade_and_rotate_create_nothing)
 		{ "upgrade", "1.14.11" }, { "upgrade", "--rollback" }, { "upgrade" },
 		{ "rotate", "certs" },    { "rotate", "gossip-key" },
 	};
-	struct kept kept = { 0 };
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	kept_start(&kept);
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(kept.kubeconfig, commands[i], &result);
 		cr_expect_eq(result.exit_code, 1, "%s%s", result.output, result.error_output);
-		run_result_release(&result);
 	}
 	cr_expect_gt(apiserver_request_total(kept.server), 0);
 	cr_expect_eq(apiserver_request_total(kept.server), apiserver_count(kept.server, "GET", "*"));
-	kept_end(&kept);
 }
 
 Test(verbs, upgrade_without_a_version_shows_the_way)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("upgrade"), &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
 	cli_assert_says(&result, "version 1.8.7");
 	cli_assert_says(&result, "path Consul 1.8.7 to 1.10.12, then to ");
-	run_result_release(&result);
 }
 
 Test(verbs, options_that_would_do_nothing_are_refused)
 {
-	static const struct {
-		const char *words[5];
-		const char *error;
-	} rows[] = {
+	static const struct cli_rejection rows[] = {
 		{ { "upgrade", "--via-versions" }, "error: --via-versions requires a VERSION" },
 		{ { "upgrade", "1.14", "--rollback" }, "error: VERSION and --rollback cannot be combined" },
 		{ { "upgrade", "1.14", "--via-versions", "--force" },
@@ -121,11 +108,5 @@ Test(verbs, options_that_would_do_nothing_are_refused)
 		  "error: --tls-ca-cert and --tls-ca-key must be used together" },
 	};
 
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct run_result result;
-
-		cli_run(NULL, rows[i].words, &result);
-		cli_assert_error(&result, 1, rows[i].error);
-		run_result_release(&result);
-	}
+	cli_assert_rejected(rows, ARRAY_SIZE(rows));
 }

@@ -11,8 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_rollout.h"
 #include "kept.h"
 #include "util/file.h"
@@ -33,14 +32,13 @@ struct scene {
 static void begin(struct scene *scene, const char *version)
 {
 	_cleanup_free_ char *image = xasprintf(REPOSITORY "%s", version);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&scene->kept);
 	cli_run(scene->kept.kubeconfig, RUN_ARGV("deploy", "--wait=false", "--image", image), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
-	run_result_release(&result);
+	cli_assert_exit(&result, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(scene->servers); i++)
-		scene->servers[i] = (struct cluster_server){ .version = version, .leaves_on_term = true };
+		scene->servers[i] = (struct cluster_server)WELL_VERSION(version);
 	scene->before = json_text(scene->kept.objects);
 	scene->cluster = cluster_start(&(struct cluster_options){
 	    .servers = scene->servers, .count = 3, .deployed = true, .api = { .routes = scene->kept.routes } });
@@ -52,6 +50,8 @@ static void end(struct scene *scene)
 	kept_end(&scene->kept);
 	free(scene->before);
 }
+
+#define _cleanup_scene_ _cleanup_(end)
 
 static void assert_unchanged(const struct scene *scene)
 {
@@ -71,8 +71,8 @@ struct row {
 static void try_row(const struct row *row)
 {
 	const char *words[ARRAY_SIZE(row->words) + 2] = { "deploy" };
-	struct scene scene = { 0 };
-	struct run_result result;
+	_cleanup_scene_ struct scene scene = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	memcpy(words + 1, row->words, sizeof(row->words));
 	begin(&scene, row->version);
@@ -82,22 +82,18 @@ static void try_row(const struct row *row)
 	for (size_t i = 0; i < ARRAY_SIZE(row->says) && row->says[i]; i++)
 		cli_assert_says(&result, row->says[i]);
 	assert_unchanged(&scene);
-	run_result_release(&result);
-	end(&scene);
 }
 
 Test(versions, diff_refuses_what_deploy_would)
 {
-	struct scene scene = { 0 };
-	struct run_result result;
+	_cleanup_scene_ struct scene scene = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	begin(&scene, "1.8.7");
 	cli_run_on(scene.cluster, RUN_ARGV("diff", "--image", "1.14.11"), &result);
 	cr_expect_eq(result.exit_code, 4, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, "error: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step");
 	assert_unchanged(&scene);
-	run_result_release(&result);
-	end(&scene);
 }
 
 Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
@@ -193,25 +189,19 @@ Test(versions, files_with_another_version_are_judged_too)
 	    "{\"kind\":\"StatefulSet\",\"apiVersion\":\"apps/v1\",\"metadata\":{\"name\":\"consul\"},"
 	    "\"spec\":{\"template\":{\"spec\":{\"containers\":[{\"name\":\"consul\",\"image\":"
 	    "\"" REPOSITORY "1.14.11\"}]}}}}";
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	_cleanup_result_ struct run_result result = { 0 };
 
-	run_program(
-	    &(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-"), .kubeconfig = kubeconfig, .input = set },
-	    &result);
+	cli_run_program(cluster, &(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-"), .input = set }, &result);
 	cli_assert_error(&result, 4, "error: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step");
 	cli_assert_says(&result, "next step: use the image " REPOSITORY "1.10.12 in your files");
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "PATCH", "*"), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* ------------------------------------------------------------------------------- one version after the other
  * The StatefulSet is the one that deploy applied, and its pods are replaced when they are deleted.
  */
 
-#define SET_PATH  "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define ALL_STEPS "deploy", "--image", REPOSITORY "1.14.11", "--via-versions"
 #define TO_GO_ON  "to resume: kubectl consul deploy --image " REPOSITORY "1.14.11 --via-versions -n consul"
 #define SERVERS   3
@@ -258,7 +248,6 @@ static void get_set(void *context, const struct apiserver_request *request, stru
 {
 	struct walk *walk = context;
 	_cleanup_json_ cJSON *set = NULL;
-	_cleanup_free_ char *text = NULL;
 
 	revert_if_due(walk);
 	set = cJSON_Duplicate(json_get(walk->scene.kept.objects, request->path), true);
@@ -268,10 +257,7 @@ static void get_set(void *context, const struct apiserver_request *request, stru
 	         json_object("observedGeneration", json_int(1), "replicas", json_int(SERVERS), "readyReplicas",
 	                     json_int(SERVERS), "updatedReplicas", json_int(SERVERS), "updateRevision",
 	                     json_string("consul-1"), NULL));
-	text = json_text(set);
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_adds(&answer->scratch, text);
-	answer->body = buf_text(&answer->scratch);
+	scripted_answer(answer, set);
 }
 
 static void patch_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -293,8 +279,7 @@ static void walk_begin(struct walk *walk, const char *version)
 	begin(&walk->scene, version);
 	walk->rollout.cluster = walk->scene.cluster;
 	walk->archive.max = BUF_TEXT_MAX;
-	cr_assert_eq(file_read("tests/unit/consul/fixtures/1.8.7/snapshot.tgz", &walk->archive, &err), 0, "%s",
-	             err.message);
+	cr_assert_eq(file_read(ARCHIVE, &walk->archive, &err), 0, "%s", err.message);
 	walk->routes[0] = (struct apiserver_route){ .path = "*", .make = lose, .context = walk };
 	walk->routes[1] =
 	    (struct apiserver_route){ .method = "GET", .path = SET_PATH, .make = get_set, .context = walk };
@@ -326,18 +311,18 @@ static void walk_end(struct walk *walk)
 	nftw(walk->directory, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
+#define _cleanup_walk_ _cleanup_(walk_end)
+
 /* The program in a directory of its own, where it saves snapshots. */
 static struct running *walk_start(const struct walk *walk)
 {
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(walk->scene.cluster);
-
-	return run_start(&(struct run_options){
-	    .program = "/bin/sh",
-	    .argv = RUN_ARGV("-c", "cd \"$1\" && shift && exec \"$0\" \"$@\"", getenv("KUBECTL_CONSUL"),
-	                     walk->directory, ALL_STEPS),
-	    .kubeconfig = kubeconfig,
-	    .timeout_ms = 4 * RUN_TIMEOUT_MS,
-	});
+	return cli_start(walk->scene.cluster,
+	                 &(struct run_options){
+	                     .program = "/bin/sh",
+	                     .argv = RUN_ARGV("-c", "cd \"$1\" && shift && exec \"$0\" \"$@\"",
+	                                      getenv("KUBECTL_CONSUL"), walk->directory, ALL_STEPS),
+	                     .timeout_ms = 4 * RUN_TIMEOUT_MS,
+	                 });
 }
 
 static size_t count_snapshots(const struct walk *walk, const char *version)
@@ -376,12 +361,12 @@ static void expect_versions(const struct walk *walk, const char *expected)
 
 Test(versions, all_steps_are_taken_after_a_snapshot)
 {
-	struct walk walk = { 0 };
-	struct run_result result;
+	_cleanup_walk_ struct walk walk = { 0 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	walk_begin(&walk, "1.8.7");
 	run_finish(walk_start(&walk), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "upgrade: Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11");
 	cli_assert_says(&result, "upgrade: Consul 1.10.12 to 1.12.9, then to 1.14.11");
 	cli_assert_says(&result, "upgrade: Consul 1.12.9 to 1.14.11");
@@ -389,14 +374,12 @@ Test(versions, all_steps_are_taken_after_a_snapshot)
 	cr_expect_eq(walk.rollout.deleted, 3 * SERVERS);
 	cr_expect_eq(count_snapshots(&walk, "1.8.7"), 1);
 	cr_expect(was_saved_first(&walk));
-	run_result_release(&result);
-	walk_end(&walk);
 }
 
 static void expect_stop_at_revert(size_t deleted)
 {
-	struct walk walk = { .reverted_after = deleted };
-	struct run_result result;
+	_cleanup_walk_ struct walk walk = { .reverted_after = deleted };
+	_cleanup_result_ struct run_result result = { 0 };
 	const cJSON *containers;
 
 	walk_begin(&walk, "1.8.7");
@@ -408,8 +391,6 @@ static void expect_stop_at_revert(size_t deleted)
 	cr_expect_eq(walk.rollout.deleted, deleted);
 	containers = json_at(json_get(walk.scene.kept.objects, SET_PATH), "spec.template.spec.containers");
 	cr_expect_str_eq(json_string_at(containers->child, "image"), REPOSITORY "1.8.7");
-	run_result_release(&result);
-	walk_end(&walk);
 }
 
 Test(versions, an_upgrade_stops_when_flux_reverts_it_after_the_first_server)
@@ -424,35 +405,33 @@ Test(versions, an_upgrade_stops_when_flux_reverts_it_after_the_last_server_of_a_
 
 Test(versions, an_interrupted_upgrade_goes_on_with_the_same_command)
 {
-	struct walk walk = { 0 };
+	_cleanup_walk_ struct walk walk = { 0 };
 	struct running *running;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	walk_begin(&walk, "1.8.7");
 	running = walk_start(&walk);
 	cr_assert(run_wait_output(running, "upgrade: Consul 1.10.12 to 1.12.9", 1, 4 * RUN_TIMEOUT_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	cr_assert_eq(result.exit_code, 130, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 130);
 	cli_assert_says(&result, TO_GO_ON);
 	cr_expect_not(cli_says(&result, "to roll back"), "%s", result.error_output);
 	run_result_release(&result);
 
 	run_finish(walk_start(&walk), &result);
-	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 0);
 	expect_versions(&walk, "1.10.12 1.12.9 1.14.11");
 	/* No server is replaced twice for the same version. */
 	cr_expect_eq(walk.rollout.deleted, 3 * SERVERS, "%zu", walk.rollout.deleted);
-	run_result_release(&result);
-	walk_end(&walk);
 }
 
 Test(versions, the_command_to_go_on_has_the_file_and_the_options_beside_it)
 {
-	struct walk walk = { 0 };
+	_cleanup_walk_ struct walk walk = { 0 };
 	_cleanup_free_ char *kubeconfig = NULL, *snapshot = NULL;
 	struct running *running;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	walk_begin(&walk, "1.8.7");
 	kubeconfig = cluster_kubeconfig(walk.scene.cluster);
@@ -467,23 +446,19 @@ Test(versions, the_command_to_go_on_has_the_file_and_the_options_beside_it)
 	run_finish(running, &result);
 	cli_assert_says(&result,
 	                "to resume: kubectl consul deploy --values '-' --image 1.14.11 --via-versions -n consul");
-	run_result_release(&result);
-	walk_end(&walk);
 }
 
 Test(versions, a_lost_api_server_prints_the_command_to_continue)
 {
-	struct walk walk = { .lost_after = SERVERS + 1 };
-	struct run_result result;
+	_cleanup_walk_ struct walk walk = { .lost_after = SERVERS + 1 };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	walk_begin(&walk, "1.8.7");
 	run_finish(walk_start(&walk), &result);
-	cr_assert_eq(result.exit_code, 1, "%d: %s%s", result.exit_code, result.output, result.error_output);
+	cli_assert_exit(&result, 1);
 	cli_assert_says(&result, TO_GO_ON);
 	cr_expect_not(cli_says(&result, "to roll back"), "%s", result.error_output);
 	cr_expect_eq(walk.rollout.deleted, SERVERS + 1);
-	run_result_release(&result);
-	walk_end(&walk);
 }
 
 /* ------------------------------------------------------------------------------------------------ ACLs */

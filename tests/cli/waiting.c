@@ -2,18 +2,14 @@
 #include "cli.h"
 
 #include <signal.h>
-#include <string.h>
-
-#include <criterion/criterion.h>
 
 #include "kept.h"
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_secrets.h"
 #include "util/json.h"
-#include "util/mem.h"
 #include "util/str.h"
 
-#define ARCHIVE "tests/unit/consul/fixtures/1.8.7/snapshot.tgz"
 #define AGENT   "11111111-1111-4111-8111-111111111111"
 #define PROBE   "22222222-2222-4222-8222-222222222222"
 #define MANAGER "33333333-3333-4333-8333-333333333333"
@@ -89,7 +85,7 @@ static void restore_and_lose_lease(const char *path, size_t acl_writes)
 		{ .pod = "*", .method = "GET", .path = "/v1/catalog/nodes", .answer = { .body = "[]" } },
 		{ 0 },
 	};
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	struct apiserver *api;
 
 	secured_start(&secured);
@@ -102,7 +98,6 @@ static void restore_and_lose_lease(const char *path, size_t acl_writes)
 	cr_expect_eq(result.exit_code, 1, "exit code %d", result.exit_code);
 	cr_expect(cli_says(&result, "was taken over by " OTHER), "%s", result.error_output);
 	cr_expect(cli_says(&result, "to finish the restore: kubectl consul snapshot restore"));
-	run_result_release(&result);
 	secured_stop(&secured);
 }
 
@@ -125,13 +120,12 @@ static const struct apiserver_route pods_are_no_json_once[] = {
 
 static void expect_waited_out(const char *const *words, const char *end)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .api.routes = pods_are_no_json_once }, words, &result);
 	cr_expect_eq(result.exit_code, 0, "exit code %d: %s", result.exit_code, result.error_output);
 	cli_assert_says(&result, "the response is not JSON");
 	cli_assert_says(&result, end);
-	run_result_release(&result);
 }
 
 Test(waiting, scale_waits_out_an_unreadable_answer)
@@ -146,20 +140,16 @@ Test(waiting, health_wait_waits_out_an_unreadable_answer)
 
 Test(waiting, health_watch_goes_on_after_an_unreadable_answer)
 {
-	struct cluster *cluster =
+	_cleanup_cluster_ struct cluster *cluster =
 	    cluster_start(&(struct cluster_options){ .count = 3, .api.routes = pods_are_no_json_once });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running =
-	    run_start(&(struct run_options){ .argv = RUN_ARGV("health", "--watch"), .kubeconfig = kubeconfig });
-	struct run_result result;
+	struct running *running = cli_start(cluster, &(struct run_options){ .argv = RUN_ARGV("health", "--watch") });
+	_cleanup_result_ struct run_result result = { 0 };
 
 	if (run_wait_output(running, "HEALTHY", 1, PATIENCE_LONG_MS))
 		run_signal(running, SIGINT);
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 130, "exit code %d: %s", result.exit_code, result.error_output);
 	cli_assert_says(&result, "the response is not JSON");
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 /* Once the StatefulSet exists, the first list of pods is unreadable, and the second ends the wait. */
@@ -181,15 +171,13 @@ static void answer_pods_badly(void *context, const struct apiserver_request *req
 
 Test(waiting, the_wait_of_deploy_goes_on_after_an_unreadable_answer)
 {
-	struct kept kept = { .answer = answer_pods_badly };
-	struct run_result result;
+	_cleanup_kept_ struct kept kept = { .answer = answer_pods_badly };
+	_cleanup_result_ struct run_result result = { 0 };
 
 	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy"), &result);
 	cli_assert_says(&result, "the response is not JSON");
 	cli_assert_says(&result, "this is the second list of pods");
-	run_result_release(&result);
-	kept_end(&kept);
 }
 
 /* ------------------------------------------------------------------------------------ the Lease of deploy */
@@ -212,18 +200,17 @@ static void know_no_token(void *context, const struct apiserver_request *request
 
 Test(waiting, deploy_writes_no_acl_after_the_lease_is_lost)
 {
-	static const struct cluster_server servers[] = { { .version = "1.14.11", .leaves_on_term = true },
-		                                         { .version = "1.14.11", .leaves_on_term = true },
-		                                         { .version = "1.14.11", .leaves_on_term = true } };
-	struct kept kept = { .answer = answer_pods_badly };
+	static const struct cluster_server servers[] = { WELL_VERSION("1.14.11"), WELL_VERSION("1.14.11"),
+		                                         WELL_VERSION("1.14.11") };
+	_cleanup_kept_ struct kept kept = { .answer = answer_pods_badly };
 	const struct apiserver_route routes[] = {
 		{ .pod = "*", .method = "GET", .path = "/v1/acl/token/self", .make = know_no_token, .context = &kept },
 		{ .pod = "*", .method = "PUT", .path = "/v1/acl/*", .answer = { .status = 400, .body = "too late" } },
 		{ .path = "*", .make = kept_answer, .context = &kept },
 		{ 0 },
 	};
-	struct cluster *cluster;
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = NULL;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	/* Makes the objects; its wait fails. */
 	kept_start(&kept);
@@ -239,7 +226,4 @@ Test(waiting, deploy_writes_no_acl_after_the_lease_is_lost)
 	cr_expect_eq(result.exit_code, 1);
 	cli_assert_says(
 	    &result, "requests without a token are denied: lease \"consul-kubectl-consul\" was taken over by " OTHER);
-	run_result_release(&result);
-	cluster_stop(cluster);
-	kept_end(&kept);
 }

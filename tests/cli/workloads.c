@@ -1,8 +1,6 @@
 /* Clusters whose servers are not all in one StatefulSet: how they are judged, and what is done with them. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
 #include "util/mem.h"
 
 /* ------------------------------------------------------------------------- one StatefulSet for each zone */
@@ -11,29 +9,27 @@ static const struct cluster_options zones = { .set = "registry", .count = 3, .on
 
 Test(workloads, voters_of_all_zones_count)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&zones, RUN_ARGV("health", "--name", "registry-a", "-o", "wide"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "3/3 voters");
 	cli_assert_says(&result, "registry-a (registry-a-0), registry-b (registry-b-0) and registry-c (registry-c-0)");
-	run_result_release(&result);
 }
 
 Test(workloads, zones_are_in_the_report)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&zones, RUN_ARGV("health", "--name", "registry-b", "-o", "json"), &result);
 	cli_assert_valid(&result, "json", "src/consul/health/health.schema.json");
 	cr_expect(strstr(result.output, "\"workload\": \"registry-a\""), "%s", result.output);
-	run_result_release(&result);
 }
 
 Test(workloads, scale_looks_after_the_whole_cluster)
 {
 	struct cluster_options options = zones;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.min_quorum = 2;
 	cli_run_with(&options, RUN_ARGV("scale", "1", "--name", "registry-a", "--force", "--dry-run"), &result);
@@ -43,7 +39,6 @@ Test(workloads, scale_looks_after_the_whole_cluster)
 	cli_run_with(&options, RUN_ARGV("scale", "3", "--name", "registry-a", "--dry-run"), &result);
 	cr_expect_eq(result.exit_code, 0);
 	cli_assert_says(&result, "4 -> 5");
-	run_result_release(&result);
 }
 
 Test(workloads, zones_scaled_to_0_are_scaled_up_again)
@@ -60,7 +55,7 @@ Test(workloads, zones_scaled_to_0_are_scaled_up_again)
 		                                         { .scaled_away = true },
 		                                         { .scaled_away = true } };
 	struct cluster_options options = zones;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.servers = servers;
 	options.leader = NO_LEADER;
@@ -74,7 +69,6 @@ Test(workloads, zones_scaled_to_0_are_scaled_up_again)
 	cr_expect_eq(result.exit_code, 4);
 	cli_assert_says(&result, "kubectl scale statefulset/registry-b --replicas=1 -n consul && kubectl scale "
 	                         "statefulset/registry-c --replicas=1 -n consul");
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------- Deployments and DaemonSets */
@@ -85,7 +79,7 @@ static const struct cluster_options deployment = {
 
 Test(workloads, a_deployment_is_judged)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&deployment, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
@@ -96,33 +90,30 @@ Test(workloads, a_deployment_is_judged)
 	run_result_release(&result);
 	cli_run_with(&deployment, RUN_ARGV("health", "--name", "registry", "-o", "name"), &result);
 	cr_expect_str_eq(result.output, "deployment.apps/registry\n");
-	run_result_release(&result);
 }
 
 Test(workloads, a_daemonset_is_judged)
 {
 	struct cluster_options options = deployment;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.workload = "DaemonSet";
 	cli_run_with(&options, RUN_ARGV("health", "-o", "json"), &result);
 	cr_expect_eq(result.exit_code, 0);
 	cli_assert_valid(&result, "json", "src/consul/health/health.schema.json");
 	cr_expect(strstr(result.output, "\"kind\": \"DaemonSet\""), "%s", result.output);
-	run_result_release(&result);
 }
 
 Test(workloads, pods_that_a_deployment_lacks_are_counted)
 {
 	struct cluster_options options = deployment;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.replicas = 4;
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
 	cli_assert_says(&result, "Deployment registry has 3 of 4 pods");
 	cli_assert_says(&result, "kubectl describe deployment registry -n consul");
-	run_result_release(&result);
 }
 
 /* What replaced it has another name: only force-leave makes the others forget it. */
@@ -132,14 +123,13 @@ Test(workloads, a_server_that_was_replaced_is_forgotten_by_force_leave)
 		{ 0 }, { 0 }, { 0 }, { .name = "registry-gone", .no_pod = true, .member = 'f', .peer = '-' }
 	};
 	struct cluster_options options = deployment;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.servers = servers;
 	options.count = 4;
 	options.replicas = 3;
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_says(&result, "-c consul -- consul force-leave registry-gone");
-	run_result_release(&result);
 }
 
 Test(workloads, what_changes_a_cluster_says_what_to_do_instead)
@@ -148,30 +138,28 @@ Test(workloads, what_changes_a_cluster_says_what_to_do_instead)
 		                                RUN_ARGV("recover") };
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&deployment, commands[i], &result);
 		cli_assert_error(&result, 1, "error: Deployment \"registry\" runs the Consul servers in namespace");
 		cli_assert_says(&result, "kubectl consul explain no-statefulset");
 		cr_expect_not(cli_says(&result, "consul deploy"));
-		run_result_release(&result);
 	}
 }
 
 Test(workloads, a_wrong_name_lists_the_existing_ones)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&deployment, RUN_ARGV("health", "--name", "consul"), &result);
 	cli_assert_error(&result, 1, "error: no workload named \"consul\" runs Consul servers in namespace \"consul\"");
 	cli_assert_says(&result, "Deployment registry");
 	cr_expect_not(cli_says(&result, "consul deploy"));
-	run_result_release(&result);
 }
 
 Test(workloads, zones_are_found_without_a_name)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&zones, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
@@ -179,13 +167,12 @@ Test(workloads, zones_are_found_without_a_name)
 	run_result_release(&result);
 	cli_run_with(&zones, RUN_ARGV("scale", "3"), &result);
 	cli_assert_error(&result, 1, "error: several StatefulSets in namespace \"consul\" run Consul servers");
-	run_result_release(&result);
 }
 
 Test(workloads, deployments_of_one_cluster_are_judged_together)
 {
 	struct cluster_options options = deployment;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	options.one_set_each = true;
 	cli_run_with(&options, RUN_ARGV("health", "--name", "registry-b", "-o", "wide"), &result);
@@ -196,5 +183,4 @@ Test(workloads, deployments_of_one_cluster_are_judged_together)
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, "error: no workload named \"consul\" runs Consul servers in namespace \"consul\"");
 	cli_assert_says(&result, "Deployment registry-a, Deployment registry-b and Deployment registry-c");
-	run_result_release(&result);
 }
