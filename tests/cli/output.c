@@ -2,19 +2,13 @@
 #include "cli.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define PATIENCE_MS   PATIENCE_LONG_MS
 #define HEALTH_SCHEMA "src/consul/health/health.schema.json"
-
-static const struct cluster_server well = { .leaves_on_term = true };
-static const struct cluster_server down = { .agent = AGENT_DOWN };
 
 /* Clusters whose reports have everything, or little, in them. */
 struct state {
@@ -28,14 +22,14 @@ struct state {
 
 static const struct state states[] = {
 	{ .name = "well",
-	  .servers = { { .leaves_on_term = true }, { .leaves_on_term = true }, { .leaves_on_term = true } },
+	  .servers = { WELL, WELL, WELL },
 	  .count = 3,
 	  .nagios = 0,
 	  .line = "CONSUL OK - consul/consul: 3/3 voters · leader consul-0 · tolerates 1 failure | replicas=3;;;0 "
 	          "answered=3;3:;;0 lag=0;;;0 voters=3;;;0 live_voters=3;3:;2:;0;3 tolerance=1;;;0 leader=1;;1:;0;1 "
 	          "findings=0;;;0\n" },
 	{ .name = "one is down",
-	  .servers = { { .leaves_on_term = true }, { .agent = AGENT_DOWN }, { .leaves_on_term = true } },
+	  .servers = { WELL, { .agent = AGENT_DOWN }, WELL },
 	  .count = 3,
 	  .nagios = 1,
 	  .line = "CONSUL WARNING - consul/consul: 2/3 voters · leader consul-0 · tolerates no failure; CON201 " },
@@ -51,7 +45,7 @@ static const struct state states[] = {
 	  .nagios = 2,
 	  .line = "CONSUL CRITICAL - consul/consul: none of 3 servers responds" },
 	{ .name = "views and versions differ, a member has left, one lags",
-	  .servers = { { .leaves_on_term = true },
+	  .servers = { WELL,
 	               { .version = "1.9.1", .sees = "afal", .lag = 700 },
 	               { .not_ready = true, .peers = "VV--", .unencrypted = true },
 	               { .no_pod = true, .member = 'l', .peer = '-' } },
@@ -78,34 +72,37 @@ static void run_state(const struct state *state, const char *const *words, struc
 Test(output, json_keeps_to_its_schema_in_every_state_by_both_ways)
 {
 	static const char *const ways[] = { "tunnel", "exec" };
+	_cleanup_buf_ struct buf reports = BUF_TEXT;
 
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++)
 		for (size_t way = 0; way < ARRAY_SIZE(ways); way++) {
-			struct run_result result;
+			_cleanup_result_ struct run_result result = { 0 };
 
 			run_state(&states[i], RUN_ARGV("health", "-o", "json", "--via", ways[way]), &result);
-			cli_assert_valid(&result, "json", HEALTH_SCHEMA);
-			cli_assert_valid(&result, "json-and-more", CLI_RELEASED "health.schema.json");
-			run_result_release(&result);
+			cr_assert(str_starts_with(result.output, "{"), "%s: %s", states[i].name, result.error_output);
+			buf_adds(&reports, result.output);
 		}
+	cli_validate(buf_text(&reports), "json", RUN_ARGV(HEALTH_SCHEMA, CLI_RELEASED "health.schema.json"));
 }
 
 Test(output, openmetrics_are_metrics_in_every_state)
 {
+	_cleanup_buf_ struct buf reports = BUF_TEXT;
+
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_state(&states[i], RUN_ARGV("health", "-o", "openmetrics"), &result);
-		cli_assert_valid(&result, "openmetrics", NULL);
 		cr_assert(str_ends_with(result.output, "\n# EOF\n"), "%s", result.output);
-		run_result_release(&result);
+		buf_adds(&reports, result.output);
 	}
+	cli_validate(buf_text(&reports), "openmetrics", RUN_ARGV(NULL));
 }
 
 Test(output, nagios_has_its_own_exit_codes_and_one_line)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		run_state(&states[i], RUN_ARGV("health", "-o", "nagios"), &result);
 		cr_assert_str_empty(result.error_output);
@@ -114,23 +111,22 @@ Test(output, nagios_has_its_own_exit_codes_and_one_line)
 		cr_assert(strncmp(result.output, "CONSUL WARNING", 14) != 0 || result.exit_code == 1);
 		cr_assert(i + 1 == ARRAY_SIZE(states) || result.exit_code == states[i].nagios, "%s: %d", states[i].name,
 		          result.exit_code);
-		run_result_release(&result);
 	}
 }
 
 Test(output, nagios_tells_what_went_wrong_on_standard_output)
 {
 	struct cli_timeout timeout = { "2000ms" };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run(NULL, RUN_ARGV("health", "-o", "nagios", "--context", "gone"), &result);
-	cr_assert_eq(result.exit_code, 3);
+	cli_assert_exit(&result, 3);
 	cr_assert(str_starts_with(result.output, "CONSUL UNKNOWN - "), "%s", result.output);
 	cr_assert_not(strchr(result.output, '|'), "%s", result.output);
 	run_result_release(&result);
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health", "-o", "nagios", "--name", "gone"),
 	             &result);
-	cr_assert_eq(result.exit_code, 3);
+	cli_assert_exit(&result, 3);
 	cr_assert(str_starts_with(result.output, "CONSUL UNKNOWN - no Consul servers in namespace"), "%s",
 	          result.output);
 	run_result_release(&result);
@@ -139,9 +135,8 @@ Test(output, nagios_tells_what_went_wrong_on_standard_output)
 		    &(struct cluster_options){ .count = 3, .servers = (struct cluster_server[]){ well, down, well } },
 		    RUN_ARGV("health", "-o", "nagios", "--wait", "--timeout", timeout.text), &result);
 	while (cli_was_too_early(&timeout, &result, "timed out waiting"));
-	cr_assert_eq(result.exit_code, 3);
+	cli_assert_exit(&result, 3);
 	cr_assert(str_starts_with(result.output, "CONSUL UNKNOWN - timed out waiting"), "%s", result.output);
-	run_result_release(&result);
 }
 
 struct output_case {
@@ -163,16 +158,15 @@ Test(output, names_and_templates)
 		{ { "health", "-o", "jsonpath={.servers[?(@.raft.leader==true)].name}{.nope}" }, "consul-0" },
 		{ { "health", "-o", "jsonpath={.verdict}", "--wait" }, "HEALTHY" },
 	};
-	struct cluster_options options = { .servers = (struct cluster_server[]){ well, well, well }, .count = 3 };
+	struct cluster_options options = { .servers = three_well, .count = 3 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_with(&options, cases[i].words, &result);
 		cr_assert_eq(result.exit_code, 0, "%s: %s", cases[i].words[2], result.error_output);
 		cr_assert_str_empty(result.error_output);
 		cr_assert_str_eq(result.output, cases[i].output);
-		run_result_release(&result);
 	}
 }
 
@@ -193,20 +187,19 @@ Test(output, nagios_does_not_know_where_the_command_line_is_wrong)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		_cleanup_free_ char *line = xasprintf("CONSUL UNKNOWN - %s", cases[i].output);
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run(NULL, cases[i].words, &result);
 		cr_expect_eq(result.exit_code, 3, "%s: %d", cases[i].output, result.exit_code);
 		cr_expect(str_starts_with(result.output, line), "%s: %s", line, result.output);
 		cr_expect_str_empty(result.error_output);
-		run_result_release(&result);
 	}
 }
 
 /* No server is asked for any of these. */
 Test(output, options_that_cannot_be)
 {
-	static const struct output_case cases[] = {
+	static const struct cli_rejection cases[] = {
 		{ { "health", "-o", "xml" },
 		  "error: unable to match a printer suitable for the output format \"xml\", allowed formats are: "
 		  "json,jsonpath,nagios,name,openmetrics,table,wide,yaml\n" },
@@ -220,19 +213,13 @@ Test(output, options_that_cannot_be)
 		{ { "health", "--bogus", "--", "-o", "nagios" }, "Error: unknown flag: --bogus\n" },
 	};
 
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct run_result result;
-
-		cli_run(NULL, cases[i].words, &result);
-		cli_assert_error(&result, 1, cases[i].output);
-		run_result_release(&result);
-	}
+	cli_assert_rejected(cases, ARRAY_SIZE(cases));
 }
 
 Test(output, a_template_that_does_not_fit_is_an_error)
 {
 	struct cluster_options options = { .count = 3 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&options, RUN_ARGV("health", "-o", "jsonpath={.servers[9].name}"), &result);
 	cli_assert_error(
@@ -244,24 +231,20 @@ Test(output, a_template_that_does_not_fit_is_an_error)
 	             &result);
 	cli_assert_error(&result, 1,
 	                 "error: error executing jsonpath \"{.nope}\": Error executing template: nope is not found\n");
-	run_result_release(&result);
 }
 
 Test(output, watched_objects_are_the_same_objects)
 {
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running = run_start(
-	    &(struct run_options){ .argv = RUN_ARGV("health", "-w", "-o", "json"), .kubeconfig = kubeconfig });
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	struct running *running =
+	    cli_start(cluster, &(struct run_options){ .argv = RUN_ARGV("health", "-w", "-o", "json") });
+	_cleanup_result_ struct run_result result = { 0 };
 
-	cr_assert(run_wait_output(running, "\"HEALTHY\"", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "\"HEALTHY\"", 1, PATIENCE_LONG_MS));
 	cluster_set_server(cluster, 1, &down);
-	cr_assert(run_wait_output(running, "\"DEGRADED\"", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "\"DEGRADED\"", 1, PATIENCE_LONG_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
-	cr_assert_eq(result.exit_code, 130);
+	cli_assert_exit(&result, 130);
 	cli_assert_valid(&result, "json", HEALTH_SCHEMA);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }

@@ -4,16 +4,11 @@
  */
 #include "cli.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
 #include "support/proxy.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* Nobody but the proxy knows where that is. */
 #define SERVER "https://apiserver.test:6443"
@@ -71,33 +66,31 @@ static void run(const char *server, const char *url, const char *const *words, c
 	cr_assert_null(strstr(ret_result->error_output, "\033"), "%s", ret_result->error_output);
 }
 
-static void expect_healthy(const char *server, const char *url, const char *first, const char *second, bool proxied)
+static void expect_healthy_via(const char *way, const char *server, const char *url, const char *first,
+                               const char *second, bool proxied)
 {
-	static const char *const ways[] = { "tunnel", "exec" };
+	const unsigned before = proxy_tunnels(proxy);
+	_cleanup_result_ struct run_result result = { 0 };
 
-	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
-		const unsigned before = proxy_tunnels(proxy);
-		struct run_result result;
-
-		run(server, url, RUN_ARGV("health", "--timeout", "150s", "--via", ways[i]), first, second, &result);
-		cli_assert_verdict(&result, "HEALTHY", 0);
-		/* One connection for REST at least, and one for each server. */
-		if (proxied)
-			cr_expect_geq(proxy_tunnels(proxy), before + 4, "only %u", proxy_tunnels(proxy) - before);
-		else
-			cr_expect_eq(proxy_connections(proxy), before);
-		run_result_release(&result);
-	}
+	run(server, url, RUN_ARGV("health", "--timeout", "150s", "--via", way), first, second, &result);
+	cli_assert_verdict(&result, "HEALTHY", 0);
+	/* One connection for REST at least, and one for each server. */
+	if (proxied)
+		cr_expect_geq(proxy_tunnels(proxy), before + 4, "only %u", proxy_tunnels(proxy) - before);
+	else
+		cr_expect_eq(proxy_connections(proxy), before);
 }
+
+/* A tunnel and an exec are both WebSockets, so each kind of proxy is tested with exec only once. */
+#define expect_healthy(...) expect_healthy_via("tunnel", __VA_ARGS__)
 
 static void expect_error(const char *url, const char *first, const char *text, const char *says)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run(SERVER, url, RUN_ARGV("health", "--timeout", "60s"), first, NULL, &result);
 	cli_assert_error(&result, 1, text);
 	cli_assert_says(&result, says);
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------------ what goes through */
@@ -111,7 +104,7 @@ Test(proxies, https_proxy_takes_rest_and_websockets)
 	variable = xasprintf("HTTPS_PROXY=%s", url);
 	lower = xasprintf("https_proxy=%s", url);
 	expect_healthy(SERVER, NULL, variable, NULL, true);
-	expect_healthy(SERVER, NULL, lower, "HTTPS_PROXY=", true);
+	expect_healthy_via("exec", SERVER, NULL, lower, "HTTPS_PROXY=", true);
 	target = proxy_target(proxy);
 	cr_expect_str_eq(target, "apiserver.test:6443");
 	heads = proxy_heads(proxy);
@@ -142,7 +135,7 @@ Test(proxies, socks5_and_the_proxy_looks_up_the_name)
 	cr_expect_str_eq(target, "apiserver.test:6443");
 	start((struct proxy_options){ .kind = PROXY_SOCKS5, .credentials = "me:s3cret/@" });
 	secret = proxy_url("socks5://me:s3cret%2F%40@");
-	expect_healthy(SERVER, secret, NULL, NULL, true);
+	expect_healthy_via("exec", SERVER, secret, NULL, NULL, true);
 }
 
 Test(proxies, credentials_are_for_the_proxy)
@@ -161,7 +154,7 @@ Test(proxies, tls_server_name_is_not_what_no_proxy_is_about)
 {
 	_cleanup_free_ char *url = NULL, *variable = NULL, *target = NULL;
 	static const char *const words[] = { "health", "--tls-server-name", "apiserver.test", NULL };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	start((struct proxy_options){ 0 });
 	url = proxy_url("http://");
@@ -170,14 +163,13 @@ Test(proxies, tls_server_name_is_not_what_no_proxy_is_about)
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	target = proxy_target(proxy);
 	cr_expect_str_eq(target, "10.255.0.1:6443");
-	run_result_release(&result);
 }
 
 Test(proxies, a_plain_http_server_by_http_proxy)
 {
 	_cleanup_free_ char *url = NULL, *variable = NULL, *kubeconfig = NULL;
 	const char *environment[] = { NULL, "HTTPS_PROXY=http://127.0.0.1:9", NULL };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cluster_stop(cluster);
 	cluster = cluster_start(&(struct cluster_options){ .count = 3 });
@@ -191,7 +183,6 @@ Test(proxies, a_plain_http_server_by_http_proxy)
 	    &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_expect_gt(proxy_tunnels(proxy), 0);
-	run_result_release(&result);
 }
 
 /* ------------------------------------------------------------------------------------- what does not */
@@ -200,46 +191,34 @@ Test(proxies, loopback_no_proxy_and_all_proxy)
 {
 	_cleanup_free_ char *variable = NULL, *all = NULL, *host = NULL;
 	const char *server = apiserver_url(cluster_api(cluster));
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	start((struct proxy_options){ 0 });
 	variable = proxy_url("HTTPS_PROXY=http://");
 	all = proxy_url("ALL_PROXY=http://");
 	host = xasprintf("https://localhost:%u", apiserver_port(cluster_api(cluster)));
 	expect_healthy(server, NULL, variable, NULL, false);
-	expect_healthy(host, NULL, variable, NULL, false);
+	expect_healthy_via("exec", host, NULL, variable, NULL, false);
 	expect_healthy(server, NULL, all, NULL, false);
 	run(SERVER, NULL, RUN_ARGV("health"), all, NULL, &result);
 	cli_assert_error(&result, 1, UNABLE "dial tcp: lookup apiserver.test");
 	run_result_release(&result);
 	run(SERVER, NULL, RUN_ARGV("health"), variable, "NO_PROXY=other.test, .TEST:6443", &result);
 	cli_assert_error(&result, 1, UNABLE "dial tcp: lookup apiserver.test");
-	run_result_release(&result);
 	cr_expect_eq(proxy_connections(proxy), 0);
 }
 
 /* -------------------------------------------------------------------------------------- TLS to the proxy */
 
-static char *make_file(const char *text)
-{
-	char *path = xstrdup("/tmp/cli-proxies-XXXXXX");
-	int fd = mkstemp(path);
-
-	cr_assert_geq(fd, 0);
-	cr_assert_eq(write(fd, text, strlen(text)), (ssize_t)strlen(text));
-	close(fd);
-	return path;
-}
-
 /* The cluster's client certificate is for the cluster only. */
 Test(proxies, an_https_proxy_is_trusted_by_the_authorities_of_system_and_cluster)
 {
 	struct pki *own = pki_new(NULL);
-	_cleanup_free_ char *path = make_file(pki_ca(own)), *variable = xasprintf("SSL_CERT_FILE=%s", path);
+	_cleanup_free_ char *path = cli_write_text(pki_ca(own)), *variable = xasprintf("SSL_CERT_FILE=%s", path);
 	_cleanup_free_ char *url = NULL, *kubeconfig = NULL;
 	const char *const environment[] = { variable, NULL };
 	const struct pki_pair *client = pki_client(pki, PKI_CLIENT_GOOD);
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	start((struct proxy_options){ .tls = pki_server(own, PKI_SERVER_GOOD), .pki = own });
 	url = proxy_url("https://");
@@ -256,7 +235,6 @@ Test(proxies, an_https_proxy_is_trusted_by_the_authorities_of_system_and_cluster
 	                                   .environment = environment },
 	            &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	run_result_release(&result);
 	cr_expect_eq(proxy_certificates(proxy), 0);
 	expect_error(url, NULL,
 	             UNABLE "proxyconnect tcp: tls: failed to verify certificate: x509: certificate signed by unknown "
@@ -264,7 +242,7 @@ Test(proxies, an_https_proxy_is_trusted_by_the_authorities_of_system_and_cluster
 	             "SSL_CERT_FILE");
 	start((struct proxy_options){ .tls = pki_server(pki, PKI_SERVER_GOOD), .pki = pki });
 	replace_string(&url, proxy_url("https://"));
-	expect_healthy(SERVER, url, variable, NULL, true);
+	expect_healthy_via("exec", SERVER, url, variable, NULL, true);
 	expect_healthy(SERVER, url, NULL, NULL, true);
 	unlink(path);
 	pki_free(own);
@@ -343,7 +321,7 @@ Test(proxies, a_proxy_that_hangs_does_not_outlast_the_deadline)
 	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
 		_cleanup_free_ char *url = NULL;
 		struct cli_timeout timeout = { "1000ms" };
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		start((struct proxy_options){ .hangs = true });
 		url = proxy_url(prefixes[i]);
@@ -351,6 +329,5 @@ Test(proxies, a_proxy_that_hangs_does_not_outlast_the_deadline)
 			run(SERVER, url, RUN_ARGV("health", "--timeout", timeout.text), NULL, NULL, &result);
 		while (cli_was_too_early(&timeout, &result, "through the proxy"));
 		cr_expect_eq(result.exit_code, 124, "%s", result.error_output);
-		run_result_release(&result);
 	}
 }

@@ -1,21 +1,15 @@
 /* `reap --services` and `--tokens` when lists fail and entries change. tests/e2e/catalog.sh has a real Consul. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/catalog.h"
 #include "support/cluster_changes.h"
 #include "util/json.h"
-#include "util/str.h"
 
 #define REAP "reap", "--services", "--tokens", "--only-cluster", "--yes"
 
 #define SHOP_POD   "/api/v1/namespaces/shop/pods/*"
 #define EMPTY_LIST "{\"items\":[]}"
-#define FORBIDDEN                                                                                                      \
-	{                                                                                                              \
-		.status = 403, .body = STATUS_FAILURE(403, "Forbidden", "access denied")                               \
-	}
 
 /* A catalog with one node that has no agent, and one instance. */
 #define ONE_INSTANCE(node_meta, address, meta, checks)                                                                 \
@@ -29,6 +23,10 @@
 #define SYNCED_POD                                                                                                     \
 	"\"external-k8s-ns\":\"shop\",\"external-k8s-ref-kind\":\"Pod\",\"external-k8s-ref-name\":\"web-1\","          \
 	"\"external-k8s-node-name\":\"n0\""
+#define NO_SYSTEM_PODS                                                                                                 \
+	{                                                                                                              \
+		.path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST                               \
+	}
 #define INGRESSES "/apis/networking.k8s.io/v1/ingresses"
 
 /* In the network of the scripted pods, but no pod has it. */
@@ -43,20 +41,19 @@ static struct run_result result;
 static void end(void)
 {
 	run_result_release(&result);
-	cluster_stop(cluster);
-	cluster_changes_end(&changes);
+	cli_changes_end(&changes);
 }
 
 TestSuite(reap_catalog, .fini = end);
 
 static void run(const struct apiserver_route *routes, const char *const *words, int exit_code, const char *text)
 {
-	script = (struct catalog_script){ .count = 300, .per_node = 30 };
+	script = (struct catalog_script){ .count = 300, .per_node = 30, .plain_http = true };
 	cluster = catalog_start(&script, routes);
-	changes.cluster = cluster;
+	changes = (struct cluster_changes){ .cluster = cluster };
 	cluster_changes_begin(&changes);
 	cli_run_on(cluster, words, &result);
-	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+	cli_assert_exit(&result, exit_code);
 	cli_assert_says(&result, text);
 	cr_expect(!strstr(result.output, CATALOG_SECRET) && !strstr(result.error_output, CATALOG_SECRET));
 }
@@ -102,6 +99,7 @@ Test(reap_catalog, only_the_entries_of_missing_pods_are_sent_with_their_index)
 	     i++, sent++)
 		cr_expect(strchr("13579", request->path[strlen(request->path) - 1]));
 	cr_expect_eq(sent, 300);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", SHOP_POD), 150, "each missing pod is requested once");
 	for (const char *at = result.output; *at; at++)
 		lines += *at == '\n';
 	cr_expect_lt(lines, 24);
@@ -223,12 +221,6 @@ Test(reap_catalog, a_run_that_ends_early_prints_the_command_that_goes_on)
 
 /* ------------------------------------------------------------------------------------- filtered lists */
 
-Test(reap_catalog, each_missing_pod_is_requested_once)
-{
-	run(NULL, RUN_ARGV(REAP), 0, "removed: 150 service instances and 150 login tokens");
-	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", SHOP_POD), 150);
-}
-
 Test(reap_catalog, keeps_the_entries_of_unlisted_pods_that_a_get_finds)
 {
 	static const struct apiserver_route routes[] = {
@@ -244,7 +236,7 @@ Test(reap_catalog, keeps_the_entries_of_unlisted_pods_that_a_get_finds)
 Test(reap_catalog, a_forbidden_get_proves_nothing)
 {
 	static const struct apiserver_route routes[] = {
-		{ .path = SHOP_POD, .answer = FORBIDDEN },
+		{ .path = SHOP_POD, .answer = FORBIDDEN("access denied") },
 		{ 0 },
 	};
 
@@ -252,46 +244,29 @@ Test(reap_catalog, a_forbidden_get_proves_nothing)
 	cr_expect_eq(count_writes(), 0);
 }
 
-Test(reap_catalog, a_404_page_of_a_proxy_proves_nothing)
+Test(reap_catalog, only_a_404_for_the_pod_proves_that_it_is_gone)
 {
-	static const struct apiserver_route routes[] = {
-		{ .path = SHOP_POD, .answer = { .status = 404, .body = "404 page not found" } },
-		{ 0 },
+	static const struct apiserver_route routes[][2] = {
+		{ { .path = SHOP_POD, .answer = { .status = 404, .body = "404 page not found" } } },
+		{ { .path = SHOP_POD,
+		    .answer = { .status = 404,
+		                .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\","
+		                        "\"details\":{\"kind\":\"namespaces\",\"name\":\"shop\"}}" } } },
+		{ { .path = SHOP_POD, .answer.status = 500 } },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
-	cr_expect_eq(count_writes(), 0);
-}
-
-Test(reap_catalog, a_404_for_another_object_proves_nothing)
-{
-	static const struct apiserver_route routes[] = {
-		{ .path = SHOP_POD,
-		  .answer = { .status = 404,
-		              .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\","
-		                      "\"details\":{\"kind\":\"namespaces\",\"name\":\"shop\"}}" } },
-		{ 0 },
-	};
-
-	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
-	cr_expect_eq(count_writes(), 0);
-}
-
-Test(reap_catalog, a_server_error_proves_nothing)
-{
-	static const struct apiserver_route routes[] = {
-		{ .path = SHOP_POD, .answer.status = 500 },
-		{ 0 },
-	};
-
-	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
-	cr_expect_eq(count_writes(), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(routes); i++) {
+		if (i > 0)
+			end();
+		run(routes[i], RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
+		cr_expect_eq(count_writes(), 0, "case %zu", i);
+	}
 }
 
 Test(reap_catalog, deep_health_does_not_count_hidden_pods_as_dead)
 {
 	static const struct apiserver_route routes[] = {
-		{ .path = SHOP_POD, .answer = FORBIDDEN },
+		{ .path = SHOP_POD, .answer = FORBIDDEN("access denied") },
 		{ 0 },
 	};
 
@@ -304,7 +279,7 @@ Test(reap_catalog, keeps_the_virtual_node_of_a_hidden_node)
 	static const struct apiserver_route routes[] = {
 		{ .path = "/api/v1/pods", .answer.body = EMPTY_LIST },
 		{ .path = SHOP_POD, .make = answer_gone },
-		{ .path = "/api/v1/nodes/*", .answer = FORBIDDEN },
+		{ .path = "/api/v1/nodes/*", .answer = FORBIDDEN("access denied") },
 		{ 0 },
 	};
 
@@ -316,7 +291,7 @@ Test(reap_catalog, the_plan_says_that_a_bare_address_needs_a_complete_list)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ 0 },
 	};
 
@@ -328,9 +303,9 @@ Test(reap_catalog, keeps_a_bare_address_if_a_namespace_is_refused)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ .path = "/api/v1/namespaces", .answer.body = "{\"items\":[{\"metadata\":{\"name\":\"team\"}}]}" },
-		{ .path = "/api/v1/namespaces/team/pods", .answer = FORBIDDEN },
+		{ .path = "/api/v1/namespaces/team/pods", .answer = FORBIDDEN("access denied") },
 		{ 0 },
 	};
 
@@ -355,7 +330,7 @@ Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ .path = "*/selfsubjectaccessreviews", .answer.body = "{\"status\":{\"allowed\":false}}" },
 		{ 0 },
 	};
@@ -370,7 +345,7 @@ Test(reap_catalog, no_option_removes_an_instance_of_an_external_node)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("\"external-node\":\"true\"", FREE_ADDRESS, "", CRITICAL("c", "db-1")),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ 0 },
 	};
 
@@ -383,7 +358,7 @@ Test(reap_catalog, no_option_removes_a_synced_host_name)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", "shop.example.test", SYNCED_POD, ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ .path = INGRESSES, .answer.body = EMPTY_LIST },
 		{ 0 },
 	};
@@ -397,7 +372,7 @@ Test(reap_catalog, no_option_removes_the_synced_address_of_an_ingress)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ .path = INGRESSES,
 		  .answer.body =
 		      "{\"items\":[{\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"" FREE_ADDRESS "\"}]}}}]}" },
@@ -413,8 +388,8 @@ Test(reap_catalog, keeps_a_synced_address_if_ingresses_cannot_be_listed)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
-		{ .path = INGRESSES, .answer = FORBIDDEN },
+		NO_SYSTEM_PODS,
+		{ .path = INGRESSES, .answer = FORBIDDEN("access denied") },
 		{ 0 },
 	};
 
@@ -426,7 +401,7 @@ Test(reap_catalog, removes_a_synced_pod_of_this_cluster_without_an_option)
 {
 	static const struct apiserver_route routes[] = {
 		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		NO_SYSTEM_PODS,
 		{ .path = INGRESSES, .answer.body = EMPTY_LIST },
 		{ 0 },
 	};
@@ -480,10 +455,6 @@ Test(reap_catalog, the_name_of_a_service_keeps_a_failing_instance_in_maintenance
 		.path = "/api/v1/namespaces/shop/pods", .answer.headers = DATE("12:00:00"),                            \
 		.answer.body =                                                                                         \
 		    "{\"items\":[{}],\"metadata\":{\"continue\":\"c\",\"remainingItemCount\":" #remaining "}}"         \
-	}
-#define NO_SYSTEM_PODS                                                                                                 \
-	{                                                                                                              \
-		.path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST                               \
 	}
 #define REAP_TOKENS "reap", "--tokens", "--only-cluster", "--yes"
 

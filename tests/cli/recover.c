@@ -6,8 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_state.h"
 #include "util/file.h"
@@ -137,16 +136,16 @@ static void play_begin(struct play *play)
 static void play_end(struct play *play)
 {
 	run_result_release(&play->result);
-	cluster_stop(play->cluster);
-	cluster_changes_end(&play->changes);
+	cli_changes_end(&play->changes);
 }
+
+#define _cleanup_play_ _cleanup_(play_end)
 
 static void run(struct play *play, const char *const *words, int exit_code)
 {
 	play_begin(play);
 	cli_run_on(play->cluster, words, &play->result);
-	cr_assert_eq(play->result.exit_code, exit_code, "%d\n%s%s", play->result.exit_code, play->result.output,
-	             play->result.error_output);
+	cli_assert_exit(&play->result, exit_code);
 }
 
 /* ------------------------------------------------------------------------------------------- nothing is done */
@@ -156,6 +155,7 @@ struct recover_case {
 	struct cluster_server servers[3];
 	int leader;
 	const char *words[6];
+	bool settles; /* recover waits for a change, for 20 s or until shortly before its timeout */
 	int exit_code;
 	const char *says[5];
 };
@@ -175,7 +175,8 @@ static const struct recover_case cases[] = {
 	{ .name = "merely restarting",
 	  .servers = { ALONE(), { .waiting = "ContainerCreating" }, { .no_pod = true } },
 	  .leader = NO_LEADER,
-	  .words = { "recover", "--timeout", "5s" },
+	  .words = { "recover" },
+	  .settles = true,
 	  .exit_code = 4,
 	  .says = { "consul-1 may return with its data (starting; its PVC data-consul-1 exists); consul-2 may return "
 	            "with its data (no pod; its PVC data-consul-2 exists)",
@@ -193,7 +194,8 @@ static const struct recover_case cases[] = {
 	{ .name = "enough of them",
 	  .servers = { ALONE(), ALONE(), ALONE() },
 	  .leader = NO_LEADER,
-	  .words = { "recover", "--yes", "--timeout", "5s" },
+	  .words = { "recover", "--yes" },
+	  .settles = true,
 	  .exit_code = 4,
 	  .says = { "refused: 3 of 3 voters are alive: they need a few seconds to find each other" } },
 	{ .name = "one that remains",
@@ -209,6 +211,7 @@ static const struct recover_case cases[] = {
 	  .servers = { ALONE(), EMPTY(), { .no_pod = true } },
 	  .leader = NO_LEADER,
 	  .words = { "recover", "--force", "--save", "it's here" },
+	  .settles = true,
 	  .says = { "note: --force ignores this: consul-2 may return with its data",
 	            "1 save the raft directory of consul-0 in it's here",
 	            ":\n  kubectl consul recover --force --save 'it'\\''s here' --yes -n consul\n" } },
@@ -216,14 +219,29 @@ static const struct recover_case cases[] = {
 	{ .name = "an operand", .words = { "recover", "consul-0" }, .exit_code = 1, .says = { "error: " } },
 };
 
+static void run_case(struct play *play, const struct recover_case *c)
+{
+	struct cli_timeout timeout = { "5000ms" };
+	const char *words[ARRAY_SIZE(c->words) + 2] = { "--timeout", timeout.text };
+
+	if (!c->settles) {
+		cli_run_on(play->cluster, c->words, &play->result);
+		return;
+	}
+	memcpy(words + 2, c->words, sizeof(c->words));
+	do
+		cli_run_on(play->cluster, words, &play->result);
+	while (cli_was_too_early(&timeout, &play->result, c->says[0]));
+}
+
 Test(recover, nothing_is_done_without_yes_or_in_spite_of_it)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct recover_case *c = &cases[i];
-		struct play play = { .options = { .servers = c->servers, .leader = c->leader } };
+		_cleanup_play_ struct play play = { .options = { .servers = c->servers, .leader = c->leader } };
 
 		play_begin(&play);
-		cli_run_on(play.cluster, c->words, &play.result);
+		run_case(&play, c);
 		cr_assert_eq(play.result.exit_code, c->exit_code, "%s: %d\n%s%s", c->name, play.result.exit_code,
 		             play.result.output, play.result.error_output);
 		for (size_t k = 0; k < ARRAY_SIZE(c->says) && c->says[k]; k++)
@@ -232,7 +250,6 @@ Test(recover, nothing_is_done_without_yes_or_in_spite_of_it)
 			          play.result.error_output);
 		cr_assert_eq(play.crashes, 0, "%s", c->name);
 		cr_assert_eq(cluster_changes_writes(&play.changes), 0, "%s: something was written", c->name);
-		play_end(&play);
 	}
 }
 
@@ -242,7 +259,7 @@ static const struct cluster_server lost[] = { ALONE(), EMPTY(), EMPTY() };
 
 Test(recover, yes_carries_it_out)
 {
-	struct play play = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
+	_cleanup_play_ struct play play = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
 
 	run(&play, RUN_ARGV("recover", "--yes"), 0);
 	cr_expect_eq(play.crashes, 1);
@@ -255,7 +272,6 @@ Test(recover, yes_carries_it_out)
 	cr_expect_not(cli_says(&play.result, "step 1"), "%s", play.result.error_output);
 	cli_assert_says(&play.result, "HEALTHY consul/consul 3/3 voters");
 	cr_expect_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }
 
 Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
@@ -320,7 +336,7 @@ Test(recover, without_a_snapshot_the_raft_directory_is_saved)
 		{ .pod = "*", .command = "*od -An*" },
 		{ 0 },
 	};
-	struct play play = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
+	_cleanup_play_ struct play play = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
 	char directory[] = "/tmp/recover-XXXXXX";
 	_cleanup_free_ char *file = file_join(mkdtemp(directory), "a.snap"), *raft = xasprintf("%s.raft", file);
 	_cleanup_free_ char *tar = file_join(raft, "consul-0.tar");
@@ -332,23 +348,18 @@ Test(recover, without_a_snapshot_the_raft_directory_is_saved)
 	cli_assert_says(&play.result, "a.snap was not written; the copy of the Raft directory serves as the backup");
 	cr_expect_eq(play.crashes, 1);
 	cr_expect(unlink(tar) == 0 && rmdir(raft) == 0 && rmdir(directory) == 0);
-	play_end(&play);
 }
 
 /* The StatefulSet, whose container takes variables from a Secret that does not exist. */
 static void on_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	const struct play *play = context;
-	cJSON *set = cluster_statefulset(&play->cluster->state, "consul");
-	_cleanup_free_ char *text = NULL;
+	_cleanup_json_ cJSON *set = cluster_statefulset(&play->cluster->state, "consul");
 
 	(void)request;
 	json_set(json_at(set, "spec.template.spec.containers")->child, "envFrom",
 	         cJSON_Parse("[{\"secretRef\":{\"name\":\"gone\"}}]"));
-	text = json_text_take(set);
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_adds(&answer->scratch, text);
-	answer->body = answer->scratch.data;
+	scripted_answer(answer, set);
 }
 
 Test(recover, a_survivor_that_could_not_start_again_is_not_killed)
@@ -369,17 +380,17 @@ Test(recover, a_survivor_that_could_not_start_again_is_not_killed)
 
 Test(recover, a_crash_that_is_refused)
 {
-	struct play play = { .options = { .servers = lost, .leader = NO_LEADER }, .refuses_crash = true };
+	_cleanup_play_ struct play play = { .options = { .servers = lost, .leader = NO_LEADER },
+		                            .refuses_crash = true };
 
 	run(&play, RUN_ARGV("recover", "--yes"), 1);
 	cli_assert_says(&play.result, "to resume: kubectl consul recover --yes -n consul");
 	cr_expect_str_eq(cluster_changes_holder(&play.changes), "");
-	play_end(&play);
 }
 
 Test(recover, another_run_holds_the_lease)
 {
-	struct play play = { .options = { .servers = lost, .leader = NO_LEADER } };
+	_cleanup_play_ struct play play = { .options = { .servers = lost, .leader = NO_LEADER } };
 
 	play.changes.holder = "jane@elsewhere (pid 1, scale 5)";
 	play.changes.renews = true;
@@ -387,7 +398,6 @@ Test(recover, another_run_holds_the_lease)
 	cli_assert_says(&play.result, "jane@elsewhere");
 	cli_assert_says(&play.result, "nothing was changed");
 	cr_expect_eq(play.crashes, 0);
-	play_end(&play);
 }
 
 /* Where exec is not allowed nothing can be put in, and that is said. */
@@ -395,19 +405,18 @@ Test(recover, without_exec)
 {
 	static const struct cluster_server servers[] = { ALONE(.way = WAY_TUNNEL), EMPTY(.way = WAY_TUNNEL),
 		                                         EMPTY(.way = WAY_TUNNEL) };
-	struct play play = { .options = { .servers = servers, .leader = NO_LEADER } };
+	_cleanup_play_ struct play play = { .options = { .servers = servers, .leader = NO_LEADER } };
 
 	run(&play, RUN_ARGV("recover", "--yes", "--force"), 1);
 	cli_assert_says(&play.result, "cannot read the data directory of consul-0");
 	cr_expect_eq(play.crashes, 0);
-	play_end(&play);
 }
 
 /* Left by a run that was killed: a later start would throw everybody else out. */
 Test(recover, a_file_that_waits_is_removed)
 {
 	for (int yes = 0; yes < 2; yes++) {
-		struct play play = { .waits = true };
+		_cleanup_play_ struct play play = { .waits = true };
 
 		run(&play, yes ? RUN_ARGV("recover", "--yes") : RUN_ARGV("recover"), 0);
 		cli_assert_says(&play.result, "remove the leftover raft/peers.json");
@@ -415,6 +424,5 @@ Test(recover, a_file_that_waits_is_removed)
 		cr_expect_eq(play.crashes, 0);
 		if (yes)
 			cli_assert_says(&play.result, "HEALTHY consul/consul 3/3 voters");
-		play_end(&play);
 	}
 }

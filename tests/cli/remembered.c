@@ -6,8 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <criterion/criterion.h>
-
 #include "kept.h"
 #include "cmd/deploy.h"
 #include "consul/deploy/record_configmap.h"
@@ -20,9 +18,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CORE   "/api/v1/namespaces/consul/"
 #define APPS   "/apis/apps/v1/namespaces/consul/"
-#define SET    APPS "statefulsets/consul"
 #define RECORD CORE "configmaps/consul-record"
 
 enum { WORDS_MAX = 16, REFUSED = 4, TIMED_OUT = 124 };
@@ -32,7 +28,7 @@ enum { WORDS_MAX = 16, REFUSED = 4, TIMED_OUT = 124 };
 /* The words "@NAME" stand for these files. */
 static struct {
 	const char *word;
-	char path[32];
+	char *path;
 } files[] = { { .word = "@ca" }, { .word = "@key" }, { .word = "@values" }, { .word = "@license" } };
 
 static void write_files(void)
@@ -44,20 +40,17 @@ static void write_files(void)
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		const char *texts[] = { pair.certificate, pair.key, "{nodeSelector: {disk: nvme}, labels: {team: a}}",
 			                "a license" };
-		int fd;
 
-		snprintf(files[i].path, sizeof(files[i].path), "/tmp/remembered-XXXXXX");
-		fd = mkstemp(files[i].path);
-		cr_assert_geq(fd, 0);
-		cr_assert_eq(write(fd, texts[i], strlen(texts[i])), (ssize_t)strlen(texts[i]));
-		close(fd);
+		files[i].path = cli_write_text(texts[i]);
 	}
 }
 
 static void remove_files(void)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		unlink(files[i].path);
+		free(files[i].path);
+	}
 }
 
 TestSuite(remembered, .init = write_files, .fini = remove_files);
@@ -82,12 +75,11 @@ static void run(const struct kept *kept, const char *command, const char *option
 
 static void expect_run(const struct kept *kept, const char *command, int exit_code, const char *text)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run(kept, command, "", &result);
 	cr_expect_eq(result.exit_code, exit_code, "%s: %d: %s", command, result.exit_code, result.error_output);
 	cr_expect(cli_says(&result, text), "%s: no \"%s\" in: %s%s", command, text, result.output, result.error_output);
-	run_result_release(&result);
 }
 
 static void add_claims(struct kept *kept, int count)
@@ -138,14 +130,14 @@ static void add_certificate(const char *pem, struct buf *text)
 	certificate_release(&certificate);
 }
 
-/* Whether the objects that deploy would apply, or the certificate that the servers would have, contain mark. */
-static bool would_have(const struct kept *kept, const char *options, const char *mark, int *ret_exit_code)
+/* Returns the objects that deploy would apply, and the certificate that the servers would have, as a new string. */
+static char *would_have(const struct kept *kept, const char *options, int *ret_exit_code)
 {
 	const char *encoded = json_string_at(json_get(kept->objects, CORE "secrets/consul-tls"), "data|tls.crt");
 	_cleanup_buf_ struct buf text = BUF_TEXT, pem = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_json_ cJSON *list = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	const cJSON *object;
 
 	run(kept, "deploy -o json", options, &result);
@@ -156,15 +148,15 @@ static bool would_have(const struct kept *kept, const char *options, const char 
 		add_certificate(json_string_at(object, "stringData|tls.crt"), &text);
 	if (encoded && result.exit_code == 0 && base64_decode(encoded, &pem, &err) == 0)
 		add_certificate(buf_text(&pem), &text);
-	run_result_release(&result);
-	return strstr(buf_text(&text), mark) != NULL;
+	return buf_detach(&text);
 }
 
 static bool has(const struct kept *kept, const char *options, const char *mark)
 {
 	int exit_code = 0;
+	_cleanup_free_ char *text = would_have(kept, options, &exit_code);
 
-	return would_have(kept, options, mark, &exit_code);
+	return strstr(text, mark) != NULL;
 }
 
 /* ----------------------------------------------------------------------------------------- all options */
@@ -237,7 +229,7 @@ Test(remembered, every_option_is_a_setting_or_of_one_run)
 Test(remembered, no_later_run_forgets_a_setting)
 {
 	for (const struct remembered_setting *row = settings; row < settings + ARRAY_SIZE(settings); row++) {
-		struct kept kept;
+		_cleanup_kept_ struct kept kept = { 0 };
 
 		begin(&kept, row->words);
 		cr_expect(has(&kept, "", row->mark), "--%s, by the next deploy", row->option);
@@ -245,38 +237,56 @@ Test(remembered, no_later_run_forgets_a_setting)
 		expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 		cr_expect(has(&kept, "", row->mark), "--%s, after uninstall", row->option);
 		cr_expect(has(&kept, row->words, row->mark), "--%s, given again after uninstall", row->option);
-		kept_end(&kept);
 	}
 }
 
-/* The number of servers is changed by the steps of scale, which need servers: tests/e2e has that. */
+/*
+ * Tries each setting that a cluster with these options lacks, and returns their number. It skips the first setting,
+ * because the number of servers is changed by the steps of scale, which need servers: tests/e2e has that.
+ */
+static size_t try_settings(const struct kept *kept, const char *without, const char *when)
+{
+	int exit_code = 0;
+	_cleanup_free_ char *usual = would_have(kept, "", &exit_code);
+	size_t count = 0;
+
+	cr_expect_eq(exit_code, 0, "\"%s\", %s", without, when);
+	for (const struct remembered_setting *row = settings + 1; row < settings + ARRAY_SIZE(settings); row++) {
+		_cleanup_free_ char *text = NULL;
+
+		if (!str_equal(row->without, without))
+			continue;
+		text = would_have(kept, row->words, &exit_code);
+		cr_expect_null(strstr(usual, row->mark), "--%s, not given, %s", row->option, when);
+		cr_expect(strstr(text, row->mark) || exit_code == REFUSED, "--%s: exit code %d, %s", row->option,
+		          exit_code, when);
+		count++;
+	}
+	return count;
+}
+
 Test(remembered, a_setting_for_an_existing_cluster_is_applied_or_refused)
 {
-	for (const struct remembered_setting *row = settings + 1; row < settings + ARRAY_SIZE(settings); row++) {
-		struct kept kept;
+	static const char *const clusters[] = { "", "--acls", "--no-tls" };
+	size_t tried = 0;
 
-		begin(&kept, row->without);
-		for (int uninstalled = 0; uninstalled <= 1; uninstalled++) {
-			int exit_code = 0;
+	for (size_t i = 0; i < ARRAY_SIZE(clusters); i++) {
+		_cleanup_kept_ struct kept kept = { 0 };
 
-			cr_expect(!would_have(&kept, "", row->mark, &exit_code) && exit_code == 0, "--%s, not given",
-			          row->option);
-			cr_expect(would_have(&kept, row->words, row->mark, &exit_code) || exit_code == REFUSED,
-			          "--%s: exit code %d, uninstalled: %d", row->option, exit_code, uninstalled);
-			if (!uninstalled)
-				expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
-		}
-		kept_end(&kept);
+		begin(&kept, clusters[i]);
+		tried += try_settings(&kept, clusters[i], "before uninstall");
+		expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+		try_settings(&kept, clusters[i], "after uninstall");
 	}
+	cr_expect_eq(tried, ARRAY_SIZE(settings) - 1, "a setting needs a cluster that is not in the list");
 }
 
 Test(remembered, the_domain_waits_for_tls)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "--no-tls --cluster-domain corp.example");
 	cr_expect(has(&kept, "--tls", "valid for consul.consul.svc.corp.example"));
-	kept_end(&kept);
 }
 
 /* ------------------------------------------------------------------------------- without a StatefulSet */
@@ -285,39 +295,37 @@ Test(remembered, the_domain_waits_for_tls)
 
 Test(remembered, what_would_harm_the_data_is_refused)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "--acls --image 1.14.11 --datacenter north");
 	expect_run(&kept, "deploy --acls=false", REFUSED, "cannot disable them");
-	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, SET_PATH, NULL);
 	expect_run(&kept, "deploy --acls=false", REFUSED, "cannot disable them");
 	expect_run(&kept, "deploy --datacenter dc1", REFUSED, "belongs to datacenter \"north\"");
 	expect_run(&kept, "deploy --image 1.8.7", REFUSED, "Consul 1.14.11 cannot be downgraded to 1.8.7");
 	expect_run(&kept, "deploy --image 2.1.0", REFUSED, "deploy --image hashicorp/consul:2.1.0 --via-versions");
 	expect_run(&kept, "deploy --replicas 2", REFUSED, "use an odd number");
-	cr_expect_null(json_get(kept.objects, SET));
+	cr_expect_null(json_get(kept.objects, SET_PATH));
 	cr_expect(has(&kept, "--image 2.1.0 --via-versions", "\"image\": \"hashicorp/consul:1.14.11\""));
 	cr_expect(has(&kept, "--replicas 5", "\"replicas\": 3"), "the servers that have the data start first");
-	kept_end(&kept);
 }
 
 Test(remembered, a_record_that_is_older_than_the_acls_does_not_open_the_data)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "");
 	json_set(kept.objects, CORE "secrets/consul-acl", cJSON_Parse("{\"kind\":\"Secret\"}"));
-	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, SET_PATH, NULL);
 	expect_run(&kept, "deploy", REFUSED,
 	           "specify --acls to enable ACLs; if that Secret is not in use, specify --acls=false");
 	cr_expect(has(&kept, "--acls", ACLS_DENY));
-	kept_end(&kept);
 }
 
 Test(remembered, the_absence_of_servers_counts_from_uninstall)
 {
 	_cleanup_free_ char *long_ago = clock_format_rfc3339(clock_wall_s() - (int64_t)240 * 3600);
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "");
 	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
@@ -329,12 +337,11 @@ Test(remembered, the_absence_of_servers_counts_from_uninstall)
 	expect_run(&kept, "deploy --dry-run", REFUSED, "server_rejoin_age_max = \"264h\"");
 	expect_run(&kept, "deploy --dry-run --set-config server_rejoin_age_max=\"264h\"", 0,
 	           "statefulset.apps/consul created");
-	kept_end(&kept);
 }
 
 Test(remembered, without_its_data_a_cluster_is_new)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "--no-tls --image 1.14.11 --datacenter north");
 	expect_run(&kept, "uninstall --yes --dry-run", 0, "Kept, for the next deploy: configmap/consul-record");
@@ -343,24 +350,23 @@ Test(remembered, without_its_data_a_cluster_is_new)
 
 		json_set(kept.objects, path, NULL);
 	}
-	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, SET_PATH, NULL);
 	cr_expect(has(&kept, "--datacenter south", "\\\"datacenter\\\":\\\"south\\\""));
 	expect_run(&kept, "uninstall --yes --delete-data", 0, "configmap/consul-record deleted");
-	kept_end(&kept);
 }
 
 Test(remembered, data_without_a_record_needs_its_options)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 
 	begin(&kept, "--acls --image 1.14.11 --datacenter north");
 	add_claims(&kept, 5);
-	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, SET_PATH, NULL);
 	json_set(kept.objects, RECORD, NULL);
 	expect_run(&kept, "deploy", REFUSED, "at least: --image IMAGE also specify --mesh");
 	expect_run(&kept, "deploy --image 1.14.11 --skip-preflight", 1,
 	           "the service mesh setting, if the mesh was enabled");
-	cr_expect_null(json_get(kept.objects, SET));
+	cr_expect_null(json_get(kept.objects, SET_PATH));
 	cr_expect(has(&kept, "--image 1.14.11", ACLS_DENY));
 	cr_expect(has(&kept, "--image 1.14.11", "\\\"datacenter\\\":\\\"north\\\""));
 	cr_expect(has(&kept, "--image 1.14.11", "\"replicas\": 5"));
@@ -370,7 +376,6 @@ Test(remembered, data_without_a_record_needs_its_options)
 	json_set(kept.objects, CORE "secrets/consul-acl", NULL);
 	json_set(kept.objects, CORE "secrets/consul-gossip", NULL);
 	expect_run(&kept, "deploy --image 1.14.11", REFUSED, "at least: --datacenter NAME --acls=true|false");
-	kept_end(&kept);
 }
 
 static void hide_claims(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -388,28 +393,26 @@ static void hide_claims(void *context, const struct apiserver_request *request, 
 
 Test(remembered, claims_that_may_not_be_listed_may_have_data)
 {
-	struct kept kept = { .lists = true, .answer = hide_claims };
+	_cleanup_kept_ struct kept kept = { .lists = true, .answer = hide_claims };
 
 	kept_start(&kept);
 	expect_run(&kept, "deploy --image 1.14.11 --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
-	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, SET_PATH, NULL);
 	cr_expect(has(&kept, "", "\"image\": \"hashicorp/consul:1.14.11\""));
 	json_set(kept.objects, RECORD, NULL);
 	expect_run(&kept, "deploy", REFUSED, "there may be data from an earlier cluster");
 	cr_expect(has(&kept, "--image 1.14.11", "\"replicas\": 3"));
-	kept_end(&kept);
 }
 
 /* Whether the StatefulSet, which is the last object, would have it. */
 static bool has_label(const struct kept *kept, const char *label)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	_cleanup_json_ cJSON *list = NULL;
 	const cJSON *items;
 
 	run(kept, "deploy -o json", "", &result);
 	list = cJSON_Parse(result.output);
-	run_result_release(&result);
 	items = json_get(list, "items");
 	return json_get(json_at(cJSON_GetArrayItem(items, cJSON_GetArraySize(items) - 1), "metadata.labels"), label) !=
 	       NULL;
@@ -418,7 +421,7 @@ static bool has_label(const struct kept *kept, const char *label)
 /* As `kubectl delete statefulset --cascade=orphan`, of a cluster without a record. */
 static void leave_pods(struct kept *kept, bool with_revision)
 {
-	const cJSON *set = json_get(kept->objects, SET), *template = json_at(set, "spec.template");
+	const cJSON *set = json_get(kept->objects, SET_PATH), *template = json_at(set, "spec.template");
 
 	for (int i = 0; i < 5; i++) {
 		_cleanup_free_ char *path = xasprintf(CORE "pods/consul-%d", i);
@@ -441,14 +444,14 @@ static void leave_pods(struct kept *kept, bool with_revision)
 		             "revision", json_int(1), "data",
 		             json_object("spec", json_object("template", cJSON_Duplicate(template, true), NULL), NULL),
 		             NULL));
-	json_set(kept->objects, SET, NULL);
+	json_set(kept->objects, SET_PATH, NULL);
 	json_set(kept->objects, RECORD, NULL);
 }
 
 Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 {
 	for (int with_revision = 0; with_revision <= 1; with_revision++) {
-		struct kept kept;
+		_cleanup_kept_ struct kept kept = { 0 };
 
 		begin(&kept, "--acls --image 1.14.11 --values @values --license-secret mine");
 		leave_pods(&kept, with_revision);
@@ -465,13 +468,12 @@ Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 
 		expect_run(&kept, "uninstall --yes", 0, "service/consul deleted");
 		cr_expect_null(json_get(kept.objects, CORE "pods/consul-4"));
-		kept_end(&kept);
 	}
 }
 
 static void set_when_deleted(struct kept *kept, const char *policy)
 {
-	json_set(json_member(json_member(kept->objects, SET), "spec"), "persistentVolumeClaimRetentionPolicy",
+	json_set(json_member(json_member(kept->objects, SET_PATH), "spec"), "persistentVolumeClaimRetentionPolicy",
 	         json_object("whenDeleted", json_string(policy), NULL));
 }
 
@@ -484,7 +486,7 @@ static void expect_recorded_policy(const struct kept *kept, const char *policy)
 
 Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 	bool is_retained = false;
 	size_t orphaning = 0;
 
@@ -496,7 +498,7 @@ Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
 	for (size_t i = 0; i < apiserver_request_total(kept.server); i++) {
 		const struct apiserver_request *request = apiserver_request_at(kept.server, i);
 
-		if (!str_equal(request->path, SET))
+		if (!str_equal(request->path, SET_PATH))
 			continue;
 		is_retained |=
 		    str_equal(request->method, "PATCH") && strstr(request->body, "\"whenDeleted\":\"Retain\"");
@@ -505,35 +507,33 @@ Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
 	}
 	cr_expect_eq(orphaning, 1);
 	expect_recorded_policy(&kept, "Delete");
-	kept_end(&kept);
 }
 
 /* An interrupted run has already changed the policy, but the controller has not seen that generation yet. */
 Test(remembered, uninstall_waits_until_the_controller_has_seen_the_policy)
 {
-	struct kept kept;
+	_cleanup_kept_ struct kept kept = { 0 };
 	cJSON *metadata;
 
 	begin(&kept, "");
 	set_when_deleted(&kept, "Retain");
-	metadata = json_member(json_member(kept.objects, SET), "metadata");
+	metadata = json_member(json_member(kept.objects, SET_PATH), "metadata");
 	json_set(metadata, "generation", json_int(2));
 	json_set(metadata, "annotations", json_object(MANIFEST_ANNOTATION_RETAINED, json_string("2"), NULL));
-	json_set(json_member(kept.objects, SET), "status", json_object("observedGeneration", json_int(1), NULL));
+	json_set(json_member(kept.objects, SET_PATH), "status", json_object("observedGeneration", json_int(1), NULL));
 	expect_run(&kept, "uninstall --yes --timeout 3s", TIMED_OUT, "");
-	cr_assert_not_null(json_get(kept.objects, SET));
+	cr_assert_not_null(json_get(kept.objects, SET_PATH));
 
-	json_set(json_member(kept.objects, SET), "status", json_object("observedGeneration", json_int(2), NULL));
+	json_set(json_member(kept.objects, SET_PATH), "status", json_object("observedGeneration", json_int(2), NULL));
 	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 	expect_recorded_policy(&kept, "Delete");
-	kept_end(&kept);
 }
 
 static struct http_answer rejection;
 
 static void reject_policy_changes(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
-	if (!str_equal(request->method, "PATCH") || !str_equal(request->path, SET) ||
+	if (!str_equal(request->method, "PATCH") || !str_equal(request->path, SET_PATH) ||
 	    !strstr(request->body, MANIFEST_ANNOTATION_RETAINED)) {
 		kept_answer_list(context, request, answer);
 		return;
@@ -544,15 +544,14 @@ static void reject_policy_changes(void *context, const struct apiserver_request 
 
 static void expect_warning_for(int status, const char *body)
 {
-	struct kept kept = { .lists = true, .answer = reject_policy_changes };
+	_cleanup_kept_ struct kept kept = { .lists = true, .answer = reject_policy_changes };
 
 	rejection = (struct http_answer){ .status = status, .body = body };
 	kept_start(&kept);
 	expect_run(&kept, "deploy --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
 	set_when_deleted(&kept, "Delete");
 	expect_run(&kept, "uninstall --yes", 0, "Warning: cannot change the PVC retention policy");
-	cr_expect_null(json_get(kept.objects, SET));
-	kept_end(&kept);
+	cr_expect_null(json_get(kept.objects, SET_PATH));
 }
 
 Test(remembered, uninstall_warns_if_it_may_not_change_the_policy)
