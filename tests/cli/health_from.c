@@ -1,8 +1,7 @@
 /* `health --from`: how the application is found, where its token is sent, and what is printed. */
 #include "cli.h"
 
-#include <criterion/criterion.h>
-
+#include "scripted.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -39,8 +38,7 @@ static const struct apiserver_route routes[] = {
 	{ .path = "/api/v1/namespaces/web/pods", .answer = { .body = LIST("") } },
 	{ .path = "/api/v1/namespaces/web/services", .answer = { .body = LIST("") } },
 	{ .path = "/api/v1/namespaces/consul/services", .answer = { .body = LIST("") } },
-	{ .path = "/apis/networking.k8s.io/*",
-	  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+	{ .path = "/apis/networking.k8s.io/*", .answer = FORBIDDEN("no") },
 	{ .pod = "*", .path = "/v1/acl/token/self", .answer = { .status = 403, .body = "ACL not found" } },
 	{ 0 },
 };
@@ -52,7 +50,7 @@ static const struct cluster_options with_acls = {
 
 Test(health_from, finds_the_application_in_another_namespace)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&open_cluster, RUN_ARGV("health", "--from", "pod/shop"), &result);
 	cli_assert_verdict(&result, "OK", 0);
@@ -61,19 +59,19 @@ Test(health_from, finds_the_application_in_another_namespace)
 	cli_assert_says(&result, "cannot read the NetworkPolicies: permission denied");
 	cli_assert_says(&result, "> consul got <hidden>");
 	cr_expect(!cli_says(&result, APP_TOKEN) && !cli_says(&result, "unrelated"), "%s", result.output);
-	run_result_release(&result);
 }
 
 Test(health_from, exits_with_3_and_changes_nothing_if_a_step_fails)
 {
 	static const char *const writes[] = { "POST", "PUT", "PATCH", "DELETE" };
-	struct cluster *cluster = cluster_start(&with_acls);
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&with_acls);
 	_cleanup_json_ cJSON *json = NULL;
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 	const cJSON *step;
 
 	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/shop", "-o", "json"), &result);
-	cr_assert_eq(result.exit_code, 3, "%s%s", result.output, result.error_output);
+	cli_assert_exit(&result, 3);
+	cli_assert_valid(&result, "json-and-more", "tests/cli/fixtures/998cf7e5/health-from.schema.json");
 	json = json_parse_or_null(result.output, strlen(result.output));
 	step = json_named(json_get(json, "steps"), "token");
 	cr_expect_str_eq(json_string_at(json, "verdict"), "FAILED");
@@ -84,31 +82,26 @@ Test(health_from, exits_with_3_and_changes_nothing_if_a_step_fails)
 	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/exec"), 0);
 	ARRAY_FOR_EACH (method, writes, ARRAY_SIZE(writes))
 		cr_expect_eq(apiserver_count(cluster_api(cluster), *method, "*"), 0, "%s", *method);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(health_from, does_not_send_a_token_that_may_belong_to_another_cluster)
 {
-	struct cluster *cluster = cluster_start(&with_acls);
-	struct run_result result;
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&with_acls);
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/far"), &result);
 	cli_assert_verdict(&result, "UNKNOWN", 2);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/acl/token/self"), 0);
-	run_result_release(&result);
-	cluster_stop(cluster);
 }
 
 Test(health_from, quotes_the_event_of_a_workload_without_a_pod)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&open_cluster, RUN_ARGV("health", "--from", "deploy/blocked"), &result);
 	cli_assert_verdict(&result, "FAILED", 3);
 	cli_assert_says(&result, "there is no pod");
 	cli_assert_says(&result, "consul-connect-injector.consul.hashicorp.com");
-	run_result_release(&result);
 }
 
 Test(health_from, explains_what_is_wrong_with_the_command_line)
@@ -127,15 +120,13 @@ Test(health_from, explains_what_is_wrong_with_the_command_line)
 		{ "pod/shop", "--watch", "--from and --watch cannot be combined" },
 		{ "pod/shop", "-onagios", "--from supports only the output formats" },
 	};
-	struct cluster *cluster = cluster_start(&open_cluster);
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&open_cluster);
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
-		struct run_result result;
+		_cleanup_result_ struct run_result result = { 0 };
 
 		cli_run_on(cluster, RUN_ARGV("health", "--from", row->from, row->option), &result);
 		cr_expect_neq(result.exit_code, 0);
 		cli_assert_says(&result, row->text);
-		run_result_release(&result);
 	}
-	cluster_stop(cluster);
 }

@@ -9,13 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
-
-#include <criterion/criterion.h>
 
 #include "kept.h"
+#include "scripted.h"
 #include "support/catalog.h"
 #include "support/cluster_changes.h"
+#include "support/installation.h"
 #include "support/pki.h"
 #include "util/buf.h"
 #include "util/file.h"
@@ -26,8 +25,10 @@
 #define THIRD_RELEASE  "tests/cli/fixtures/9fb4f92/"
 #define FOURTH_RELEASE "tests/cli/fixtures/584a66e/"
 #define FIFTH_RELEASE  "tests/cli/fixtures/4ae1c030/"
+#define SIXTH_RELEASE  "tests/cli/fixtures/998cf7e5/"
 
-static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE };
+static const char *const releases[] = { CLI_RELEASED,   SECOND_RELEASE, THIRD_RELEASE,
+	                                FOURTH_RELEASE, FIFTH_RELEASE,  SIXTH_RELEASE };
 
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
@@ -120,7 +121,7 @@ static void serve_snapshots(struct world *world)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	world->archive.max = BUF_TEXT_MAX;
-	cr_assert_eq(file_read("tests/unit/consul/fixtures/1.8.7/snapshot.tgz", &world->archive, &err), 0);
+	cr_assert_eq(file_read(ARCHIVE, &world->archive, &err), 0);
 	world->snapshots[0] =
 	    (struct apiserver_route){ .pod = "*",
 		                      .path = "/v1/snapshot",
@@ -166,10 +167,9 @@ static void world_start(struct world *world)
 
 static void world_end(struct world *world)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_program(&(struct run_options){ .program = "/bin/rm", .argv = RUN_ARGV("-r", world->directory) }, &result);
-	run_result_release(&result);
 	kept_end(&world->kept);
 	free(world->kubeconfig);
 	cluster_stop(world->cluster);
@@ -184,7 +184,7 @@ static void run_line(const struct world *world, const char *line)
 	char *end;
 	long exit_code = strtol(line, &end, 10);
 	struct strv parts = { 0 }, words = { 0 };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	strv_split(&parts, end + 1, ' ');
 	for (size_t i = 0; i < parts.count; i++)
@@ -203,7 +203,6 @@ static void run_line(const struct world *world, const char *line)
 		cli_assert_harmless(&result);
 	cr_expect(result.exit_code == exit_code && !cli_says(&result, "--help' for usage"), "%s\nexit code %d: %s%s",
 	          line, result.exit_code, result.output, result.error_output);
-	run_result_release(&result);
 	strv_release(&parts);
 	strv_release(&words);
 }
@@ -249,6 +248,11 @@ Test(released_programs, every_command_line_of_the_fourth_release_ends_as_it_did,
 Test(released_programs, every_command_line_of_the_fifth_release_ends_as_it_did, .timeout = 300)
 {
 	run_lines(FIFTH_RELEASE, for_clients, without_data);
+}
+
+Test(released_programs, every_command_line_of_the_sixth_release_ends_as_it_did, .timeout = 300)
+{
+	run_lines(SIXTH_RELEASE, for_clients, without_data);
 }
 
 /* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
@@ -300,65 +304,94 @@ static void expect_metrics(const char *release, const char *output)
 
 Test(released_programs, metrics_are_named_as_they_were)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health", "-o", "openmetrics"), &result);
 	expect_metrics(CLI_RELEASED, result.output);
 	expect_metrics(THIRD_RELEASE, result.output);
-	run_result_release(&result);
 }
 
 Test(released_programs, health_has_the_members_that_it_had)
 {
 	static const struct cluster_server servers[] = { { 0 }, { .waiting = "CrashLoopBackOff" }, { 0 } };
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .servers = servers }, RUN_ARGV("health", "-o", "json"),
 	             &result);
-	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json");
-	cli_assert_valid(&result, "json-and-more", THIRD_RELEASE "health.schema.json");
-	cli_assert_valid(&result, "json-and-more", FOURTH_RELEASE "health.schema.json");
-	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json");
-	run_result_release(&result);
+	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json",
+	                 THIRD_RELEASE "health.schema.json", FOURTH_RELEASE "health.schema.json",
+	                 FIFTH_RELEASE "health.schema.json", SIXTH_RELEASE "health.schema.json");
 }
 
 static void run_with_catalog(const char *const *words, struct run_result *ret_result)
 {
-	struct catalog_script script = { .count = 4, .per_node = 2 };
-	struct cluster *cluster = catalog_start(&script, NULL);
+	struct catalog_script script = { .count = 4, .per_node = 2, .plain_http = true };
+	_cleanup_cluster_ struct cluster *cluster = catalog_start(&script, NULL);
 
 	cli_run_on(cluster, words, ret_result);
-	cluster_stop(cluster);
 }
 
 Test(released_programs, service_instances_have_the_released_metrics_and_json)
 {
-	struct run_result result;
+	_cleanup_result_ struct run_result result = { 0 };
 
 	run_with_catalog(RUN_ARGV("health", "--deep", "-o", "openmetrics"), &result);
 	expect_metrics(FIFTH_RELEASE, result.output);
 	run_result_release(&result);
 	run_with_catalog(RUN_ARGV("health", "--deep", "-o", "json"), &result);
 	cli_assert_says(&result, "\"serviceInstances\"");
-	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json");
+	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json",
+	                 SIXTH_RELEASE "health.schema.json");
 	run_result_release(&result);
 	run_with_catalog(RUN_ARGV("reap", "--services", "--tokens", "--only-cluster", "--dry-run", "-o", "json"),
 	                 &result);
 	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "reap.schema.json");
-	run_result_release(&result);
 }
 
-Test(released_programs, objects_are_printed_with_their_released_names)
+Test(released_programs, clients_have_the_released_metrics_and_json)
 {
-	static const char values[] = FIFTH_RELEASE "values.yaml";
-	_cleanup_strv_ struct strv names = STRV_INIT, printed = STRV_INIT;
-	struct run_result result;
+	static const struct scripted_workload agents[] = {
+		{ .name = "agents", .component = "client", .desired = 3, .unready = 3 }, { 0 }
+	};
+	static struct installation_script script = { .workloads = agents };
+	_cleanup_cluster_ struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	_cleanup_result_ struct run_result result = { 0 };
 
-	read_lines(FIFTH_RELEASE, "objects", &names);
+	installation_add(cluster, &script);
+	cli_run_on(cluster, RUN_ARGV("health", "-o", "openmetrics"), &result);
+	expect_metrics(SIXTH_RELEASE, result.output);
+	run_result_release(&result);
+	cli_run_on(cluster, RUN_ARGV("health", "-o", "json", "--fail-on=clients"), &result);
+	cli_assert_exit(&result, 3);
+	cli_assert_says(&result, "\"clients\": {");
+	cli_assert_says(&result, "\"clientFault\": true");
+	cli_assert_valid(&result, "json-and-more", SIXTH_RELEASE "health.schema.json");
+}
+
+Test(released_programs, top_has_the_released_json)
+{
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run(NULL, RUN_ARGV("top", ARCHIVE, "-o", "json"), &result);
+	cli_assert_valid(&result, "json-and-more", SIXTH_RELEASE "top.schema.json");
+}
+
+static void expect_objects(const char *release)
+{
+	_cleanup_free_ char *values = xasprintf("%svalues.yaml", release);
+	_cleanup_strv_ struct strv names = STRV_INIT, printed = STRV_INIT;
+	_cleanup_result_ struct run_result result = { 0 };
+
+	read_lines(release, "objects", &names);
 	cli_run(NULL, RUN_ARGV("deploy", "-n", "consul", "--values", values, "--dry-run", "-o", "name"), &result);
 	strv_split(&printed, result.output, '\n');
 	for (size_t i = 0; i < names.count; i++)
 		cr_expect(strv_contains(&printed, names.items[i]), "%s\n%s%s", names.items[i], result.output,
 		          result.error_output);
-	run_result_release(&result);
+}
+
+Test(released_programs, objects_are_printed_with_their_released_names)
+{
+	expect_objects(FIFTH_RELEASE);
+	expect_objects(SIXTH_RELEASE);
 }
