@@ -60,12 +60,29 @@ static int test(void *context, struct deploy_round *round, struct err *err)
 	return begin_read(context, err);
 }
 
+/*
+ * Once the PVC template has changed, only the PVCs show that work remains. Ordinary faults hide the PVCs from such a
+ * plan too rarely.
+ */
+static bool hides_claims_from_plan(struct deploy_story *deploy)
+{
+	struct model *model = &deploy->story->model;
+	const struct volume_kind *template = &model->set.volume, *old = &deploy->old.volume;
+	const bool has_new_template = template->size != old->size || template->class != old->class;
+
+	return model->faults_on && !deploy->trail.stage && has_new_template && random_chance(&model->random, 250);
+}
+
 static int observe_servers(void *context, unsigned wants, struct cluster_state *ret, struct err *err)
 {
 	struct story *story = ((struct deploy_story *)context)->story;
+	int status;
 
 	(void)wants;
-	return story->world.observe(&story->sim, ret, err);
+	story->sim.hides_claims = hides_claims_from_plan(context);
+	status = story->world.observe(&story->sim, ret, err);
+	story->sim.hides_claims = false;
+	return status;
 }
 
 static int can_expand(void *context, const char *claim, const char *size, bool *ret_can, struct err *err)
