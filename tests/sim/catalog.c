@@ -744,6 +744,13 @@ static bool run_seed(uint64_t seed, size_t chosen[REASONS])
 	return is_fine;
 }
 
+int catalog_run_seed(uint64_t seed)
+{
+	size_t chosen[REASONS] = { 0 };
+
+	return run_seed(seed, chosen) ? 0 : 1;
+}
+
 int catalog_run_seeds(uint64_t from, uint64_t seeds)
 {
 	size_t chosen[REASONS] = { 0 }, all = 0;

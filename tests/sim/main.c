@@ -3,7 +3,7 @@
  *
  *     sim [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop]   so many seeds; --stop: until the first violation
  *     sim --seed SEED [-v]                                      one, exactly as before; -v tells all that happens
- *     sim --catalog [--seeds COUNT] [--from SEED]               the same for what dead pods have left: catalog.h
+ *     sim --catalog [--seeds COUNT] [--from SEED | --seed SEED] the same for what dead pods have left: catalog.h
  *
  * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
  * deploy (deploy_state.h). Exit code 0: no rule was violated.
@@ -162,7 +162,7 @@ int main(int argc, char **argv)
 		return usage();
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (options.catalog)
-		return catalog_run_seeds(options.from, options.seeds);
+		return options.one ? catalog_run_seed(options.from) : catalog_run_seeds(options.from, options.seeds);
 	if (!options.one)
 		return run_many(&options);
 	return story_run(options.from, options.first, options.verbose, &totals) ? 0 : 1;
