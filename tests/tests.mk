@@ -109,6 +109,7 @@ retention:
 	$(Q)tests/run script retention tests/sim/retention.py $(HISTORIES)
 
 # Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
+# RENEW_SEEDS=1 stores in each patch the seed that notices it.
 mutants: $(BUILD)/sim
 	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD) $(ONLY)
 
@@ -267,32 +268,38 @@ bench-outages: $(BINARY) $(E2E_TOOLS)
 
 # ---------------------------------------------------------------------------------------- packages
 
-.PHONY: debian krew dist-check deb-check release-check
+.PHONY: debian krew dist-check lintian deb-check release-check
 
-# The README's way to install, in bare roots of Debian 12 and 13; in the newer one `make check`, too.
+# The README's way to install, in bare roots of Debian 12 and 13; in the newer one the unit and CLI tests, too.
 debian:
 	$(Q)tests/run script debian-12 tests/packaging/debian bookworm
-	$(Q)tests/run script debian-13 tests/packaging/debian trixie check
+	$(Q)tests/run script debian-13 tests/packaging/debian trixie unit cli
 
 # The checker of a release by krew's rules: src/packaging/krew/check MANIFEST ARCHIVE…
 krew:
 	$(Q)tests/run krew
 
-# What a release must be; see tests/packaging/dist/check.sh. A release always has a homepage.
+# What a release must be, which `make release` checks: see tests/packaging/dist/check.sh. A release always has a homepage.
 dist-check: export HOMEPAGE := $(or $(HOMEPAGE),https://localhost/kubectl-consul)
-dist-check: dist build/release/suites/cli
+dist-check: deps-test
+	$(Q)$(MAKE) $(JOBS) dist
+	$(Q)$(MAKE) $(JOBS) build/release/suites/cli
 	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
 
-deb-check: deb
-	$(Q)tests/packaging/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
+# deb-check uses lintian if it is installed.
+lintian:
+	$(Q)src/packaging/deps packages lintian
 
-# What `make release` refuses; release-check also makes a release, and installs it in each way on the cluster.
+deb-check: deb
+	$(Q)tests/run script deb tests/packaging/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
+
+# What `make release` refuses; release-check also makes a release for this machine, and installs it in each way on the cluster.
 .PHONY: release-refusals
 release-refusals:
 	$(Q)tests/run release
 
 release-check:
-	$(Q)tests/run release --whole
+	$(Q)tests/run release --whole PLATFORMS=$(NATIVE)
 
 # -------------------------------------------------------------------------------------------- lint
 

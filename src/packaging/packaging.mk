@@ -52,7 +52,7 @@ release: export MAINTAINER = $(shell git for-each-ref --format='%(taggername) %(
 release:
 	$(Q)src/packaging/release/ready
 	$(Q)src/packaging/release/sources
-	$(Q)$(MAKE) $(JOBS) dist
+	$(Q)$(MAKE) --no-print-directory dist-check
 	$(Q)$(MAKE) $(JOBS) deb
 	$(Q)src/packaging/release/ready # no file has changed meanwhile
 	$(Q)src/packaging/release/pack $(TAG)
