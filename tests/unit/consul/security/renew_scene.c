@@ -30,6 +30,14 @@ void fake_load(struct fake *fake, size_t server)
 {
 	replace_string(&fake->loaded[server].bundle, xstrdup(fake->secrets.bundle));
 	replace_string(&fake->loaded[server].certificate, xstrdup(fake->secrets.certificate));
+	fake->loaded[server].writes = fake->writes;
+}
+
+char *fake_describe(const struct fake *fake)
+{
+	return xasprintf("%zu writes, %lld ms ago; loaded %zu %zu %zu", fake->writes,
+	                 (long long)(fake->now_ms - fake->written_ms), fake->loaded[0].writes, fake->loaded[1].writes,
+	                 fake->loaded[2].writes);
 }
 
 /* The clock stands still here, so the same two texts are verified once. */

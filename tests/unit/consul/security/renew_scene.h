@@ -18,6 +18,7 @@
 /* What a server has loaded. */
 struct loaded {
 	char *bundle, *certificate;
+	size_t writes; /* fake.writes at that time */
 };
 
 struct fake {
@@ -28,7 +29,6 @@ struct fake {
 	int64_t lag_ms;        /* from a change of the Secret until it is in the pods */
 	size_t calls, kill_at; /* that call of the world is the last one … */
 	bool kill_after;       /* … and has its effect */
-	size_t restarts;       /* a server that starts again then, + 1 */
 	size_t writes, reloads;
 	size_t stuck;               /* a server whose files never come, + 1 */
 	enum err_kind reload_error; /* 0: none */
@@ -54,6 +54,12 @@ int fake_run(struct fake *fake, const struct renew_request *request, struct err 
 /* The server loads what the Secret has; that all trust all. */
 void fake_load(struct fake *fake, size_t server);
 void fake_expect_trust(const struct fake *fake);
+
+/*
+ * Returns a new string with all that the next run depends on: the writes so far, their age, and what each server has
+ * loaded. It leaves out the random keys, so that runs with the same request can be compared.
+ */
+char *fake_describe(const struct fake *fake);
 
 /* A certificate by that authority; new string. */
 char *fake_issue(const struct key_pair *by, int64_t days);

@@ -12,8 +12,22 @@ static const struct renew_request another = { .datacenter = "dc1",
 	                                      .cluster_domain = "cluster.local",
 	                                      .new_authority = true };
 
+static struct fake world;
+
+static void set_up(void)
+{
+	fake_make_authorities();
+	fake_start(&world, 365);
+}
+
+static void tear_down(void)
+{
+	fake_stop(&world);
+	fake_release_authorities();
+}
+
 /* These need minutes of CPU when sanitized. Criterion leaks if time limits differ, so that of tests/run ends a hang. */
-TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities);
+TestSuite(renew, .init = set_up, .fini = tear_down);
 
 static void expect_fine(struct fake *fake, const struct renew_request *request)
 {
@@ -59,18 +73,15 @@ static void expect_settled(const struct fake *fake)
 Test(renew, a_certificate_is_renewed_by_the_same_authority)
 {
 	_cleanup_free_ char *before = NULL;
-	struct fake fake;
 
-	fake_start(&fake, 365);
-	before = xstrdup(fake.secrets.certificate);
-	expect_fine(&fake, &plain);
-	expect_settled(&fake);
-	cr_expect_str_neq(fake.secrets.certificate, before);
-	cr_expect_str_eq(fake.secrets.authority.certificate, fake_authority.certificate);
-	cr_expect_eq(fake.writes, 1);
-	expect_lines(&fake, "secret/consul-tls has a new certificate\nconsul-0 presents the new certificate\n"
-	                    "consul-1 presents the new certificate\nconsul-2 presents the new certificate");
-	fake_stop(&fake);
+	before = xstrdup(world.secrets.certificate);
+	expect_fine(&world, &plain);
+	expect_settled(&world);
+	cr_expect_str_neq(world.secrets.certificate, before);
+	cr_expect_str_eq(world.secrets.authority.certificate, fake_authority.certificate);
+	cr_expect_eq(world.writes, 1);
+	expect_lines(&world, "secret/consul-tls has a new certificate\nconsul-0 presents the new certificate\n"
+	                     "consul-1 presents the new certificate\nconsul-2 presents the new certificate");
 }
 
 Test(renew, one_that_has_expired_is_renewed)
@@ -89,26 +100,22 @@ Test(renew, one_that_has_expired_is_renewed)
 
 Test(renew, another_authority_needs_three_restarts)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	expect_fine(&fake, &another);
-	expect_settled(&fake);
-	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
-	cr_expect_not_null(fake.secrets.authority.key);
-	cr_expect_eq(fake.writes, 5);
-	expect_lines(&fake, "secret/consul-ca now also contains the new CA, which is not in use yet\n"
-	                    "secret/consul-tls now trusts both the old CA and the new CA (step 1 of 3)\n"
-	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
-	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-tls now has a certificate signed by the new CA (step 2 of 3)\n"
-	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
-	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-tls now trusts only the new CA (step 3 of 3)\n"
-	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
-	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-ca now contains only the new CA");
-	fake_stop(&fake);
+	expect_fine(&world, &another);
+	expect_settled(&world);
+	cr_expect_str_neq(world.secrets.authority.certificate, fake_authority.certificate);
+	cr_expect_not_null(world.secrets.authority.key);
+	cr_expect_eq(world.writes, 5);
+	expect_lines(&world, "secret/consul-ca now also contains the new CA, which is not in use yet\n"
+	                     "secret/consul-tls now trusts both the old CA and the new CA (step 1 of 3)\n"
+	                     "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                     "consul-2 presents the new certificate\n"
+	                     "secret/consul-tls now has a certificate signed by the new CA (step 2 of 3)\n"
+	                     "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                     "consul-2 presents the new certificate\n"
+	                     "secret/consul-tls now trusts only the new CA (step 3 of 3)\n"
+	                     "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                     "consul-2 presents the new certificate\n"
+	                     "secret/consul-ca now contains only the new CA");
 }
 
 Test(renew, an_expired_authority_is_replaced_in_one_turn_without_its_key)
@@ -120,10 +127,8 @@ Test(renew, an_expired_authority_is_replaced_in_one_turn_without_its_key)
 		.request = &plain, .name = "consul", .namespace_name = "demo", .now_s = FAKE_NOW + 4000 * FAKE_DAY_S
 	};
 	struct renew_state state;
-	struct fake fake;
 
-	fake_start(&fake, 365);
-	state = fake.secrets;
+	state = world.secrets;
 	state.authority.key = NULL;
 	cr_assert_eq(renew_next(&state, &order, &prepared, &err), -1);
 	cr_expect(strstr(err.hint, "kubectl consul rotate ca"), "%s", err.hint);
@@ -141,70 +146,82 @@ Test(renew, an_expired_authority_is_replaced_in_one_turn_without_its_key)
 	order.settled = true;
 	cr_assert_eq(renew_next(&state, &order, &last, &err), 0, "%s", err.message);
 	cr_expect_eq(last.kind, RENEW_ADOPT);
-	fake_stop(&fake);
 }
 
 /* ---------------------------------------------------------------------------------------- killed anywhere */
 
-/* One run that is killed at a call, then whole ones. False: the run was over before that call. */
-static bool kill_and_go_on(const struct renew_request *request, size_t at, bool after, size_t restarted)
+/* Starts the fake, and kills a run at that call. Returns false if the run ended before the call. */
+static bool kill_run(struct fake *fake, const struct renew_request *request, size_t at, bool after)
 {
-	_cleanup_free_ char *written = NULL;
-	struct fake fake;
-	struct err err = ERR_INIT;
-	bool unsettled = false;
-	int status;
+	_cleanup_err_ struct err err = ERR_INIT;
 
-	fake_start(&fake, 365);
-	fake.kill_at = at;
-	fake.kill_after = after;
-	status = fake_run(&fake, request, &err);
-	if (status < 0) {
-		cr_assert_eq(err.kind, ERR_INTERRUPTED, "%s", err.message);
-		err_release(&err);
-		written = xstrdup(fake.secrets.certificate);
-		for (size_t i = 0; i < FAKE_SERVERS; i++)
-			unsettled |= !str_equal(fake.loaded[i].certificate, written);
-		if (restarted < FAKE_SERVERS) {
-			fake_load(&fake, restarted);
-			fake_expect_trust(&fake);
-		}
-		fake.calls = 0;
-		fake.kill_at = FAKE_NEVER;
-		/* A user who only wants a renewal completes the change. */
-		expect_fine(&fake, &plain);
-		expect_settled(&fake);
-		if (unsettled && request == &plain && restarted >= FAKE_SERVERS)
-			cr_expect_str_eq(fake.secrets.certificate, written, "killed at %zu: started again", at);
-	}
-	fake_stop(&fake);
-	return status < 0;
+	fake_start(fake, 365);
+	fake->kill_at = at;
+	fake->kill_after = after;
+	if (fake_run(fake, request, &err) == 0)
+		return false;
+	cr_assert_eq(err.kind, ERR_INTERRUPTED, "%s", err.message);
+	fake->kill_at = FAKE_NEVER;
+	return true;
 }
 
-static void kill_everywhere(const struct renew_request *request, size_t restarted)
+/* A user who only wants a renewal completes the change. */
+static void expect_continued(struct fake *fake, const struct renew_request *killed, size_t at)
 {
+	_cleanup_free_ char *written = xstrdup(fake->secrets.certificate);
+	bool unsettled = false;
+
+	for (size_t i = 0; i < FAKE_SERVERS; i++)
+		unsettled |= !str_equal(fake->loaded[i].certificate, written);
+	expect_fine(fake, &plain);
+	expect_settled(fake);
+	if (unsettled && killed == &plain)
+		cr_expect_str_eq(fake->secrets.certificate, written, "killed at %zu: started again", at);
+}
+
+/* Returns false if the run ended before that call. Most calls only read, so each state is continued only once. */
+static bool kill_and_continue(const struct renew_request *request, size_t at, bool after, struct strv *states)
+{
+	struct fake fake;
+	const bool is_killed = kill_run(&fake, request, at, after);
+	_cleanup_free_ char *state = fake_describe(&fake);
+
+	if (is_killed && !strv_contains(states, state)) {
+		strv_add(states, state);
+		expect_continued(&fake, request, at);
+		fake_stop(&fake);
+
+		/* The same again, but a server restarts between the two runs. */
+		cr_assert(kill_run(&fake, request, at, after));
+		fake_load(&fake, 1);
+		fake_expect_trust(&fake);
+		expect_continued(&fake, request, at);
+	}
+	fake_stop(&fake);
+	return is_killed;
+}
+
+static void kill_everywhere(const struct renew_request *request)
+{
+	_cleanup_strv_ struct strv states = STRV_INIT;
 	size_t points = 0;
 
-	for (size_t at = 0; kill_and_go_on(request, at, false, restarted); at++)
+	for (size_t at = 0; kill_and_continue(request, at, false, &states); at++)
 		points++;
-	for (size_t at = 0; kill_and_go_on(request, at, true, restarted); at++)
+	for (size_t at = 0; kill_and_continue(request, at, true, &states); at++)
 		points++;
 	cr_expect_gt(points, 25, "%zu points only", points);
+	cr_expect_gt(states.count, FAKE_SERVERS + 1, "%zu states only", states.count);
 }
 
 Test(renew, a_killed_renewal_is_continued)
 {
-	kill_everywhere(&plain, FAKE_NEVER);
+	kill_everywhere(&plain);
 }
 
 Test(renew, a_killed_change_of_the_authority_is_continued)
 {
-	kill_everywhere(&another, FAKE_NEVER);
-}
-
-Test(renew, a_server_that_starts_again_in_between_is_trusted)
-{
-	kill_everywhere(&another, 1);
+	kill_everywhere(&another);
 }
 
 /* -------------------------------------------------------------------------------------- other cases */
@@ -235,14 +252,10 @@ Test(renew, without_the_lease_nothing_is_changed)
 
 Test(renew, the_lease_is_renewed_while_waiting_for_a_server)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	fake.stuck = 1;
-	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	world.stuck = 1;
+	expect_refused(&world, &plain, ERR_TIMEOUT,
 	               "consul-0 does not present the certificate from secret/consul-tls yet");
-	cr_expect_eq(fake.gap_ms, 3000);
-	fake_stop(&fake);
+	cr_expect_eq(world.gap_ms, 3000);
 }
 
 /* ---------------------------------------------------------------------------------------- what goes wrong */
@@ -250,57 +263,42 @@ Test(renew, the_lease_is_renewed_while_waiting_for_a_server)
 Test(renew, a_server_that_does_not_use_it_stops_all)
 {
 	_cleanup_free_ char *before = NULL;
-	struct fake fake;
 
-	fake_start(&fake, 365);
-	before = xstrdup(fake.secrets.certificate);
-	fake.stuck = 2;
-	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	before = xstrdup(world.secrets.certificate);
+	world.stuck = 2;
+	expect_refused(&world, &plain, ERR_TIMEOUT,
 	               "consul-1 does not present the certificate from secret/consul-tls yet");
-	cr_expect_str_eq(fake.loaded[2].certificate, before, "consul-2 was told although consul-1 is late");
-	cr_expect_eq(fake.now_ms, 300000);
-	fake_stop(&fake);
+	cr_expect_str_eq(world.loaded[2].certificate, before, "consul-2 was told although consul-1 is late");
+	cr_expect_eq(world.now_ms, 300000);
 }
 
 Test(renew, a_failed_reload_is_retried)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	fake.reload_error = ERR_FAILED;
-	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	world.reload_error = ERR_FAILED;
+	expect_refused(&world, &plain, ERR_TIMEOUT,
 	               "consul-0 does not present the certificate from secret/consul-tls: no reload");
-	fake.reload_error = ERR_NONE;
-	expect_fine(&fake, &plain);
-	expect_settled(&fake);
-	cr_expect_eq(fake.writes, 1);
-	fake_stop(&fake);
+	world.reload_error = ERR_NONE;
+	expect_fine(&world, &plain);
+	expect_settled(&world);
+	cr_expect_eq(world.writes, 1);
 }
 
 Test(renew, a_missing_permission_ends_it_at_once)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	fake.reload_error = ERR_FORBIDDEN;
-	expect_refused(&fake, &plain, ERR_FORBIDDEN, "no reload");
-	cr_expect_eq(fake.now_ms, 0);
-	fake_stop(&fake);
+	world.reload_error = ERR_FORBIDDEN;
+	expect_refused(&world, &plain, ERR_FORBIDDEN, "no reload");
+	cr_expect_eq(world.now_ms, 0);
 }
 
 Test(renew, without_https_or_after_a_conflict_nothing_is_done)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	fake.no_https = true;
-	expect_refused(&fake, &plain, ERR_REFUSED, "consul-0 has no HTTPS port: TLS is disabled");
-	fake.no_https = false;
-	fake.conflict = true;
-	expect_refused(&fake, &plain, ERR_CONFLICT, "it changed");
-	cr_expect_eq(fake.writes, 0);
-	cr_expect_eq(fake.reloads, 0);
-	fake_stop(&fake);
+	world.no_https = true;
+	expect_refused(&world, &plain, ERR_REFUSED, "consul-0 has no HTTPS port: TLS is disabled");
+	world.no_https = false;
+	world.conflict = true;
+	expect_refused(&world, &plain, ERR_CONFLICT, "it changed");
+	cr_expect_eq(world.writes, 0);
+	cr_expect_eq(world.reloads, 0);
 }
 
 /* ------------------------------------------------------------------------------------- people's authorities */
@@ -308,38 +306,32 @@ Test(renew, without_https_or_after_a_conflict_nothing_is_done)
 Test(renew, a_key_that_the_user_keeps_is_required)
 {
 	struct renew_request given = plain, wrong = plain;
-	struct fake fake;
 
 	given.authority = &fake_authority;
 	wrong.authority = &fake_other;
-	fake_start(&fake, 365);
-	free_secret(TAKE(fake.secrets.authority.key));
-	expect_refused(&fake, &plain, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
-	expect_refused(&fake, &another, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
-	expect_refused(&fake, &wrong, ERR_REFUSED,
+	free_secret(TAKE(world.secrets.authority.key));
+	expect_refused(&world, &plain, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
+	expect_refused(&world, &another, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
+	expect_refused(&world, &wrong, ERR_REFUSED,
 	               "the CA that you passed (CN=other CA) is not the current CA (CN=consul.demo CA)");
-	cr_expect_eq(fake.writes, 0);
-	expect_fine(&fake, &given);
-	expect_settled(&fake);
-	cr_expect_null(fake.secrets.authority.key, "the user's key was stored");
-	fake_stop(&fake);
+	cr_expect_eq(world.writes, 0);
+	expect_fine(&world, &given);
+	expect_settled(&world);
+	cr_expect_null(world.secrets.authority.key, "the user's key was stored");
 }
 
 Test(renew, the_users_key_allows_another_authority)
 {
 	struct renew_request change = another, not_its_key = another;
-	struct fake fake;
 
 	change.key_in_use = fake_authority.key;
 	not_its_key.key_in_use = fake_other.key;
-	fake_start(&fake, 365);
-	free_secret(TAKE(fake.secrets.authority.key));
-	expect_refused(&fake, &not_its_key, ERR_INVALID, "--tls-ca-key-in-use");
-	cr_expect_eq(fake.writes, 0);
-	expect_fine(&fake, &change);
-	expect_settled(&fake);
-	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
-	fake_stop(&fake);
+	free_secret(TAKE(world.secrets.authority.key));
+	expect_refused(&world, &not_its_key, ERR_INVALID, "--tls-ca-key-in-use");
+	cr_expect_eq(world.writes, 0);
+	expect_fine(&world, &change);
+	expect_settled(&world);
+	cr_expect_str_neq(world.secrets.authority.certificate, fake_authority.certificate);
 }
 
 Test(renew, a_change_to_the_users_authority_does_not_store_its_key)
@@ -347,25 +339,22 @@ Test(renew, a_change_to_the_users_authority_does_not_store_its_key)
 	struct renew_request theirs = another, third = another;
 	struct key_pair new_one = KEY_PAIR_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct fake fake;
 
 	cr_assert_eq(certificate_make_authority("third CA", FAKE_NOW, 10, &new_one, &err), 0);
 	theirs.authority = &fake_other;
 	third.authority = &new_one;
-	fake_start(&fake, 365);
-	fake.kill_at = 9; /* in turn 1 */
-	expect_refused(&fake, &theirs, ERR_INTERRUPTED, "killed");
-	fake.kill_at = FAKE_NEVER;
-	cr_expect_not_null(fake.secrets.next.certificate);
-	cr_expect_null(fake.secrets.next.key);
-	expect_refused(&fake, &plain, ERR_REFUSED, "the private key of the next CA (CN=other CA)");
-	expect_refused(&fake, &third, ERR_REFUSED, "a change to another CA (CN=other CA, fingerprint ");
-	expect_fine(&fake, &theirs);
-	expect_settled(&fake);
-	cr_expect_str_eq(fake.secrets.authority.certificate, fake_other.certificate);
-	cr_expect_null(fake.secrets.authority.key);
+	world.kill_at = 9; /* in turn 1 */
+	expect_refused(&world, &theirs, ERR_INTERRUPTED, "killed");
+	world.kill_at = FAKE_NEVER;
+	cr_expect_not_null(world.secrets.next.certificate);
+	cr_expect_null(world.secrets.next.key);
+	expect_refused(&world, &plain, ERR_REFUSED, "the private key of the next CA (CN=other CA)");
+	expect_refused(&world, &third, ERR_REFUSED, "a change to another CA (CN=other CA, fingerprint ");
+	expect_fine(&world, &theirs);
+	expect_settled(&world);
+	cr_expect_str_eq(world.secrets.authority.certificate, fake_other.certificate);
+	cr_expect_null(world.secrets.authority.key);
 	key_pair_release(&new_one);
-	fake_stop(&fake);
 }
 
 /* The users lost it before it signed anything. What the error says to type takes next.crt away. */
@@ -373,41 +362,34 @@ Test(renew, a_change_whose_new_key_is_lost_can_be_cancelled)
 {
 	struct renew_request theirs = another;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct fake fake;
 
 	theirs.authority = &fake_other;
-	fake_start(&fake, 365);
-	fake.kill_at = 9; /* in turn 1 */
-	expect_refused(&fake, &theirs, ERR_INTERRUPTED, "killed");
-	fake.kill_at = FAKE_NEVER;
-	cr_assert_eq(fake_run(&fake, &plain, &err), -1);
+	world.kill_at = 9; /* in turn 1 */
+	expect_refused(&world, &theirs, ERR_INTERRUPTED, "killed");
+	world.kill_at = FAKE_NEVER;
+	cr_assert_eq(fake_run(&world, &plain, &err), -1);
 	cr_expect_not_null(strstr(err.hint, "kubectl patch secret consul-ca -n demo --type=json -p "
 	                                    "'[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'"));
-	key_pair_release(&fake.secrets.next);
-	expect_fine(&fake, &plain);
-	cr_expect_str_eq(fake.secrets.authority.certificate, fake_authority.certificate);
-	expect_fine(&fake, &another);
-	expect_settled(&fake);
-	cr_expect_null(strstr(fake.secrets.bundle, fake_other.certificate));
-	fake_stop(&fake);
+	key_pair_release(&world.secrets.next);
+	expect_fine(&world, &plain);
+	cr_expect_str_eq(world.secrets.authority.certificate, fake_authority.certificate);
+	expect_fine(&world, &another);
+	expect_settled(&world);
+	cr_expect_null(strstr(world.secrets.bundle, fake_other.certificate));
 }
 
 Test(renew, inconsistent_secrets_are_not_changed)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	replace_string(&fake.secrets.bundle, xstrdup(fake_other.certificate));
-	expect_refused(&fake, &plain, ERR_REFUSED,
+	replace_string(&world.secrets.bundle, xstrdup(fake_other.certificate));
+	expect_refused(&world, &plain, ERR_REFUSED,
 	               "ca.crt in secret/consul-tls does not contain the CA from secret/consul-ca");
-	replace_string(&fake.secrets.bundle, xstrdup(fake_authority.certificate));
-	replace_string(&fake.secrets.certificate, fake_issue(&fake_other, 365));
-	expect_refused(&fake, &plain, ERR_REFUSED,
+	replace_string(&world.secrets.bundle, xstrdup(fake_authority.certificate));
+	replace_string(&world.secrets.certificate, fake_issue(&fake_other, 365));
+	expect_refused(&world, &plain, ERR_REFUSED,
 	               "the CA in secret/consul-ca did not sign tls.crt in secret/consul-tls");
-	replace_string(&fake.secrets.certificate, xstrdup("no"));
-	expect_refused(&fake, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: no PEM certificate found");
-	cr_expect_eq(fake.writes, 0);
-	fake_stop(&fake);
+	replace_string(&world.secrets.certificate, xstrdup("no"));
+	expect_refused(&world, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: no PEM certificate found");
+	cr_expect_eq(world.writes, 0);
 }
 
 /* --------------------------------------------------------------------------------------------- names */
@@ -460,39 +442,32 @@ Test(renew, a_pause_comes_when_all_trust_both_and_use_the_old_authority)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	const struct strv none = STRV_INIT;
-	struct fake fake;
 
-	fake_start(&fake, 365);
-	expect_fine(&fake, &pausing);
-	expect_fine(&fake, &pausing);
-	expect_refused(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &none },
+	expect_fine(&world, &pausing);
+	expect_fine(&world, &pausing);
+	expect_refused(&world, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &none },
 	               ERR_REFUSED, "in progress");
-	cr_expect_eq(fake.writes, 2);
+	cr_expect_eq(world.writes, 2);
 	for (size_t i = 0; i < FAKE_SERVERS; i++) {
 		bool trusts_next = false;
 
 		cr_assert_eq(
-		    certificate_is_part(fake.secrets.next.certificate, fake.loaded[i].bundle, &trusts_next, &err), 0);
+		    certificate_is_part(world.secrets.next.certificate, world.loaded[i].bundle, &trusts_next, &err), 0);
 		cr_expect(trusts_next);
-		cr_expect_eq(certificate_verify(fake.loaded[i].certificate, fake_authority.certificate, FAKE_NOW, &err),
-		             0);
+		cr_expect_eq(
+		    certificate_verify(world.loaded[i].certificate, fake_authority.certificate, FAKE_NOW, &err), 0);
 	}
-	expect_fine(&fake, &another);
-	expect_settled(&fake);
-	cr_expect_eq(fake.writes, 5);
-	fake_stop(&fake);
+	expect_fine(&world, &another);
+	expect_settled(&world);
+	cr_expect_eq(world.writes, 5);
 }
 
 Test(renew, there_is_no_pause_after_the_second_turn)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	expect_fine(&fake, &pausing);
-	fake.stuck = 1;
-	expect_refused(&fake, &another, ERR_TIMEOUT, "does not present");
-	expect_refused(&fake, &pausing, ERR_REFUSED, "the servers' certificate is already signed by the new CA");
-	fake_stop(&fake);
+	expect_fine(&world, &pausing);
+	world.stuck = 1;
+	expect_refused(&world, &another, ERR_TIMEOUT, "does not present");
+	expect_refused(&world, &pausing, ERR_REFUSED, "the servers' certificate is already signed by the new CA");
 }
 
 Test(renew, names_are_added_and_dropped_and_a_new_authority_keeps_them)
@@ -500,20 +475,17 @@ Test(renew, names_are_added_and_dropped_and_a_new_authority_keeps_them)
 	_cleanup_strv_ struct strv first = STRV_INIT, none = STRV_INIT, dropped = STRV_INIT;
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct fake fake;
 
 	strv_split(&first, "a.example b.example 203.0.113.7", ' ');
 	strv_split(&dropped, "a.example localhost", ' ');
-	fake_start(&fake, 365);
-	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &first, .dropped = &none });
-	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &dropped });
-	expect_fine(&fake, &another);
-	expect_settled(&fake);
-	cr_assert_eq(certificate_read(fake.secrets.certificate, &certificate, &err), 0);
+	expect_fine(&world, &(struct renew_request){ .datacenter = "dc1", .added = &first, .dropped = &none });
+	expect_fine(&world, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &dropped });
+	expect_fine(&world, &another);
+	expect_settled(&world);
+	cr_assert_eq(certificate_read(world.secrets.certificate, &certificate, &err), 0);
 	cr_expect(certificate_has_name(&certificate, "b.example") && strv_contains(&certificate.names, "203.0.113.7"));
 	cr_expect(certificate_has_name(&certificate, "localhost"), "the servers' own names stay");
 	cr_expect_not(certificate_has_name(&certificate, "a.example"));
-	fake_stop(&fake);
 }
 
 /* --------------------------------------------------------------------------- a Secret that another tool renews */
@@ -522,17 +494,13 @@ static const struct renew_request asked = { .datacenter = "dc1" };
 
 Test(renew, the_secret_of_another_tool_is_only_overwritten_by_force)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	fake.secrets.renewer = "cert-manager";
-	expect_refused(&fake, &asked, ERR_REFUSED, "cert-manager renews secret/consul-tls");
-	expect_refused(&fake, &another, ERR_REFUSED, "cert-manager renews secret/consul-tls");
-	cr_expect_eq(fake.writes + fake.reloads, 0);
-	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .overwrites = true });
-	expect_settled(&fake);
-	cr_expect_eq(fake.writes, 1);
-	fake_stop(&fake);
+	world.secrets.renewer = "cert-manager";
+	expect_refused(&world, &asked, ERR_REFUSED, "cert-manager renews secret/consul-tls");
+	expect_refused(&world, &another, ERR_REFUSED, "cert-manager renews secret/consul-tls");
+	cr_expect_eq(world.writes + world.reloads, 0);
+	expect_fine(&world, &(struct renew_request){ .datacenter = "dc1", .overwrites = true });
+	expect_settled(&world);
+	cr_expect_eq(world.writes, 1);
 }
 
 Test(renew, the_renewal_of_another_tool_is_loaded_if_servers_can_use_it)
@@ -557,12 +525,8 @@ Test(renew, the_renewal_of_another_tool_is_loaded_if_servers_can_use_it)
 
 Test(renew, an_unusable_certificate_of_deploy_is_replaced_and_not_loaded)
 {
-	struct fake fake;
-
-	fake_start(&fake, 365);
-	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 365));
-	err_set(&fake.secrets.unusable, ERR_INVALID, "its private key does not match");
-	expect_fine(&fake, &asked);
-	cr_expect_eq(fake.writes, 1);
-	fake_stop(&fake);
+	replace_string(&world.secrets.certificate, fake_issue(&fake_authority, 365));
+	err_set(&world.secrets.unusable, ERR_INVALID, "its private key does not match");
+	expect_fine(&world, &asked);
+	cr_expect_eq(world.writes, 1);
 }
