@@ -117,6 +117,7 @@ Test(interrupt, the_first_signal_makes_it_readable_and_the_second_is_deadly)
 	struct sigaction after;
 	int fd = -1;
 
+	signal(SIGINT, SIG_DFL); /* a shell starts background jobs with SIGINT ignored */
 	cr_assert_eq(interrupt_install(&fd, &err), 0);
 	cr_expect(!is_readable(fd));
 	raise(SIGINT);
