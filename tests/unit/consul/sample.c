@@ -473,11 +473,16 @@ char *sample_judge(const struct cluster_state *snapshot)
 	return buf_detach(&out);
 }
 
-void sample_expect(struct cluster_state *snapshot, const char *judgement)
+void sample_check(const struct cluster_state *snapshot, const char *judgement)
 {
 	_cleanup_free_ char *got = sample_judge(snapshot);
 
 	cr_expect_str_eq(got, judgement, "got      %s\n  expected %s", got, judgement);
+}
+
+void sample_expect(struct cluster_state *snapshot, const char *judgement)
+{
+	sample_check(snapshot, judgement);
 	cluster_state_release(snapshot);
 }
 
@@ -488,4 +493,21 @@ const struct finding *sample_finding(const struct assessment *assessment, const 
 			return &assessment->findings.items[i];
 	cr_assert_fail("no finding %s", name);
 	return NULL;
+}
+
+void sample_check_finding(const struct cluster_state *snapshot, const char *name, const char *message,
+                          const char *cause, const char *command)
+{
+	struct assessment assessment;
+	const struct finding *finding;
+
+	assess(snapshot, &assessment);
+	finding = sample_finding(&assessment, name);
+	if (message)
+		cr_expect_str_eq(finding->message, message);
+	if (cause)
+		cr_expect_str_eq(finding->cause, cause);
+	if (command)
+		cr_expect_str_eq(finding->command, command);
+	assessment_release(&assessment);
 }

@@ -100,10 +100,15 @@ void sample_never_ran(struct cluster_state *snapshot, size_t server, const char 
 /* "DEGRADED pod-missing(consul-1) few-replicas": the verdict and all findings, in order. New string. */
 char *sample_judge(const struct cluster_state *snapshot);
 
-/* Asserts what sample_judge gives, and releases the snapshot. */
+/* Assert what sample_judge gives. The second releases the snapshot. */
+void sample_check(const struct cluster_state *snapshot, const char *judgement);
 void sample_expect(struct cluster_state *snapshot, const char *judgement);
 
 /* The first finding of this kind's name; the test fails when there is none. */
 const struct finding *sample_finding(const struct assessment *assessment, const char *name);
+
+/* Asserts the texts of that finding. A text that is NULL is not compared. */
+void sample_check_finding(const struct cluster_state *snapshot, const char *name, const char *message,
+                          const char *cause, const char *command);
 
 #endif

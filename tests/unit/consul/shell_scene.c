@@ -10,6 +10,7 @@
 #include <criterion/criterion.h>
 
 #include "support/run.h"
+#include "unit/files.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/mem.h"
@@ -31,11 +32,8 @@ void shell_scene_start(struct shell_scene *scene)
 
 void shell_scene_stop(struct shell_scene *scene)
 {
-	struct run_result result;
-
 	reality_stop(&scene->reality);
-	run_program(&(struct run_options){ .program = "/bin/rm", .argv = RUN_ARGV("-rf", scene->directory) }, &result);
-	run_result_release(&result);
+	remove_tree(scene->directory);
 	free(scene->data_dir);
 	free(scene->prologue);
 	free(scene->output);
@@ -47,9 +45,8 @@ void shell_scene_stop(struct shell_scene *scene)
 void shell_scene_write(struct shell_scene *scene, const char *path, const char *text)
 {
 	_cleanup_free_ char *whole = file_join(scene->directory, path);
-	FILE *file = fopen(whole, "w");
 
-	cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0, "%s", whole);
+	write_file(whole, text);
 }
 
 void shell_scene_mkdir(struct shell_scene *scene, const char *path)

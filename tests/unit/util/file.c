@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "unit/files.h"
 #include "util/file.h"
 #include "util/mem.h"
 
@@ -17,27 +18,14 @@ static void make_directory(void)
 
 static void remove_directory(void)
 {
-	static const char *const names[] = { "a", "b", ".hidden", "link" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-		_cleanup_free_ char *path = file_join(directory, names[i]);
-
-		unlink(path);
-	}
-	_cleanup_free_ char *sub = file_join(directory, "sub");
-
-	rmdir(sub);
-	rmdir(directory);
+	remove_tree(directory);
 }
 
-static char *write_file(const char *name, const char *content)
+static char *add_file(const char *name, const char *content)
 {
 	char *path = file_join(directory, name);
-	FILE *file = fopen(path, "w");
 
-	cr_assert_not_null(file);
-	fputs(content, file);
-	fclose(file);
+	write_file(path, content);
 	return path;
 }
 
@@ -45,7 +33,7 @@ TestSuite(file, .init = make_directory, .fini = remove_directory);
 
 Test(file, reads_a_whole_file)
 {
-	_cleanup_free_ char *path = write_file("a", "hello\n");
+	_cleanup_free_ char *path = add_file("a", "hello\n");
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf text = BUF_INIT(100);
 
@@ -55,7 +43,7 @@ Test(file, reads_a_whole_file)
 
 Test(file, a_file_may_be_exactly_as_large_as_the_limit)
 {
-	_cleanup_free_ char *path = write_file("a", "12345"), *message = NULL;
+	_cleanup_free_ char *path = add_file("a", "12345"), *message = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf fits = BUF_INIT(5), small = { .max = 4, .secret = true };
 
@@ -86,7 +74,7 @@ Test(file, errors_are_kubectls)
 
 Test(file, lists_regular_files_in_order)
 {
-	_cleanup_free_ char *b = write_file("b", ""), *a = write_file("a", ""), *hidden = write_file(".hidden", "");
+	_cleanup_free_ char *b = add_file("b", ""), *a = add_file("a", ""), *hidden = add_file(".hidden", "");
 	_cleanup_free_ char *sub = file_join(directory, "sub"), *link = file_join(directory, "link");
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;

@@ -2,18 +2,10 @@
 #include <criterion/criterion.h>
 #include <math.h>
 
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-static cJSON *parsed(const char *text)
-{
-	struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(json_parse(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
-	return json;
-}
 
 static void expect_no_json(const char *text, size_t length, const char *message)
 {
@@ -28,8 +20,8 @@ static void expect_no_json(const char *text, size_t length, const char *message)
 
 Test(json, one_value_only)
 {
-	cJSON_Delete(parsed(" {\"a\": [1, true, null]} \r\n\t"));
-	cJSON_Delete(parsed("3"));
+	cJSON_Delete(parsed_json(" {\"a\": [1, true, null]} \r\n\t"));
+	cJSON_Delete(parsed_json("3"));
 	expect_no_json("", 0, "empty");
 	expect_no_json(" \n", 2, "empty");
 	expect_no_json("{} x", 4, "near byte");
@@ -59,7 +51,7 @@ Test(json, nesting_is_bounded)
 Test(json, paths)
 {
 	_cleanup_json_ cJSON *json =
-	    parsed("{\"a\":{\"b\":{\"c\":\"x\",\"n\":5,\"f\":1.5,\"t\":true},\"d.e\":1},\"s\":\"y\"}");
+	    parsed_json("{\"a\":{\"b\":{\"c\":\"x\",\"n\":5,\"f\":1.5,\"t\":true},\"d.e\":1},\"s\":\"y\"}");
 
 	cr_expect_str_eq(json_string_at(json, "a.b.c"), "x");
 	cr_expect_null(json_string_at(json, "a.b.n"));
@@ -94,8 +86,8 @@ static const struct json_field thing_fields[] = {
 
 Test(json, field_tables_fill_a_struct)
 {
-	_cleanup_json_ cJSON *json = parsed("{\"meta\":{\"name\":\"n\"},\"spec\":{\"count\":3,\"of.size\":25,"
-	                                    "\"on\":true,\"begin\":\"1970-01-01T00:01:00Z\"}}");
+	_cleanup_json_ cJSON *json = parsed_json("{\"meta\":{\"name\":\"n\"},\"spec\":{\"count\":3,\"of.size\":25,"
+	                                         "\"on\":true,\"begin\":\"1970-01-01T00:01:00Z\"}}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct thing thing = { .name = xstrdup("old") };
 
@@ -112,7 +104,7 @@ Test(json, field_tables_fill_a_struct)
 
 Test(json, absent_and_null_fields_keep_their_values)
 {
-	_cleanup_json_ cJSON *json = parsed("{\"meta\":{\"name\":\"n\"},\"spec\":{\"count\":null}}");
+	_cleanup_json_ cJSON *json = parsed_json("{\"meta\":{\"name\":\"n\"},\"spec\":{\"count\":null}}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct thing thing = { .count = 7, .on = true };
 
@@ -140,7 +132,7 @@ Test(json, field_errors_name_the_path)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *json = parsed(rows[i].text);
+		_cleanup_json_ cJSON *json = parsed_json(rows[i].text);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct thing thing = { 0 };
 
@@ -181,14 +173,14 @@ Test(json, integers_print_exactly)
 		_cleanup_json_ cJSON *json = json_int(values[i]), *again = NULL;
 		_cleanup_free_ char *text = json_text(json);
 
-		again = parsed(text);
+		again = parsed_json(text);
 		cr_expect_eq((int64_t)again->valuedouble, values[i], "%s", text);
 	}
 }
 
 Test(json, pretty_is_kubectls)
 {
-	_cleanup_json_ cJSON *json = parsed("{\"a\":[1,{\"b\\\"\":null}],\"e\":[],\"o\":{}}");
+	_cleanup_json_ cJSON *json = parsed_json("{\"a\":[1,{\"b\\\"\":null}],\"e\":[],\"o\":{}}");
 	_cleanup_free_ char *text = json_text_pretty(json);
 
 	cr_expect_str_eq(text,

@@ -1,6 +1,7 @@
 /* util/yaml.h. What is read and how it is printed was compared with kubectl 1.32. */
 #include <criterion/criterion.h>
 
+#include "unit/parsed.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -9,11 +10,7 @@
 
 static char *as_json(const char *text)
 {
-	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_json_ cJSON *json = NULL;
-
-	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
-	return json_text(json);
+	return json_text_take(parsed_yaml(text));
 }
 
 static void expect_error(const char *text, size_t length, enum err_kind kind, const char *message)

@@ -24,6 +24,8 @@ static void expect_refused(struct fixture *fixture, const struct deploy_request 
 	             written);
 }
 
+TestSuite(deploy, .init = world_start, .fini = world_stop);
+
 /* ----------------------------------------------------------------------------------------------- tests */
 
 Test(deploy, a_new_cluster_is_made_in_order)
@@ -34,41 +36,34 @@ Test(deploy, a_new_cluster_is_made_in_order)
 		"service/consul",         "service/consul-client", "poddisruptionbudget.policy/consul",
 		"statefulset.apps/consul"
 	};
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture.objects->count, ARRAY_SIZE(order));
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(world.objects->count, ARRAY_SIZE(order));
 	for (size_t i = 0; i < ARRAY_SIZE(order); i++)
-		cr_expect_str_eq(fixture.objects->items[i].resource, order[i]);
-	fixture_expect_all(&fixture, "created");
-	cr_assert_str_eq(json_string_at(fixture_set(&fixture)->json, "metadata.name"), "consul");
-	cr_assert(fixture.round.wanted.secrets.any);
-	cr_assert_eq(json_int_at(fixture_kept(&fixture, SET_PATH), "spec.replicas", 0), 3);
-	cr_assert_eq(apiserver_count(fixture.server, "POST", "/api/v1/namespaces/ns/secrets"), 3);
-	fixture_stop(&fixture);
+		cr_expect_str_eq(world.objects->items[i].resource, order[i]);
+	fixture_expect_all(&world, "created");
+	cr_assert_str_eq(json_string_at(fixture_set(&world)->json, "metadata.name"), "consul");
+	cr_assert(world.round.wanted.secrets.any);
+	cr_assert_eq(json_int_at(fixture_kept(&world, SET_PATH), "spec.replicas", 0), 3);
+	cr_assert_eq(apiserver_count(world.server, "POST", "/api/v1/namespaces/ns/secrets"), 3);
 }
 
 Test(deploy, again_changes_nothing_and_makes_no_new_key)
 {
-	struct fixture fixture;
 	_cleanup_json_ cJSON *before = NULL;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	before = cJSON_Duplicate(fixture.store.objects, true);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	cr_assert(cJSON_Compare(before, fixture.store.objects, true));
-	cr_assert_not(fixture.round.wanted.secrets.any);
-	cr_assert_eq(apiserver_count(fixture.server, "POST", "*"), 3);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	before = cJSON_Duplicate(world.store.objects, true);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	cr_assert(cJSON_Compare(before, world.store.objects, true));
+	cr_assert_not(world.round.wanted.secrets.any);
+	cr_assert_eq(apiserver_count(world.server, "POST", "*"), 3);
 }
 
 Test(deploy, omitted_options_keep_their_values)
 {
 	struct deploy_request request = usual, image = usual;
-	struct fixture fixture;
 	_cleanup_free_ char *config = NULL;
 
 	request.given.replicas = 5;
@@ -77,33 +72,28 @@ Test(deploy, omitted_options_keep_their_values)
 	request.given.storage_size = "1Gi";
 	request.given.storage_class = "fast";
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_deploy(&fixture, &image);
-	cr_expect_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "configured");
-	cr_expect_str_eq(fixture_outcome(&fixture, "configmap/consul-server"), "unchanged");
-	cr_assert_eq(json_int_at(fixture_kept(&fixture, SET_PATH), "spec.replicas", 0), 5);
-	config = json_text(json_at(fixture_kept(&fixture, SET_PATH), "spec.template.metadata.annotations"));
+	fixture_deploy(&world, &request);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	fixture_deploy(&world, &image);
+	cr_expect_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "configured");
+	cr_expect_str_eq(fixture_outcome(&world, "configmap/consul-server"), "unchanged");
+	cr_assert_eq(json_int_at(fixture_kept(&world, SET_PATH), "spec.replicas", 0), 5);
+	config = json_text(json_at(fixture_kept(&world, SET_PATH), "spec.template.metadata.annotations"));
 	cr_assert_not_null(strstr(config, "east"));
-	fixture_stop(&fixture);
 }
 
 Test(deploy, live_replicas_and_the_first_bootstrap_expect_stay)
 {
-	struct fixture fixture;
 	_cleanup_free_ char *config = NULL;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	store_scale_up(&fixture.store, SET_PATH);
-	fixture_deploy(&fixture, &usual);
-	config = json_text(fixture_kept(&fixture, CONFIG_PATH));
-	cr_assert_eq(json_int_at(fixture_kept(&fixture, SET_PATH), "spec.replicas", 0), 4);
+	fixture_deploy(&world, &usual);
+	store_scale_up(&world.store, SET_PATH);
+	fixture_deploy(&world, &usual);
+	config = json_text(fixture_kept(&world, CONFIG_PATH));
+	cr_assert_eq(json_int_at(fixture_kept(&world, SET_PATH), "spec.replicas", 0), 4);
 	cr_assert_not_null(strstr(config, "\\\"bootstrap_expect\\\": 3"));
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_stop(&fixture);
+	fixture_expect_all(&world, "unchanged");
 }
 
 Test(deploy, scaling_between_reading_and_sending_is_not_undone)
@@ -126,16 +116,12 @@ Test(deploy, scaling_between_reading_and_sending_is_not_undone)
 
 Test(deploy, an_object_that_always_changes_is_an_error)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	fixture.store.race_replicas = 1000;
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), -1);
-	cr_expect_eq(fixture.err.kind, ERR_CONFLICT);
-	cr_expect_not_null(strstr(fixture.err.message, "statefulset.apps/consul"));
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	world.store.race_replicas = 1000;
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), -1);
+	cr_expect_eq(world.err.kind, ERR_CONFLICT);
+	cr_expect_not_null(strstr(world.err.message, "statefulset.apps/consul"));
 }
 
 static struct volume_spec first_claim(const struct fixture *fixture)
@@ -146,7 +132,6 @@ static struct volume_spec first_claim(const struct fixture *fixture)
 Test(deploy, what_a_deploy_never_changes_is_refused)
 {
 	struct deploy_request replicas = usual, size = usual, class = usual, datacenter = usual, same = usual;
-	struct fixture fixture;
 
 	replicas.given.replicas = 5;
 	size.given.storage_size = "20Gi";
@@ -155,64 +140,52 @@ Test(deploy, what_a_deploy_never_changes_is_refused)
 	same.given.replicas = 3;
 	same.given.storage_size = "10240Mi";
 	same.given.datacenter = "dc1";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
+	fixture_deploy(&world, &usual);
 	/* The number of servers is the engine's to change, after all else. */
-	cr_assert_eq(fixture_plan(&fixture, &replicas), 0);
-	cr_expect_eq(json_int_at(fixture_set(&fixture)->json, "spec.replicas", 0), 3);
+	cr_assert_eq(fixture_plan(&world, &replicas), 0);
+	cr_expect_eq(json_int_at(fixture_set(&world)->json, "spec.replicas", 0), 3);
 	/* So are the volumes: no apply can change a claim template. */
-	cr_assert_eq(fixture_plan(&fixture, &size), 0);
-	cr_expect_str_eq(first_claim(&fixture).size, "10Gi");
-	cr_assert_eq(fixture_plan(&fixture, &class), 0);
-	cr_expect_null(first_claim(&fixture).class);
-	expect_refused(&fixture, &datacenter, "datacenter name \"dc1\"");
-	cr_assert_eq(fixture_plan(&fixture, &same), 0, "%s", fixture.err.message);
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &size), 0);
+	cr_expect_str_eq(first_claim(&world).size, "10Gi");
+	cr_assert_eq(fixture_plan(&world, &class), 0);
+	cr_expect_null(first_claim(&world).class);
+	expect_refused(&world, &datacenter, "datacenter name \"dc1\"");
+	cr_assert_eq(fixture_plan(&world, &same), 0, "%s", world.err.message);
 }
 
 Test(deploy, acls_that_are_not_there_cannot_be_reset)
 {
 	struct deploy_request reset = usual;
-	struct fixture fixture;
 
 	reset.reset_acls = true;
-	fixture_start(&fixture);
-	expect_refused(&fixture, &reset, "has no ACLs");
-	fixture_deploy(&fixture, &usual);
-	expect_refused(&fixture, &reset, "has no ACLs");
-	fixture_stop(&fixture);
+	expect_refused(&world, &reset, "has no ACLs");
+	fixture_deploy(&world, &usual);
+	expect_refused(&world, &reset, "has no ACLs");
 }
 
 /* The Services of "consul" and "consul-client" have a name in common. */
 Test(deploy, clusters_with_overlapping_names_are_refused)
 {
 	struct deploy_request other = usual;
-	struct fixture fixture;
 
 	other.name = "consul-client";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	expect_refused(&fixture, &other,
+	fixture_deploy(&world, &usual);
+	expect_refused(&world, &other,
 	               "service/consul-client belongs to another cluster in this namespace, \"consul\"");
-	fixture_stop(&fixture);
 }
 
 /* Whoever comes second would mix its certificate with the other's authority. */
 Test(deploy, secrets_that_another_run_creates_are_an_error)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0, "%s", fixture.err.message);
-	json_set(fixture.store.objects, "/api/v1/namespaces/ns/secrets/consul-ca",
+	cr_assert_eq(fixture_plan(&world, &usual), 0, "%s", world.err.message);
+	json_set(world.store.objects, "/api/v1/namespaces/ns/secrets/consul-ca",
 	         json_object("kind", json_string("Secret"), "metadata",
 	                     json_object("name", json_string("consul-ca"), NULL), NULL));
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), -1);
-	cr_expect_eq(fixture.err.kind, ERR_CONFLICT);
-	cr_expect_not_null(strstr(fixture.err.hint, "another user is deploying at the same time"));
-	cr_expect_null(json_get(fixture.store.objects, "/api/v1/namespaces/ns/secrets/consul-tls"));
-	cr_expect_null(json_get(fixture.store.objects, SET_PATH));
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), -1);
+	cr_expect_eq(world.err.kind, ERR_CONFLICT);
+	cr_expect_not_null(strstr(world.err.hint, "another user is deploying at the same time"));
+	cr_expect_null(json_get(world.store.objects, "/api/v1/namespaces/ns/secrets/consul-tls"));
+	cr_expect_null(json_get(world.store.objects, SET_PATH));
 }
 
 Test(deploy, objects_of_other_tools_are_refused)
@@ -238,94 +211,76 @@ Test(deploy, objects_of_other_tools_are_refused)
 
 Test(deploy, a_lost_gossip_key_is_not_replaced)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	json_set(fixture.store.objects, SECRET_PATH, NULL);
-	expect_refused(&fixture, &usual, "secret/consul-gossip is missing");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	json_set(world.store.objects, SECRET_PATH, NULL);
+	expect_refused(&world, &usual, "secret/consul-gossip is missing");
 }
 
 Test(deploy, the_users_own_gossip_key_is_used)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	json_set(fixture.store.objects, SECRET_PATH,
+	json_set(world.store.objects, SECRET_PATH,
 	         json_object("kind", json_string("Secret"), "metadata",
 	                     json_object("name", json_string("consul-gossip"), NULL), "data",
 	                     json_object("gossip.json", json_string("bWluZQ=="), NULL), NULL));
-	fixture_deploy(&fixture, &usual);
-	cr_expect_str_eq(fixture_outcome(&fixture, "secret/consul-gossip"), "unchanged");
-	cr_expect_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "created");
-	cr_assert_eq(apiserver_count(fixture.server, "POST", "*"), 2); /* the authority and the certificate */
-	json_set(cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SECRET_PATH), "data", NULL);
-	expect_refused(&fixture, &usual, "has no key \"gossip.json\"");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	cr_expect_str_eq(fixture_outcome(&world, "secret/consul-gossip"), "unchanged");
+	cr_expect_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "created");
+	cr_assert_eq(apiserver_count(world.server, "POST", "*"), 2); /* the authority and the certificate */
+	json_set(cJSON_GetObjectItemCaseSensitive(world.store.objects, SECRET_PATH), "data", NULL);
+	expect_refused(&world, &usual, "has no key \"gossip.json\"");
 }
 
 Test(deploy, a_secret_that_may_not_be_read_is_made_or_left)
 {
 	struct deploy_request plain = usual;
-	struct fixture fixture;
 
 	plain.given.tls = TRISTATE_NO;
-	fixture_start(&fixture);
-	fixture.store.refuse_path = "/secrets/";
-	fixture.store.refuse_method = "GET";
-	fixture.store.refusal = (struct http_answer){ .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") };
+	world.store.refuse_path = "/secrets/";
+	world.store.refuse_method = "GET";
+	world.store.refusal = (struct http_answer){ .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") };
 	/* An authority that may be there already cannot be made without looking. */
-	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
-	cr_expect_eq(fixture.err.kind, ERR_FORBIDDEN);
-	cr_expect_str_eq(fixture.err.message,
+	cr_assert_eq(fixture_plan(&world, &usual), -1);
+	cr_expect_eq(world.err.kind, ERR_FORBIDDEN);
+	cr_expect_str_eq(world.err.message,
 	                 "no permission to read secret/consul-tls, so deploy cannot preserve its contents");
-	fixture_deploy(&fixture, &plain);
-	cr_expect_str_eq(fixture_outcome(&fixture, "secret/consul-gossip"), "created");
+	fixture_deploy(&world, &plain);
+	cr_expect_str_eq(fixture_outcome(&world, "secret/consul-gossip"), "created");
 	/* Nobody who pipes it anywhere gets a key that was made up. */
-	fixture_deploy(&fixture, &usual);
-	ARRAY_FOR_EACH (object, fixture.objects->items, fixture.objects->count) {
+	fixture_deploy(&world, &usual);
+	ARRAY_FOR_EACH (object, world.objects->items, world.objects->count) {
 		_cleanup_secret_ char *text = json_text(object->json);
 
 		cr_expect_null(strstr(text, "encrypt"), "%s", object->resource);
 	}
-	cr_assert_eq(apiserver_count(fixture.server, "POST", "*"), 1);
-	fixture_stop(&fixture);
+	cr_assert_eq(apiserver_count(world.server, "POST", "*"), 1);
 }
 
 Test(deploy, a_namespace_that_does_not_exist_gets_a_hint)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture.store.refuse_path = "/api/v1/namespaces/ns";
-	fixture.store.refusal = (struct http_answer){ .status = 404, .body = STATUS_FAILURE(404, "NotFound", "no") };
-	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
-	cr_expect_str_eq(fixture.err.message, "namespaces \"ns\" not found");
-	cr_expect_str_eq(fixture.err.hint, "kubectl create namespace ns");
-	fixture_stop(&fixture);
+	world.store.refuse_path = "/api/v1/namespaces/ns";
+	world.store.refusal = (struct http_answer){ .status = 404, .body = STATUS_FAILURE(404, "NotFound", "no") };
+	cr_assert_eq(fixture_plan(&world, &usual), -1);
+	cr_expect_str_eq(world.err.message, "namespaces \"ns\" not found");
+	cr_expect_str_eq(world.err.hint, "kubectl create namespace ns");
 }
 
 /* A server that adds a port puts it at the end, wherever it is asked for. */
 Test(deploy, ports_in_another_order_are_no_change)
 {
-	struct fixture fixture;
 	cJSON *service, *ports;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	service = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, "/api/v1/namespaces/ns/services/consul");
+	fixture_deploy(&world, &usual);
+	service = cJSON_GetObjectItemCaseSensitive(world.store.objects, "/api/v1/namespaces/ns/services/consul");
 	ports = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(service, "spec"), "ports");
 	cr_assert_gt(cJSON_GetArraySize(ports), 1);
 	cJSON_AddItemToArray(ports, cJSON_DetachItemFromArray(ports, 0));
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_CLIENT, false), 0);
-	cr_expect_str_eq(fixture_outcome(&fixture, "service/consul"), "unchanged");
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_ON_CLIENT, false), 0);
+	cr_expect_str_eq(fixture_outcome(&world, "service/consul"), "unchanged");
 	cJSON_SetNumberValue(cJSON_GetObjectItemCaseSensitive(ports->child, "port"), 1);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_CLIENT, false), 0);
-	cr_expect_str_eq(fixture_outcome(&fixture, "service/consul"), "configured");
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_ON_CLIENT, false), 0);
+	cr_expect_str_eq(fixture_outcome(&world, "service/consul"), "configured");
 }
 
 Test(deploy, dry_runs_tell_and_change_nothing)
@@ -396,84 +351,65 @@ Test(deploy, the_servers_version_of_an_object_is_kept)
 
 Test(deploy, a_client_dry_run_writes_nothing)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_CLIENT, false), 0);
-	cr_assert_eq(apiserver_count(fixture.server, NULL, "*"), apiserver_count(fixture.server, "GET", "*"));
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_ON_CLIENT, false), 0);
+	cr_assert_eq(apiserver_count(world.server, NULL, "*"), apiserver_count(world.server, "GET", "*"));
 }
 
 Test(deploy, a_field_of_another_manager_is_an_error_that_names_both)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture.store.refuse_path = "/configmaps/consul-server";
-	fixture.store.refuse_method = "PATCH";
-	fixture.store.refusal = (struct http_answer){
+	world.store.refuse_path = "/configmaps/consul-server";
+	world.store.refuse_method = "PATCH";
+	world.store.refusal = (struct http_answer){
 		.status = 409,
 		.body = STATUS_FAILURE(
 		    409, "Conflict", "Apply failed with 1 conflict: conflict with \\\"kubectl-edit\\\" using v1: .data")
 	};
 	for (int i = 0; i < 2; i++) {
-		cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-		cr_assert_eq(fixture_apply(&fixture, i == 0 ? APPLY_ON_SERVER : APPLY_FOR_REAL, false), -1);
-		cr_expect_eq(fixture.err.kind, ERR_CONFLICT);
-		cr_expect_not_null(strstr(fixture.err.message, "configmap/consul-server"));
-		cr_expect_not_null(strstr(fixture.err.message, "conflict with \"kubectl-edit\" using v1: .data"));
-		cr_expect_not_null(strstr(fixture.err.hint, "--force-conflicts"));
-		cr_expect_str_eq(fixture_outcome(&fixture, "secret/consul-gossip"), "created");
-		cr_expect_str_eq(fixture_outcome(&fixture, "service/consul"), "not applied");
+		cr_assert_eq(fixture_plan(&world, &usual), 0);
+		cr_assert_eq(fixture_apply(&world, i == 0 ? APPLY_ON_SERVER : APPLY_FOR_REAL, false), -1);
+		cr_expect_eq(world.err.kind, ERR_CONFLICT);
+		cr_expect_not_null(strstr(world.err.message, "configmap/consul-server"));
+		cr_expect_not_null(strstr(world.err.message, "conflict with \"kubectl-edit\" using v1: .data"));
+		cr_expect_not_null(strstr(world.err.hint, "--force-conflicts"));
+		cr_expect_str_eq(fixture_outcome(&world, "secret/consul-gossip"), "created");
+		cr_expect_str_eq(fixture_outcome(&world, "service/consul"), "not applied");
 	}
-	fixture_stop(&fixture);
 }
 
 Test(deploy, only_when_asked_to_a_field_is_taken_over)
 {
-	struct fixture fixture;
 	const struct apiserver_request *request;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/consul-server", 0);
+	fixture_deploy(&world, &usual);
+	request = apiserver_find(world.server, "PATCH", "*/configmaps/consul-server", 0);
 	cr_assert_null(strstr(request->query, "force"));
 	cr_assert_not_null(strstr(request->query, "fieldManager=kubectl-consul"));
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
-	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/consul-server", 1);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
+	request = apiserver_find(world.server, "PATCH", "*/configmaps/consul-server", 1);
 	cr_assert_not_null(strstr(request->query, "force=true"));
-	fixture_stop(&fixture);
 }
 
 Test(deploy, valid_objects_that_apply_refuses_as_new_are_created)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture.store.refuse_path = "/statefulsets/consul";
-	fixture.store.refuse_method = "PATCH";
-	fixture.store.refusal = (struct http_answer){
+	world.store.refuse_path = "/statefulsets/consul";
+	world.store.refuse_method = "PATCH";
+	world.store.refusal = (struct http_answer){
 		.status = 422,
 		.body =
 		    STATUS_FAILURE(422, "Invalid", "StatefulSet.apps \\\"consul\\\" is invalid: spec: Required value")
 	};
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "created");
-	cr_assert_eq(apiserver_count(fixture.server, "POST", "*/statefulsets"), 1);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "created");
+	cr_assert_eq(apiserver_count(world.server, "POST", "*/statefulsets"), 1);
 }
 
 Test(deploy, budgets_are_of_the_version_that_the_server_has)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture.store.old_policy = true;
-	fixture_deploy(&fixture, &usual);
-	fixture_kept(&fixture, "/apis/policy/v1beta1/namespaces/ns/poddisruptionbudgets/consul");
-	fixture_stop(&fixture);
+	world.store.old_policy = true;
+	fixture_deploy(&world, &usual);
+	fixture_kept(&world, "/apis/policy/v1beta1/namespaces/ns/poddisruptionbudgets/consul");
 }
 
 Test(deploy, keys_are_32_bytes_and_never_the_same)

@@ -23,21 +23,6 @@ static struct deploy_request with_acls(enum tristate acls, enum acl_policy polic
 	return request;
 }
 
-static const cJSON *kept_template(struct fixture *fixture)
-{
-	return json_at(fixture_kept(fixture, SET_PATH), "spec.template");
-}
-
-static cJSON *kept_config(struct fixture *fixture)
-{
-	cJSON *config = NULL, *extra = NULL;
-	struct err err = ERR_INIT;
-
-	cr_assert_eq(manifest_configuration(kept_template(fixture), &config, &extra, &err), 0);
-	cJSON_Delete(extra);
-	return config;
-}
-
 static enum manifest_acls kept_acls(struct fixture *fixture)
 {
 	_cleanup_json_ cJSON *config = kept_config(fixture);
@@ -54,49 +39,45 @@ static bool template_has(struct fixture *fixture, const char *part)
 
 #define ASKS_THE_LEADER "peers=operator/raft/configuration\\n"
 
+TestSuite(deploy_acls, .init = world_start, .fini = world_stop);
+
 Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 {
 	struct deploy_request on = with_acls(TRISTATE_YES, ACL_POLICY_UNSET),
 	                      deny = with_acls(TRISTATE_UNSET, ACL_POLICY_DENY);
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture.stage->step.acls, MANIFEST_ACLS_OFF);
-	fixture_deploy(&fixture, &on);
-	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_ALLOW);
-	cr_assert(fixture.round.wanted.sets_up_acls);
-	cr_assert(fixture.stage->is_final);
-	cr_assert(template_has(&fixture, ASKS_THE_LEADER));
-	cr_assert_not_null(fixture_kept(&fixture, acl_path));
-	cr_assert_not_null(fixture_kept(&fixture, bootstrap_path));
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(world.stage->step.acls, MANIFEST_ACLS_OFF);
+	fixture_deploy(&world, &on);
+	cr_assert_eq(kept_acls(&world), MANIFEST_ACLS_ALLOW);
+	cr_assert(world.round.wanted.sets_up_acls);
+	cr_assert(world.stage->is_final);
+	cr_assert(template_has(&world, ASKS_THE_LEADER));
+	cr_assert_not_null(fixture_kept(&world, acl_path));
+	cr_assert_not_null(fixture_kept(&world, bootstrap_path));
 	/* Nothing refuses clients but the request to do so. */
-	fixture_deploy(&fixture, &on);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_deploy(&fixture, &deny);
-	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_DENY);
-	fixture_deploy(&fixture, &on);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &on);
+	fixture_expect_all(&world, "unchanged");
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	fixture_deploy(&world, &deny);
+	cr_assert_eq(kept_acls(&world), MANIFEST_ACLS_DENY);
+	fixture_deploy(&world, &on);
+	fixture_expect_all(&world, "unchanged");
 }
 
 Test(deploy_acls, denying_at_once_takes_two_rounds)
 {
 	struct deploy_request deny = with_acls(TRISTATE_UNSET, ACL_POLICY_DENY);
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	fixture_deploy(&fixture, &deny);
-	cr_assert_not(fixture.stage->is_final);
-	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_ALLOW);
-	fixture_deploy(&fixture, &deny);
-	cr_assert(fixture.stage->is_final);
-	cr_assert_eq(manifest_acls_of(fixture.round.observed.existing.config), MANIFEST_ACLS_ALLOW);
-	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_DENY);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	fixture_deploy(&world, &deny);
+	cr_assert_not(world.stage->is_final);
+	cr_assert_eq(kept_acls(&world), MANIFEST_ACLS_ALLOW);
+	fixture_deploy(&world, &deny);
+	cr_assert(world.stage->is_final);
+	cr_assert_eq(manifest_acls_of(world.round.observed.existing.config), MANIFEST_ACLS_ALLOW);
+	cr_assert_eq(kept_acls(&world), MANIFEST_ACLS_DENY);
 }
 
 Test(deploy_acls, a_new_cluster_has_the_policy_that_was_asked_for)
@@ -134,30 +115,29 @@ static bool service_has_port(struct fixture *fixture, const char *name)
 	return false;
 }
 
+TestSuite(deploy_mesh, .init = world_start, .fini = world_stop);
+
 Test(deploy_mesh, one_option_turns_it_on_and_it_stays)
 {
 	struct deploy_request mesh = usual, off = usual;
 	_cleanup_json_ cJSON *config = NULL;
-	struct fixture fixture;
 
 	mesh.given.mesh = TRISTATE_YES;
 	off.given.mesh = TRISTATE_NO;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_not(service_has_port(&fixture, "grpc-tls"));
-	fixture_deploy(&fixture, &mesh);
-	config = kept_config(&fixture);
+	fixture_deploy(&world, &usual);
+	cr_assert_not(service_has_port(&world, "grpc-tls"));
+	fixture_deploy(&world, &mesh);
+	config = kept_config(&world);
 	cr_assert(json_bool_at(config, "connect.enabled", false));
 	cr_assert(json_bool_at(config, "auto_encrypt.allow_tls", false));
 	cr_assert_eq(json_int_at(config, "ports.grpc_tls", 0), 8503);
 	cr_assert_eq(json_int_at(config, "ports.grpc", 0), -1);
-	cr_assert(service_has_port(&fixture, "grpc-tls"));
-	cr_assert(template_has(&fixture, "\"containerPort\":8503"));
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_deploy(&fixture, &off);
-	cr_assert_not(service_has_port(&fixture, "grpc-tls"));
-	fixture_stop(&fixture);
+	cr_assert(service_has_port(&world, "grpc-tls"));
+	cr_assert(template_has(&world, "\"containerPort\":8503"));
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	fixture_deploy(&world, &off);
+	cr_assert_not(service_has_port(&world, "grpc-tls"));
 }
 
 Test(deploy_mesh, the_ports_depend_on_tls_and_version)

@@ -18,6 +18,8 @@ static const struct deploy_request usual = { .namespace_name = "ns",
 	                                     .given.cluster_domain = "cluster.local",
 	                                     .now_s = 1700000000 };
 
+TestSuite(deploy_license, .init = world_start, .fini = world_stop);
+
 Test(deploy_license, the_image_tells_whether_one_is_needed)
 {
 	static const struct {
@@ -69,62 +71,52 @@ static void expect_kept(struct fixture *fixture, const char *license)
 Test(deploy_license, a_file_is_kept_in_a_secret_and_renewed_without_a_restart)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	bool changed = false;
 
 	request.license = "02MV4UU-first";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	expect_mounted(&fixture, "consul-license");
-	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SECRET_PATH_OF_LICENSE), "data.license"),
-	                 request.license);
-	encode(&fixture, request.license);
+	fixture_deploy(&world, &request);
+	expect_mounted(&world, "consul-license");
+	cr_expect_str_eq(json_string_at(fixture_kept(&world, SECRET_PATH_OF_LICENSE), "data.license"), request.license);
+	encode(&world, request.license);
 	/* It stays where it is. */
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
 	for (int i = 0; i < 2; i++) {
 		request.license = "02MV4UU-second";
-		cr_assert_eq(deploy_update_license(fixture.client, &request, clock_monotonic_ms() + 10000, &changed,
-		                                   &fixture.err),
-		             0, "%s", fixture.err.message);
+		cr_assert_eq(
+		    deploy_update_license(world.client, &request, clock_monotonic_ms() + 10000, &changed, &world.err),
+		    0, "%s", world.err.message);
 		cr_expect_eq(changed, i == 0);
 	}
-	expect_kept(&fixture, "02MV4UU-second");
-	fixture_deploy(&fixture, &request);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_stop(&fixture);
+	expect_kept(&world, "02MV4UU-second");
+	fixture_deploy(&world, &request);
+	fixture_expect_all(&world, "unchanged");
 }
 
 Test(deploy_license, the_users_own_secret_is_only_mounted)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 
 	request.given.license_secret = "ibm";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	expect_mounted(&fixture, "ibm");
-	cr_expect_null(json_get(fixture.store.objects, SECRET_PATH_OF_LICENSE));
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &request);
+	expect_mounted(&world, "ibm");
+	cr_expect_null(json_get(world.store.objects, SECRET_PATH_OF_LICENSE));
 }
 
 Test(deploy_license, without_a_license_nothing_is_deployed)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	cJSON *container;
 
-	fixture_start(&fixture);
-	cr_expect_eq(fixture_plan(&fixture, &request), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect(strstr(fixture.err.message, ENTERPRISE " is Consul Enterprise"), "%s", fixture.err.message);
-	cr_expect(strstr(fixture.err.hint, "--license-file FILE"), "%s", fixture.err.hint);
+	cr_expect_eq(fixture_plan(&world, &request), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect(strstr(world.err.message, ENTERPRISE " is Consul Enterprise"), "%s", world.err.message);
+	cr_expect(strstr(world.err.hint, "--license-file FILE"), "%s", world.err.hint);
 	/* Given by `kubectl set env`. */
 	request.given.image = "hashicorp/consul:1.18.3";
-	fixture_deploy(&fixture, &request);
-	container = cJSON_GetArrayItem(json_at(fixture_kept(&fixture, SET_PATH), "spec.template.spec.containers"), 0);
+	fixture_deploy(&world, &request);
+	container = cJSON_GetArrayItem(json_at(fixture_kept(&world, SET_PATH), "spec.template.spec.containers"), 0);
 	cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(container, "env"),
 	                     json_object("name", json_string("CONSUL_LICENSE"), "value", json_string("x"), NULL));
-	cr_expect_eq(fixture_plan(&fixture, &usual), 0, "%s", fixture.err.message);
-	fixture_stop(&fixture);
+	cr_expect_eq(fixture_plan(&world, &usual), 0, "%s", world.err.message);
 }

@@ -17,6 +17,8 @@ static const struct deploy_request usual = {
 	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
 
+TestSuite(deploy_names, .init = world_start, .fini = world_stop);
+
 Test(deploy_names, the_tag_tells_the_newest_names)
 {
 	static const struct {
@@ -91,24 +93,21 @@ static void remove_newer_file(struct fixture *fixture)
 Test(deploy_names, servers_of_an_earlier_deploy_are_not_restarted)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	size_t length;
 	_cleanup_free_ char *text = fixture_read("deployed/pod-template.json", &length);
 	cJSON *set;
 
 	request.given.acls = TRISTATE_YES;
 	request.given.image = NEWER;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	expect_template(&fixture, true);
-	set = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH);
+	fixture_deploy(&world, &request);
+	expect_template(&world, true);
+	set = cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH);
 	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
-	remove_newer_file(&fixture);
-	expect_template(&fixture, false);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	expect_template(&fixture, false);
-	fixture_stop(&fixture);
+	remove_newer_file(&world);
+	expect_template(&world, false);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	expect_template(&world, false);
 }
 
 static bool has_present_probe(struct fixture *fixture)
@@ -121,70 +120,61 @@ static bool has_present_probe(struct fixture *fixture)
 Test(deploy_names, the_probe_of_an_earlier_deploy_goes_with_the_next_rollout)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	size_t length;
 	_cleanup_free_ char *text = fixture_read("deployed/pod-template.json", &length);
 	cJSON *set;
 
 	request.given.acls = TRISTATE_YES;
 	request.given.image = NEWER;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	cr_expect(has_present_probe(&fixture));
-	set = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH);
+	fixture_deploy(&world, &request);
+	cr_expect(has_present_probe(&world));
+	set = cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH);
 	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
-	fixture_deploy(&fixture, &usual);
-	cr_expect_not(has_present_probe(&fixture));
+	fixture_deploy(&world, &usual);
+	cr_expect_not(has_present_probe(&world));
 	request.given.image = "hashicorp/consul:1.16.6";
-	fixture_deploy(&fixture, &request);
-	cr_expect(has_present_probe(&fixture));
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &request);
+	cr_expect(has_present_probe(&world));
 }
 
 Test(deploy_names, a_running_cluster_keeps_its_names_until_its_servers_are_replaced_anyway)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 
 	request.given.acls = TRISTATE_YES;
 	request.given.image = OLDEST;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	expect_template(&fixture, false);
-	set_live_image(&fixture, NEWER);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	expect_template(&fixture, false);
+	fixture_deploy(&world, &request);
+	expect_template(&world, false);
+	set_live_image(&world, NEWER);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	expect_template(&world, false);
 	request.given.image = "hashicorp/consul:1.16.6";
-	fixture_deploy(&fixture, &request);
-	expect_template(&fixture, true);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
+	fixture_deploy(&world, &request);
+	expect_template(&world, true);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
 	/* A version that does not know them gets the older ones back. */
 	request.given.image = OLDEST;
-	fixture_deploy(&fixture, &request);
-	expect_template(&fixture, false);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &request);
+	expect_template(&world, false);
 }
 
 /* A pod that names a key which its Secret lacks would not start. */
 Test(deploy_names, the_servers_tokens_keep_their_file_where_the_secret_has_no_other)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	_cleanup_free_ char *text = NULL;
 
 	request.given.acls = TRISTATE_YES;
 	request.given.image = OLDEST;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	remove_newer_file(&fixture);
+	fixture_deploy(&world, &request);
+	remove_newer_file(&world);
 	request.given.image = NEWER;
-	fixture_deploy(&fixture, &request);
-	text = json_text(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"));
+	fixture_deploy(&world, &request);
+	text = json_text(json_at(fixture_kept(&world, SET_PATH), "spec.template"));
 	cr_expect_not_null(strstr(text, "\\\"tls\\\":{"));
 	cr_expect_not_null(strstr(text, "\"key\":\"agent.json\""));
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
 }

@@ -34,30 +34,28 @@ static const cJSON *strategy_now(struct fixture *fixture)
 	return json_at(fixture_kept(fixture, SET_PATH), "spec.updateStrategy");
 }
 
+TestSuite(deploy_strategy, .init = world_start, .fini = world_stop);
+
 Test(deploy_strategy, settings_of_other_managers_are_taken_over)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	patch_strategy(&fixture, "{\"maxUnavailable\":2}");
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
+	fixture_deploy(&world, &usual);
+	patch_strategy(&world, "{\"maxUnavailable\":2}");
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
 	cr_expect(
-	    strv_contains(&fixture.round.wanted.warnings,
+	    strv_contains(&world.round.wanted.warnings,
 	                  "the updateStrategy of statefulset.apps/consul has maxUnavailable 2: deploy resets it, so "
 	                  "that every server is updated, one at a time"));
-	cr_expect_not(fixture_restarts(&fixture));
+	cr_expect_not(fixture_restarts(&world));
 
 	/* A dry run leaves it, and tells that it changes. */
-	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_SERVER, false), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "configured");
-	cr_expect_eq(json_int_at(strategy_now(&fixture), "rollingUpdate.maxUnavailable", 0), 2);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_CLIENT, false), 0);
-	cr_expect_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "configured");
+	cr_assert_eq(fixture_apply(&world, APPLY_ON_SERVER, false), 0, "%s", world.err.message);
+	cr_expect_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "configured");
+	cr_expect_eq(json_int_at(strategy_now(&world), "rollingUpdate.maxUnavailable", 0), 2);
+	cr_assert_eq(fixture_apply(&world, APPLY_ON_CLIENT, false), 0);
+	cr_expect_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "configured");
 
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
-	cr_expect_null(json_get(strategy_now(&fixture), "rollingUpdate"));
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), 0, "%s", world.err.message);
+	cr_expect_null(json_get(strategy_now(&world), "rollingUpdate"));
 }
 
 /* An apply removes what its manager owned and does not send: all of the strategy is ours, and no other's. */
@@ -77,28 +75,24 @@ static void expect_owner(struct fixture *fixture)
 /* While deploy replaces servers itself, the strategy is OnDelete: Kubernetes accepts no rollingUpdate beside it. */
 Test(deploy_strategy, servers_are_replaced_with_a_shared_strategy)
 {
-	struct fixture fixture;
 	const struct apiserver_request *request;
 	struct apply_object *set;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	patch_strategy(&fixture, "{\"partition\":2,\"maxUnavailable\":2}");
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	set = fixture_set(&fixture);
+	fixture_deploy(&world, &usual);
+	patch_strategy(&world, "{\"partition\":2,\"maxUnavailable\":2}");
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	set = fixture_set(&world);
 	manifest_set_rolling(set->json, false);
 	cr_assert(apply_is_shared(set));
-	cr_assert_eq(apply_take_strategy(fixture.client, set, clock_monotonic_ms() + 20000, &fixture.err), 0, "%s",
-	             fixture.err.message);
+	cr_assert_eq(apply_take_strategy(world.client, set, clock_monotonic_ms() + 20000, &world.err), 0, "%s",
+	             world.err.message);
 	cr_expect_not(apply_is_shared(set));
 	/* Without its partition Kubernetes would begin to replace pods by itself. */
-	cr_expect_eq(json_int_at(strategy_now(&fixture), "rollingUpdate.partition", 0), 2);
-	expect_owner(&fixture);
-	request =
-	    apiserver_find(fixture.server, "PATCH", SET_PATH, apiserver_count(fixture.server, "PATCH", SET_PATH) - 1);
+	cr_expect_eq(json_int_at(strategy_now(&world), "rollingUpdate.partition", 0), 2);
+	expect_owner(&world);
+	request = apiserver_find(world.server, "PATCH", SET_PATH, apiserver_count(world.server, "PATCH", SET_PATH) - 1);
 	cr_expect_null(strstr(request->body, "\"spec\":"), "%s", request->body);
 
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(json_string_at(strategy_now(&fixture), "type"), "OnDelete");
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), 0, "%s", world.err.message);
+	cr_expect_str_eq(json_string_at(strategy_now(&world), "type"), "OnDelete");
 }

@@ -27,23 +27,6 @@ static struct deploy_request with_tls(enum tristate tls)
 	return request;
 }
 
-static const cJSON *kept_template(struct fixture *fixture)
-{
-	return json_at(fixture_kept(fixture, SET_PATH), "spec.template");
-}
-
-/* The configuration as the API server keeps it. */
-static cJSON *kept_config(struct fixture *fixture)
-{
-	cJSON *config = NULL, *extra = NULL;
-	struct err err = ERR_INIT;
-
-	cr_assert_eq(manifest_configuration(kept_template(fixture), &config, &extra, &err), 0);
-	cr_assert_not_null(config);
-	cJSON_Delete(extra);
-	return config;
-}
-
 static enum manifest_tls kept_tls(struct fixture *fixture)
 {
 	_cleanup_json_ cJSON *config = kept_config(fixture);
@@ -73,60 +56,53 @@ static bool has_warning(const struct fixture *fixture, const char *part)
 	return false;
 }
 
+TestSuite(deploy_tls, .init = world_start, .fini = world_stop);
+
 /* --------------------------------------------------------------------------------------------- TLS */
 
 Test(deploy_tls, a_new_cluster_has_it_and_its_certificate_is_good)
 {
-	struct fixture fixture;
 	struct certificate leaf = CERTIFICATE_INIT;
 	const char *bundle, *certificate;
 	_cleanup_free_ char *template = NULL;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_assert(fixture.stage->is_final);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_ON);
-	bundle = json_get(json_get(fixture_kept(&fixture, tls_path), "data"), "ca.crt")->valuestring;
-	certificate = json_get(json_get(fixture_kept(&fixture, tls_path), "data"), "tls.crt")->valuestring;
-	cr_assert_eq(certificate_verify(certificate, bundle, NOW + 1, &fixture.err), 0, "%s", fixture.err.message);
-	cr_assert_eq(certificate_read(certificate, &leaf, &fixture.err), 0);
+	fixture_deploy(&world, &usual);
+	cr_assert(world.stage->is_final);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_ON);
+	bundle = json_get(json_get(fixture_kept(&world, tls_path), "data"), "ca.crt")->valuestring;
+	certificate = json_get(json_get(fixture_kept(&world, tls_path), "data"), "tls.crt")->valuestring;
+	cr_assert_eq(certificate_verify(certificate, bundle, NOW + 1, &world.err), 0, "%s", world.err.message);
+	cr_assert_eq(certificate_read(certificate, &leaf, &world.err), 0);
 	cr_assert(certificate_has_name(&leaf, "server.dc1.consul"));
 	cr_assert(certificate_has_name(&leaf, "consul-client.ns.svc"));
 	cr_assert_eq(certificate_days_left(&leaf, NOW), CERTIFICATE_SERVER_DAYS);
 	/* Plain HTTP is on the loopback, and no port of the container. */
-	template = json_text(kept_template(&fixture));
+	template = json_text(kept_template(&world));
 	cr_assert_null(strstr(template, "\"containerPort\":8500"));
 	certificate_release(&leaf);
-	fixture_stop(&fixture);
 }
 
 Test(deploy_tls, the_key_of_the_authority_is_in_no_pod)
 {
-	struct fixture fixture;
 	_cleanup_free_ char *template = NULL;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	template = json_text(kept_template(&fixture));
+	fixture_deploy(&world, &usual);
+	template = json_text(kept_template(&world));
 	cr_assert_not_null(strstr(template, "\"consul-tls\""));
 	cr_assert_null(strstr(template, "\"consul-ca\""));
-	fixture_stop(&fixture);
 }
 
 Test(deploy_tls, a_plain_cluster_stays_plain_and_is_warned_of)
 {
 	struct deploy_request plain = with_tls(TRISTATE_NO);
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &plain);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_OFF);
-	cr_assert_null(json_get(fixture.store.objects, tls_path));
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_OFF);
-	cr_assert(has_warning(&fixture, "--tls"));
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &plain);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_OFF);
+	cr_assert_null(json_get(world.store.objects, tls_path));
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_OFF);
+	cr_assert(has_warning(&world, "--tls"));
+	fixture_expect_all(&world, "unchanged");
 }
 
 Test(deploy_tls, it_is_turned_on_and_off_mode_by_mode)
@@ -134,139 +110,119 @@ Test(deploy_tls, it_is_turned_on_and_off_mode_by_mode)
 	static const enum manifest_tls up[] = { MANIFEST_TLS_ACCEPTED, MANIFEST_TLS_SPOKEN, MANIFEST_TLS_ON };
 	static const enum manifest_tls down[] = { MANIFEST_TLS_SPOKEN, MANIFEST_TLS_ACCEPTED, MANIFEST_TLS_OFF };
 	struct deploy_request plain = with_tls(TRISTATE_NO), tls = with_tls(TRISTATE_YES);
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &plain);
+	fixture_deploy(&world, &plain);
 	for (size_t i = 0; i < ARRAY_SIZE(up); i++) {
 		/* What was begun goes on without being asked for again. */
-		fixture_deploy(&fixture, i == 0 ? &tls : &usual);
-		cr_expect_eq(kept_tls(&fixture), up[i]);
-		cr_expect_eq(fixture.stage->is_final, i == 2);
+		fixture_deploy(&world, i == 0 ? &tls : &usual);
+		cr_expect_eq(kept_tls(&world), up[i]);
+		cr_expect_eq(world.stage->is_final, i == 2);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(down); i++) {
-		fixture_deploy(&fixture, &plain);
-		cr_expect_eq(kept_tls(&fixture), down[i]);
-		cr_expect_eq(fixture.stage->is_final, i == 2);
+		fixture_deploy(&world, &plain);
+		cr_expect_eq(kept_tls(&world), down[i]);
+		cr_expect_eq(world.stage->is_final, i == 2);
 	}
-	fixture_stop(&fixture);
 }
 
 /* Pods of the mode before may be there still: all of them come to this one first. */
 Test(deploy_tls, all_servers_have_a_mode_before_the_next_one)
 {
 	struct deploy_request plain = with_tls(TRISTATE_NO), tls = with_tls(TRISTATE_YES);
-	struct fixture fixture;
 	cJSON *set;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &plain);
-	fixture_deploy(&fixture, &tls);
-	set = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH);
+	fixture_deploy(&world, &plain);
+	fixture_deploy(&world, &tls);
+	set = cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH);
 	manifest_set_rolling(set, false);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
-	cr_expect_not(fixture.stage->is_final);
-	cr_assert_eq(fixture_plan(&fixture, &plain), 0);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
-	cr_expect_not(fixture.stage->is_final);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_ACCEPTED);
+	cr_expect_not(world.stage->is_final);
+	cr_assert_eq(fixture_plan(&world, &plain), 0);
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_ACCEPTED);
+	cr_expect_not(world.stage->is_final);
 	manifest_set_rolling(set, true);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_SPOKEN);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_SPOKEN);
 	/* By the controller's status, too. */
 	json_set(set, "status",
 	         json_object("replicas", json_int(3), "updatedReplicas", json_int(1), "currentRevision",
 	                     json_string("a"), "updateRevision", json_string("b"), NULL));
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_ACCEPTED);
 	/* A partition that keeps them of two templates does not stay. */
 	json_set(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "updateStrategy"),
 	         "rollingUpdate", json_object("partition", json_int(2), NULL));
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect(fixture_restarts(&fixture));
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect(fixture_restarts(&world));
 	cr_expect(
-	    strv_contains(&fixture.round.wanted.warnings,
+	    strv_contains(&world.round.wanted.warnings,
 	                  "the updateStrategy of statefulset.apps/consul has partition 2: deploy resets it, so that "
 	                  "every server is updated, one at a time"));
-	fixture_stop(&fixture);
 }
 
 /* --no-tls that was stopped is not turned round by a deploy that does not name it. */
 Test(deploy_tls, the_goal_is_remembered)
 {
 	struct deploy_request plain = with_tls(TRISTATE_NO);
-	struct fixture fixture;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	fixture_deploy(&fixture, &plain);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_SPOKEN);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_ACCEPTED);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_OFF);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	fixture_deploy(&world, &plain);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_SPOKEN);
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_ACCEPTED);
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(kept_tls(&world), MANIFEST_TLS_OFF);
 }
 
 /* --rollback in the middle of --no-tls leaves them there: the next deploy goes back all the way. */
 Test(deploy_tls, an_interrupted_change_of_tls_continues)
 {
 	struct deploy_request plain = with_tls(TRISTATE_NO);
-	struct fixture fixture;
 	cJSON *metadata;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	fixture_deploy(&fixture, &plain);
-	metadata = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH),
+	fixture_deploy(&world, &usual);
+	fixture_deploy(&world, &plain);
+	metadata = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH),
 	                                            "metadata");
 	json_set(cJSON_GetObjectItemCaseSensitive(metadata, "annotations"), "kubectl-consul/tls",
 	         json_string("spoken"));
-	fixture_deploy(&fixture, &usual);
-	cr_expect_eq(kept_tls(&fixture), MANIFEST_TLS_ON);
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	cr_expect_eq(kept_tls(&world), MANIFEST_TLS_ON);
 }
 
 /* The template tells what the servers run with, whatever became of the ConfigMap. */
 Test(deploy_tls, a_configmap_that_is_gone_changes_nothing)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	json_set(fixture.store.objects, CONFIG_PATH, NULL);
-	fixture_deploy(&fixture, &usual);
-	cr_expect_eq(kept_tls(&fixture), MANIFEST_TLS_ON);
-	cr_expect_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "unchanged");
+	fixture_deploy(&world, &usual);
+	json_set(world.store.objects, CONFIG_PATH, NULL);
+	fixture_deploy(&world, &usual);
+	cr_expect_eq(kept_tls(&world), MANIFEST_TLS_ON);
+	cr_expect_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "unchanged");
 	/* A template of an earlier version has it in the ConfigMap alone. */
 	json_set(cJSON_GetObjectItemCaseSensitive(
 	             cJSON_GetObjectItemCaseSensitive(
 	                 cJSON_GetObjectItemCaseSensitive(
-	                     cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH), "spec"),
+	                     cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH), "spec"),
 	                 "template"),
 	             "metadata"),
 	         "annotations", NULL);
-	json_set(fixture.store.objects, CONFIG_PATH, NULL);
-	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.message, "configmap/consul-server"));
-	fixture_stop(&fixture);
+	json_set(world.store.objects, CONFIG_PATH, NULL);
+	cr_assert_eq(fixture_plan(&world, &usual), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.message, "configmap/consul-server"));
 }
 
 Test(deploy_tls, a_foreign_certificate_is_refused)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	json_set(fixture.store.objects, tls_path,
+	json_set(world.store.objects, tls_path,
 	         json_object("kind", json_string("Secret"), "metadata",
 	                     json_object("name", json_string("consul-tls"), NULL), "data",
 	                     json_object("tls.crt", json_string("bm9uZQ=="), "ca.crt", json_string("bm9uZQ=="), NULL),
 	                     NULL));
-	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.hint, "kubectl delete secret consul-tls"));
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &usual), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.hint, "kubectl delete secret consul-tls"));
 }
 
 Test(deploy_tls, plain_rpc_is_refused_in_the_last_mode_only)
@@ -305,67 +261,57 @@ Test(deploy_tls, the_key_of_the_users_authority_is_not_stored)
 {
 	struct deploy_request request = usual;
 	struct key_pair own = KEY_PAIR_INIT, other = KEY_PAIR_INIT;
-	struct fixture fixture;
 	_cleanup_free_ char *all = NULL;
 
 	make_own(&own, "mine");
 	make_own(&other, "another");
 	request.authority = &own;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	all = json_text(fixture.store.objects);
-	cr_assert_not_null(json_get(json_get(fixture_kept(&fixture, ca_path), "data"), "tls.crt"));
-	cr_assert_null(json_get(json_get(fixture_kept(&fixture, ca_path), "data"), "tls.key"));
-	encode_secret(&fixture, ca_path);
-	cr_assert_eq(fixture_plan(&fixture, &request), 0, "%s", fixture.err.message);
+	fixture_deploy(&world, &request);
+	all = json_text(world.store.objects);
+	cr_assert_not_null(json_get(json_get(fixture_kept(&world, ca_path), "data"), "tls.crt"));
+	cr_assert_null(json_get(json_get(fixture_kept(&world, ca_path), "data"), "tls.key"));
+	encode_secret(&world, ca_path);
+	cr_assert_eq(fixture_plan(&world, &request), 0, "%s", world.err.message);
 	/* Another one is not taken for it by the way. */
 	request.authority = &other;
-	cr_assert_eq(fixture_plan(&fixture, &request), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.hint, "kubectl consul rotate ca --tls-ca-cert FILE"));
+	cr_assert_eq(fixture_plan(&world, &request), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.hint, "kubectl consul rotate ca --tls-ca-cert FILE"));
 	/* Nor where only the servers' certificate is left to tell. */
-	json_set(fixture.store.objects, ca_path, NULL);
-	encode_secret(&fixture, tls_path);
-	cr_assert_eq(fixture_plan(&fixture, &request), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.message, "is not signed by the specified CA"));
+	json_set(world.store.objects, ca_path, NULL);
+	encode_secret(&world, tls_path);
+	cr_assert_eq(fixture_plan(&world, &request), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.message, "is not signed by the specified CA"));
 	request.authority = &own;
-	cr_assert_eq(fixture_plan(&fixture, &request), 0, "%s", fixture.err.message);
+	cr_assert_eq(fixture_plan(&world, &request), 0, "%s", world.err.message);
 	key_pair_release(&own);
 	key_pair_release(&other);
-	fixture_stop(&fixture);
 }
 
 Test(deploy_tls, a_certificate_that_is_gone_is_made_again_by_the_same_authority)
 {
-	struct fixture fixture;
 	_cleanup_free_ char *bundle = NULL;
 	const cJSON *data;
 
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	bundle = xstrdup(json_get(json_get(fixture_kept(&fixture, tls_path), "data"), "ca.crt")->valuestring);
-	json_set(fixture.store.objects, tls_path, NULL);
-	encode_secret(&fixture, ca_path);
-	fixture_deploy(&fixture, &usual);
-	data = json_get(fixture_kept(&fixture, tls_path), "data");
+	fixture_deploy(&world, &usual);
+	bundle = xstrdup(json_get(json_get(fixture_kept(&world, tls_path), "data"), "ca.crt")->valuestring);
+	json_set(world.store.objects, tls_path, NULL);
+	encode_secret(&world, ca_path);
+	fixture_deploy(&world, &usual);
+	data = json_get(fixture_kept(&world, tls_path), "data");
 	cr_assert_str_eq(json_get(data, "ca.crt")->valuestring, bundle);
-	cr_assert_eq(certificate_verify(json_get(data, "tls.crt")->valuestring, bundle, NOW + 1, &fixture.err), 0);
-	fixture_stop(&fixture);
+	cr_assert_eq(certificate_verify(json_get(data, "tls.crt")->valuestring, bundle, NOW + 1, &world.err), 0);
 }
 
 Test(deploy_tls, servers_whose_certificates_are_all_gone_get_no_new_authority)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	json_set(fixture.store.objects, tls_path, NULL);
-	json_set(fixture.store.objects, ca_path, NULL);
-	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.hint, "/consul/tls"));
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	json_set(world.store.objects, tls_path, NULL);
+	json_set(world.store.objects, ca_path, NULL);
+	cr_assert_eq(fixture_plan(&world, &usual), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.hint, "/consul/tls"));
 }
 
 /* -------------------------------------------------------------------------------------------- ACLs */
@@ -373,46 +319,42 @@ Test(deploy_tls, servers_whose_certificates_are_all_gone_get_no_new_authority)
 Test(deploy_tls, acls_are_there_from_the_start_with_tokens_made_once)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *config = NULL;
 	_cleanup_free_ char *token = NULL;
 	const cJSON *data;
 
 	request.given.acls = TRISTATE_YES;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &request);
-	config = kept_config(&fixture);
+	fixture_deploy(&world, &request);
+	config = kept_config(&world);
 	cr_assert(manifest_acls_of(config));
 	cr_assert_str_eq(json_string_at(config, "acl.default_policy"), "deny");
-	data = json_get(fixture_kept(&fixture, acl_path), "data");
+	data = json_get(fixture_kept(&world, acl_path), "data");
 	cr_assert(str_starts_with(json_get(data, "probe")->valuestring, "X-Consul-Token: "));
 	cr_assert_not_null(strstr(json_get(data, "agent.json")->valuestring, "\"agent\":\""));
-	token = xstrdup(json_get(json_get(fixture_kept(&fixture, bootstrap_path), "data"), "token")->valuestring);
+	token = xstrdup(json_get(json_get(fixture_kept(&world, bootstrap_path), "data"), "token")->valuestring);
 	cr_assert_eq(strlen(token), 36);
 	/* They stay, whether asked for again or not. */
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture.stage->step.acls, MANIFEST_ACLS_DENY);
-	cr_assert(fixture.round.wanted.sets_up_acls);
-	fixture_deploy(&fixture, &request);
-	cr_assert_str_eq(json_get(json_get(fixture_kept(&fixture, bootstrap_path), "data"), "token")->valuestring,
-	                 token);
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(world.stage->step.acls, MANIFEST_ACLS_DENY);
+	cr_assert(world.round.wanted.sets_up_acls);
+	fixture_deploy(&world, &request);
+	cr_assert_str_eq(json_get(json_get(fixture_kept(&world, bootstrap_path), "data"), "token")->valuestring, token);
 	/* Its owner has put the management token away: none that Consul does not know takes its place. */
-	json_set(fixture.store.objects, bootstrap_path, NULL);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_null(json_get(fixture.store.objects, bootstrap_path));
-	cr_assert_not(fixture.round.wanted.sets_up_acls);
+	json_set(world.store.objects, bootstrap_path, NULL);
+	fixture_deploy(&world, &usual);
+	cr_assert_null(json_get(world.store.objects, bootstrap_path));
+	cr_assert_not(world.round.wanted.sets_up_acls);
 	/* Unless it was lost, and is to be made anew. */
 	request.reset_acls = true;
-	fixture_deploy(&fixture, &request);
-	cr_assert_not_null(json_get(fixture.store.objects, bootstrap_path));
-	cr_assert(fixture.round.wanted.sets_up_acls);
+	fixture_deploy(&world, &request);
+	cr_assert_not_null(json_get(world.store.objects, bootstrap_path));
+	cr_assert(world.round.wanted.sets_up_acls);
 	/* The servers' tokens are gone, too: those that are made up now are told to Consul. */
-	json_set(fixture.store.objects, bootstrap_path, NULL);
-	json_set(fixture.store.objects, acl_path, NULL);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_not_null(json_get(fixture.store.objects, acl_path));
-	cr_assert(fixture.round.wanted.sets_up_acls);
-	fixture_stop(&fixture);
+	json_set(world.store.objects, bootstrap_path, NULL);
+	json_set(world.store.objects, acl_path, NULL);
+	fixture_deploy(&world, &usual);
+	cr_assert_not_null(json_get(world.store.objects, acl_path));
+	cr_assert(world.round.wanted.sets_up_acls);
 }
 
 /* --------------------------------------------------------------------------------- the configuration */
@@ -420,40 +362,33 @@ Test(deploy_tls, acls_are_there_from_the_start_with_tokens_made_once)
 Test(deploy_tls, the_template_tells_the_configuration_but_not_the_number_of_servers)
 {
 	struct deploy_request five = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *server = NULL, *extra = NULL, *config = NULL;
 
 	five.given.replicas = 5;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &five);
-	cr_assert_eq(manifest_configuration(kept_template(&fixture), &server, &extra, &fixture.err), 0);
+	fixture_deploy(&world, &five);
+	cr_assert_eq(manifest_configuration(kept_template(&world), &server, &extra, &world.err), 0);
 	cr_assert_eq(cJSON_GetArraySize(extra), 0);
 	cr_assert_null(json_get(server, "bootstrap_expect"));
-	config =
-	    cJSON_Parse(json_get(json_get(fixture_kept(&fixture, CONFIG_PATH), "data"), "server.json")->valuestring);
+	config = cJSON_Parse(json_get(json_get(fixture_kept(&world, CONFIG_PATH), "data"), "server.json")->valuestring);
 	cr_assert_eq(json_int_at(config, "bootstrap_expect", 0), 5);
 	cr_assert_eq(cJSON_GetArraySize(config), 1);
-	fixture_stop(&fixture);
 }
 
 Test(deploy_tls, added_settings_are_kept)
 {
 	struct deploy_request request = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("DEBUG"), NULL);
 	_cleanup_json_ cJSON *nothing = cJSON_CreateObject();
 
 	request.extra = extra;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	fixture_deploy(&fixture, &request);
-	cr_assert_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "configured");
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
+	fixture_deploy(&world, &usual);
+	fixture_deploy(&world, &request);
+	cr_assert_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "configured");
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
 	request.extra = nothing;
-	fixture_deploy(&fixture, &request);
-	cr_assert_str_eq(fixture_outcome(&fixture, "statefulset.apps/consul"), "configured");
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &request);
+	cr_assert_str_eq(fixture_outcome(&world, "statefulset.apps/consul"), "configured");
 }
 
 /* --------------------------------------------------------------------------------------- restarting */
@@ -469,20 +404,17 @@ static bool restarts_by_test(struct fixture *fixture)
 Test(deploy_tls, the_server_tells_whether_servers_are_replaced)
 {
 	struct deploy_request image = usual;
-	struct fixture fixture;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_not(restarts_by_test(&fixture), "there are none yet");
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_not(restarts_by_test(&fixture), "nothing differs");
-	cr_assert_eq(fixture_plan(&fixture, &image), 0);
-	cr_expect(restarts_by_test(&fixture));
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_not(restarts_by_test(&world), "there are none yet");
+	fixture_deploy(&world, &usual);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_not(restarts_by_test(&world), "nothing differs");
+	cr_assert_eq(fixture_plan(&world, &image), 0);
+	cr_expect(restarts_by_test(&world));
 	/* A deploy that was stopped in the middle. */
-	manifest_set_rolling(cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH), false);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect(restarts_by_test(&fixture));
-	fixture_stop(&fixture);
+	manifest_set_rolling(cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH), false);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect(restarts_by_test(&world));
 }

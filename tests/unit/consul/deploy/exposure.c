@@ -3,26 +3,17 @@
 
 #include <criterion/criterion.h>
 
+#include "unit/parsed.h"
 #include "util/json.h"
-#include "util/yaml.h"
 
 #define PORT    "ui: {nodePort: 30501}\n"
 #define INGRESS "ui: {ingress: {host: consul.example.com}}\n"
 #define SERVICE "metadata: {name: consul-client}\n"
 #define PORTS   "ports: [{name: dns-tcp, port: 8600, nodePort: 30001}, {name: https, port: 8501, nodePort: 30002}]"
 
-static cJSON *parse(const char *text)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s", err.message);
-	return json;
-}
-
 static char *warnings_for(const char *text, enum manifest_acls acls, enum deploy_state state)
 {
-	_cleanup_json_ cJSON *values = parse(text);
+	_cleanup_json_ cJSON *values = parsed_yaml(text);
 	const struct manifest_settings settings = { .values = values, .acls = acls, .tls = MANIFEST_TLS_ON };
 	_cleanup_strv_ struct strv warnings = STRV_INIT;
 
@@ -96,7 +87,7 @@ Test(exposure, describes_the_address_of_the_api_for_each_type_of_service)
 	const struct server server = { .pod.host_ip = node, .view.certificate.known = true };
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
-		_cleanup_json_ cJSON *service = parse(row->service);
+		_cleanup_json_ cJSON *service = parsed_yaml(row->service);
 		_cleanup_strv_ struct strv addresses = STRV_INIT, notes = STRV_INIT;
 		_cleanup_free_ char *text = NULL;
 
@@ -112,7 +103,7 @@ Test(exposure, describes_the_address_of_the_api_for_each_type_of_service)
 
 Test(exposure, repeats_after_the_addresses_that_the_policy_blocks_them)
 {
-	_cleanup_json_ cJSON *values = parse(PORT "networkPolicy: {}");
+	_cleanup_json_ cJSON *values = parsed_yaml(PORT "networkPolicy: {}");
 	_cleanup_strv_ struct strv addresses = STRV_INIT, notes = STRV_INIT;
 
 	exposure_describe(&(struct manifest_settings){ .values = values }, &(struct exposure_observed){ 0 }, &addresses,

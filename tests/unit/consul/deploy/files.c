@@ -7,20 +7,18 @@
 
 #include "support/patience.h"
 #include "keeping_server.h"
+#include "unit/files.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 #define LONG_MS PATIENCE_LONG_MS
 
-static char *write_file(const char *directory, const char *name, const char *text)
+static char *add_file(const char *directory, const char *name, const char *text)
 {
 	char *path = xasprintf("%s/%s", directory, name);
-	FILE *file = fopen(path, "w");
 
-	cr_assert_not_null(file);
-	fputs(text, file);
-	fclose(file);
+	write_file(path, text);
 	return path;
 }
 
@@ -32,7 +30,7 @@ static int read_text(const char *text, struct apply_list *list, struct err *err)
 	int status;
 
 	cr_assert_not_null(mkdtemp(directory));
-	path = write_file(directory, "a.yaml", text);
+	path = add_file(directory, "a.yaml", text);
 	strv_add(&paths, path);
 	status = deploy_files_read(&paths, false, "ns", list, err);
 	unlink(path);
@@ -44,6 +42,8 @@ static int read_text(const char *text, struct apply_list *list, struct err *err)
 	"kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec:\n  replicas: 3\n  template:\n    "    \
 	"spec:\n"                                                                                                      \
 	"      containers:\n      - {name: consul, image: consul, ports: [{containerPort: 8500}]}\n"
+
+TestSuite(deploy_files, .init = world_start, .fini = world_stop);
 
 Test(deploy_files, documents_lists_and_json_become_objects)
 {
@@ -99,10 +99,10 @@ Test(deploy_files, directories_give_their_manifests_in_order)
 	char *files[3];
 
 	cr_assert_not_null(mkdtemp(directory));
-	files[0] = write_file(directory, "b.yml", "{kind: Service, apiVersion: v1, metadata: {name: b}}");
-	files[1] = write_file(directory, "a.json",
-	                      "{\"kind\":\"Service\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"a\"}}");
-	files[2] = write_file(directory, "README.md", "not a manifest");
+	files[0] = add_file(directory, "b.yml", "{kind: Service, apiVersion: v1, metadata: {name: b}}");
+	files[1] =
+	    add_file(directory, "a.json", "{\"kind\":\"Service\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"a\"}}");
+	files[2] = add_file(directory, "README.md", "not a manifest");
 	strv_add(&paths, directory);
 	cr_expect_eq(deploy_files_read(&paths, false, "ns", &list, &err), 0, "%s", err.message);
 	cr_expect_eq(list.count, 2);
@@ -132,53 +132,40 @@ static int locate(struct fixture *fixture, const char *text)
 
 Test(deploy_files, objects_are_sorted_completed_and_their_consul_is_waited_for)
 {
-	struct fixture fixture;
 	const cJSON *port;
 
-	fixture_start(&fixture);
-	cr_assert_eq(locate(&fixture,
+	cr_assert_eq(locate(&world,
 	                    FILE_SET "---\n{kind: Thing, apiVersion: example.com/v1, metadata: {name: t}}\n---\n"
 	                             "{kind: ConfigMap, apiVersion: v1, metadata: {name: c}}\n"),
-	             0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/c");
-	cr_expect_str_eq(fixture.objects->items[1].path, "/apis/example.com/v1/things/t");
-	cr_expect_str_eq(fixture.objects->items[1].resource, "thing.example.com/t");
-	cr_expect_str_eq(fixture.objects->items[2].path, SET_PATH);
-	cr_assert_eq(fixture.files.sets.count, 1);
-	port =
-	    json_get(json_at(fixture.objects->items[2].json, "spec.template.spec.containers")->child, "ports")->child;
+	             0, "%s", world.err.message);
+	cr_expect_str_eq(world.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/c");
+	cr_expect_str_eq(world.objects->items[1].path, "/apis/example.com/v1/things/t");
+	cr_expect_str_eq(world.objects->items[1].resource, "thing.example.com/t");
+	cr_expect_str_eq(world.objects->items[2].path, SET_PATH);
+	cr_assert_eq(world.files.sets.count, 1);
+	port = json_get(json_at(world.objects->items[2].json, "spec.template.spec.containers")->child, "ports")->child;
 	cr_expect_str_eq(json_string_at(port, "protocol"), "TCP");
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
-	fixture_expect_all(&fixture, "created");
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), 0, "%s", world.err.message);
+	fixture_expect_all(&world, "created");
 }
 
 Test(deploy_files, unknown_kinds_are_told_with_their_place)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(locate(&fixture, "{kind: Nothing, apiVersion: example.com/v1, metadata: {name: t}}"), -1);
+	cr_assert_eq(locate(&world, "{kind: Nothing, apiVersion: example.com/v1, metadata: {name: t}}"), -1);
 	cr_expect_not_null(
-	    strstr(fixture.err.message, "document 1: no matches for kind \"Nothing\" in version \"example.com/v1\""));
-	fixture_stop(&fixture);
+	    strstr(world.err.message, "document 1: no matches for kind \"Nothing\" in version \"example.com/v1\""));
 }
 
 Test(deploy_files, other_replicas_than_the_live_ones_are_refused)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(locate(&fixture, FILE_SET), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0);
-	store_scale_up(&fixture.store, SET_PATH);
-	cr_assert_eq(locate(&fixture, FILE_SET), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.message, "has 4 replicas, but the files specify 3"));
-	cr_assert_eq(locate(&fixture, "kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec: {}\n"),
-	             0);
-	cr_expect_eq(json_int_at(fixture.objects->items[0].json, "spec.replicas", 0), 4);
-	fixture_stop(&fixture);
+	cr_assert_eq(locate(&world, FILE_SET), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), 0);
+	store_scale_up(&world.store, SET_PATH);
+	cr_assert_eq(locate(&world, FILE_SET), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect_not_null(strstr(world.err.message, "has 4 replicas, but the files specify 3"));
+	cr_assert_eq(locate(&world, "kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec: {}\n"), 0);
+	cr_expect_eq(json_int_at(world.objects->items[0].json, "spec.replicas", 0), 4);
 }
 
 /* What `kubectl apply` made, with the defaults of the API server. */
@@ -191,31 +178,28 @@ Test(deploy_files, what_is_equal_but_for_defaults_is_sent_as_it_is_there)
 	    "    spec:\n      containers:\n      - name: other\n      - name: consul\n        image: consul\n"
 	    "        env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]\n";
 	_cleanup_free_ char *text = xasprintf("%s%s", set, claims);
-	struct fixture fixture;
 	cJSON *live, *containers;
 	const cJSON *sent;
 
-	fixture_start(&fixture);
-	cr_assert_eq(locate(&fixture, text), 0);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
+	cr_assert_eq(locate(&world, text), 0);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, false), 0, "%s", world.err.message);
 	live = cJSON_GetObjectItemCaseSensitive(
-	    cJSON_GetObjectItemCaseSensitive(fixture_kept(&fixture, SET_PATH), "spec"), "volumeClaimTemplates");
+	    cJSON_GetObjectItemCaseSensitive(fixture_kept(&world, SET_PATH), "spec"), "volumeClaimTemplates");
 	json_set(live->child, "status", json_object("phase", json_string("Pending"), NULL));
 	/* In another order, and with the default version. */
 	containers = cJSON_GetObjectItemCaseSensitive(
 	    cJSON_GetObjectItemCaseSensitive(
 	        cJSON_GetObjectItemCaseSensitive(
-	            cJSON_GetObjectItemCaseSensitive(fixture_kept(&fixture, SET_PATH), "spec"), "template"),
+	            cJSON_GetObjectItemCaseSensitive(fixture_kept(&world, SET_PATH), "spec"), "template"),
 	        "spec"),
 	    "containers");
 	cJSON_AddItemToArray(containers, cJSON_DetachItemFromArray(containers, 0));
 	sent = json_at(json_get(containers->child, "env")->child, "valueFrom.fieldRef");
 	cJSON_AddStringToObject((cJSON *)(uintptr_t)sent, "apiVersion", "v1");
-	cr_assert_eq(locate(&fixture, text), 0);
+	cr_assert_eq(locate(&world, text), 0);
 	cr_expect_str_eq(
-	    json_string_at(json_at(fixture.objects->items[0].json, "spec.volumeClaimTemplates")->child, "status.phase"),
+	    json_string_at(json_at(world.objects->items[0].json, "spec.volumeClaimTemplates")->child, "status.phase"),
 	    "Pending");
-	fixture_stop(&fixture);
 }
 
 Test(deploy_files, several_paths_in_one_and_directories_in_directories)
@@ -229,8 +213,8 @@ Test(deploy_files, several_paths_in_one_and_directories_in_directories)
 	cr_assert_not_null(mkdtemp(directory));
 	inner = xasprintf("%s/inner", directory);
 	cr_assert_eq(mkdir(inner, 0700), 0);
-	a = write_file(directory, "a.yaml", "{kind: Service, apiVersion: v1, metadata: {name: a}}");
-	b = write_file(inner, "b.yaml", "{kind: Service, apiVersion: v1, metadata: {name: b}}");
+	a = add_file(directory, "a.yaml", "{kind: Service, apiVersion: v1, metadata: {name: a}}");
+	b = add_file(inner, "b.yaml", "{kind: Service, apiVersion: v1, metadata: {name: b}}");
 	both = xasprintf("%s,%s", a, b);
 	strv_add(&paths, both);
 	cr_expect_eq(deploy_files_read(&paths, false, "ns", &list, &err), 0, "%s", err.message);
@@ -252,10 +236,6 @@ Test(deploy_files, several_paths_in_one_and_directories_in_directories)
 
 Test(deploy_files, names_are_escaped_in_paths)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(locate(&fixture, "{kind: ConfigMap, apiVersion: v1, metadata: {name: \"../secrets/x?a\"}}"), 0);
-	cr_expect_str_eq(fixture.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/..%2Fsecrets%2Fx%3Fa");
-	fixture_stop(&fixture);
+	cr_assert_eq(locate(&world, "{kind: ConfigMap, apiVersion: v1, metadata: {name: \"../secrets/x?a\"}}"), 0);
+	cr_expect_str_eq(world.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/..%2Fsecrets%2Fx%3Fa");
 }

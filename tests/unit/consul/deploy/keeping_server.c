@@ -355,3 +355,31 @@ void fixture_keep_revisions(struct fixture *fixture, const cJSON *earlier)
 	                     "replicas", json_int(3), "updatedReplicas", json_int(3), "currentReplicas", json_int(3),
 	                     NULL));
 }
+
+const cJSON *kept_template(struct fixture *fixture)
+{
+	return json_at(fixture_kept(fixture, SET_PATH), "spec.template");
+}
+
+cJSON *kept_config(struct fixture *fixture)
+{
+	cJSON *config = NULL, *extra = NULL;
+	struct err err = ERR_INIT;
+
+	cr_assert_eq(manifest_configuration(kept_template(fixture), &config, &extra, &err), 0);
+	cr_assert_not_null(config);
+	cJSON_Delete(extra);
+	return config;
+}
+
+struct fixture world;
+
+void world_start(void)
+{
+	fixture_start(&world);
+}
+
+void world_stop(void)
+{
+	fixture_stop(&world);
+}

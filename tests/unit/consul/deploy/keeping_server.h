@@ -66,10 +66,19 @@ void fixture_expect_all(const struct fixture *fixture, const char *outcome);
 /* What the server keeps at path; the test fails when it keeps nothing. */
 cJSON *fixture_kept(struct fixture *fixture, const char *path);
 
+/* Return the pod template that the server keeps, and a copy of the Consul configuration in it. */
+const cJSON *kept_template(struct fixture *fixture);
+cJSON *kept_config(struct fixture *fixture);
+
 /* Stores earlier as the revision consul-a, and the current pod template as consul-b, as the controller would. */
 void fixture_keep_revisions(struct fixture *fixture, const cJSON *earlier);
 
 /* Somebody else adds one replica. */
 void store_scale_up(struct store *store, const char *path);
+
+/* The fixture of a suite that has .init = world_start and .fini = world_stop. */
+extern struct fixture world;
+void world_start(void);
+void world_stop(void);
 
 #endif

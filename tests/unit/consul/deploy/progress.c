@@ -2,16 +2,14 @@
 #include <criterion/criterion.h>
 
 #include "keeping_server.h"
-#include "support/patience.h"
 #include "unit/consul/sample.h"
 #include "consul/deploy/progress.h"
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "unit/kube/connected.h"
 #include "util/json.h"
 #include "util/clock.h"
 #include "util/mem.h"
-
-#define LONG_MS PATIENCE_LONG_MS
 
 /* A snapshot of three servers, rolled out. */
 static void rolled_out(struct cluster_state *snapshot)
@@ -254,23 +252,15 @@ static void expect_explained(struct cluster_state *snapshot, int status, const c
 	struct apiserver_route routes[] = {
 		{ .path = "/api/v1/namespaces/ns/events", .answer = { .status = status, .body = events } }, { 0 }
 	};
-	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes });
-	struct loop *loop = loop_new();
-	struct kube_config config = { .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("ns") };
-	struct kube_client_options options = { 0 };
-	struct kube_client *client = NULL;
+	struct connected api;
 	struct deploy_progress progress = judge(snapshot);
-	struct err err = ERR_INIT;
 
-	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
-	cr_expect_eq(deploy_explain(client, snapshot, &progress, clock_monotonic_ms() + LONG_MS, &err), 0);
+	connected_start(&api, &(struct apiserver_options){ .routes = routes });
+	cr_expect_eq(deploy_explain(api.client, snapshot, &progress, soon_ms(LONG_MS), &api.err), 0);
 	cr_expect_str_eq(progress.summary, summary);
 	cr_expect_eq(progress.stuck, stuck);
 	deploy_progress_release(&progress);
-	kube_client_free(client);
-	loop_free(loop);
-	apiserver_stop(server);
-	kube_config_release(&config);
+	connected_stop(&api);
 	cluster_state_release(snapshot);
 }
 

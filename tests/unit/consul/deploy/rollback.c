@@ -24,116 +24,103 @@ static const cJSON *planned_template(struct fixture *fixture)
 	return json_at(fixture_set(fixture)->json, "spec.template");
 }
 
+TestSuite(deploy_back, .init = world_start, .fini = world_stop);
+
 Test(deploy_back, the_template_and_its_configuration_come_back)
 {
 	struct deploy_request image = usual, plain = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("DEBUG"), NULL), *earlier = NULL;
 
 	plain.given.tls = TRISTATE_NO;
 	image.given.image = "mine/consul:1.9.0";
 	image.extra = extra;
 	image.given.tls = TRISTATE_YES;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &plain);
-	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
-	fixture_deploy(&fixture, &image);
-	fixture_keep_revisions(&fixture, earlier);
+	fixture_deploy(&world, &plain);
+	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
+	fixture_deploy(&world, &image);
+	fixture_keep_revisions(&world, earlier);
 
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
-	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true), "settings of people's own included");
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_OFF);
-	cr_expect(fixture.stage->is_final);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_str_eq(world.round.observed.existing.earlier.name, "consul-a");
+	cr_expect(cJSON_Compare(planned_template(&world), earlier, true), "settings of people's own included");
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_OFF);
+	cr_expect(world.stage->is_final);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
 	/* It stays there: what was wanted before has been given up. */
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_OFF);
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &usual), 0);
+	cr_expect_eq(world.stage->step.tls, MANIFEST_TLS_OFF);
 }
 
 /* It is brought to its end by the same command, which would turn round otherwise. */
 Test(deploy_back, an_interrupted_rollback_continues)
 {
 	struct deploy_request image = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *earlier = NULL;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
-	fixture_deploy(&fixture, &image);
-	fixture_keep_revisions(&fixture, earlier);
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	manifest_set_rolling(fixture_set(&fixture)->json, false);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
+	fixture_deploy(&world, &usual);
+	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
+	fixture_deploy(&world, &image);
+	fixture_keep_revisions(&world, earlier);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	manifest_set_rolling(fixture_set(&world)->json, false);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
 
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
-	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true));
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_str_eq(world.round.observed.existing.earlier.name, "consul-a");
+	cr_expect(cJSON_Compare(planned_template(&world), earlier, true));
 	/* At its end nothing tells of it any more. */
-	manifest_set_rolling(fixture_set(&fixture)->json, true);
-	cr_expect_null(
-	    json_get(json_at(fixture_set(&fixture)->json, "metadata.annotations"), MANIFEST_ANNOTATION_BACK));
-	fixture_stop(&fixture);
+	manifest_set_rolling(fixture_set(&world)->json, true);
+	cr_expect_null(json_get(json_at(fixture_set(&world)->json, "metadata.annotations"), MANIFEST_ANNOTATION_BACK));
 }
 
 /* What was added in between is in the live template until the end, and is not what was asked for. */
 Test(deploy_back, an_interrupted_rollback_continues_to_the_same_revision)
 {
 	struct deploy_request image = usual;
-	struct fixture fixture;
 	_cleanup_json_ cJSON *earlier = NULL;
 	cJSON *set;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
-	fixture_deploy(&fixture, &image);
-	fixture_keep_revisions(&fixture, earlier);
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	manifest_set_rolling(fixture_set(&fixture)->json, false);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
+	fixture_deploy(&world, &usual);
+	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
+	fixture_deploy(&world, &image);
+	fixture_keep_revisions(&world, earlier);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	manifest_set_rolling(fixture_set(&world)->json, false);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
 
-	set = fixture_kept(&fixture, SET_PATH);
+	set = fixture_kept(&world, SET_PATH);
 	json_set(
 	    cJSON_GetObjectItemCaseSensitive(
 	        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template"), "spec"),
 	    "hostNetwork", json_bool(true));
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
-	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true));
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_str_eq(world.round.observed.existing.earlier.name, "consul-a");
+	cr_expect(cJSON_Compare(planned_template(&world), earlier, true));
 
 	/* Kubernetes has thrown the revision away: what was applied of it is what is left. */
-	json_set(fixture.store.objects, REVISIONS_PATH,
+	json_set(world.store.objects, REVISIONS_PATH,
 	         json_object("kind", json_string("ControllerRevisionList"), "items", cJSON_CreateArray(), NULL));
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect(json_bool_at(planned_template(&fixture), "spec.hostNetwork", false));
-	fixture_stop(&fixture);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect(json_bool_at(planned_template(&world), "spec.hostNetwork", false));
 }
 
 Test(deploy_back, without_an_earlier_template_there_is_no_rollback)
 {
-	struct fixture fixture;
-
-	fixture_start(&fixture);
-	cr_assert_eq(plan_back(&fixture), -1);
-	cr_expect_eq(fixture.err.kind, ERR_NOT_FOUND);
-	cr_expect_not_null(strstr(fixture.err.message, "does not exist"));
-	fixture_deploy(&fixture, &usual);
-	json_set(fixture.store.objects, REVISIONS_PATH,
+	cr_assert_eq(plan_back(&world), -1);
+	cr_expect_eq(world.err.kind, ERR_NOT_FOUND);
+	cr_expect_not_null(strstr(world.err.message, "does not exist"));
+	fixture_deploy(&world, &usual);
+	json_set(world.store.objects, REVISIONS_PATH,
 	         json_object("kind", json_string("ControllerRevisionList"), "items", cJSON_CreateArray(), NULL));
-	cr_assert_eq(plan_back(&fixture), -1);
-	fixture_stop(&fixture);
+	cr_assert_eq(plan_back(&world), -1);
 }
 
 /* What others added to the template stays when it is applied: then it is replaced as a whole, as it was seen. */
 Test(deploy_back, additions_of_other_tools_are_removed)
 {
 	struct deploy_request image = usual;
-	struct fixture fixture;
 	struct apply_object *set;
 	const struct apiserver_request *patch;
 	_cleanup_json_ cJSON *earlier = NULL;
@@ -141,18 +128,17 @@ Test(deploy_back, additions_of_other_tools_are_removed)
 	cJSON *annotations;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
-	fixture_deploy(&fixture, &image);
-	fixture_keep_revisions(&fixture, earlier);
-	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
-	set = fixture_set(&fixture);
+	fixture_deploy(&world, &usual);
+	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
+	fixture_deploy(&world, &image);
+	fixture_keep_revisions(&world, earlier);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
+	set = fixture_set(&world);
 
-	size_t patches = apiserver_count(fixture.server, "PATCH", SET_PATH);
-	cr_assert_eq(deploy_restore_template(fixture.client, set, INT64_MAX, &fixture.err), 0);
-	cr_expect_eq(apiserver_count(fixture.server, "PATCH", SET_PATH), patches, "it is what it was already");
+	size_t patches = apiserver_count(world.server, "PATCH", SET_PATH);
+	cr_assert_eq(deploy_restore_template(world.client, set, INT64_MAX, &world.err), 0);
+	cr_expect_eq(apiserver_count(world.server, "PATCH", SET_PATH), patches, "it is what it was already");
 
 	annotations = cJSON_GetObjectItemCaseSensitive(
 	    cJSON_GetObjectItemCaseSensitive(
@@ -160,16 +146,14 @@ Test(deploy_back, additions_of_other_tools_are_removed)
 	        "metadata"),
 	    "annotations");
 	json_set(annotations, "kubectl.kubernetes.io/restartedAt", json_string("today"));
-	cr_assert_eq(deploy_restore_template(fixture.client, set, INT64_MAX, &fixture.err), 0, "%s",
-	             fixture.err.message);
-	patch = apiserver_find(fixture.server, "PATCH", SET_PATH, patches);
+	cr_assert_eq(deploy_restore_template(world.client, set, INT64_MAX, &world.err), 0, "%s", world.err.message);
+	patch = apiserver_find(world.server, "PATCH", SET_PATH, patches);
 	cr_assert_not_null(patch);
 	type = apiserver_request_header(patch, "Content-Type");
 	cr_expect_str_eq(type, "application/strategic-merge-patch+json");
 	cr_expect_not_null(strstr(patch->body, "\"$patch\":\"replace\""));
 	cr_expect_not_null(strstr(patch->body, "\"resourceVersion\":"));
 	cr_expect_null(strstr(patch->body, "restartedAt"));
-	fixture_stop(&fixture);
 }
 
 /* The plan to go back, applied, to a set that has one thing more; then its version has gone on by one. */
@@ -181,7 +165,6 @@ static void apply_back_and_touch(struct fixture *fixture, int64_t generation)
 	cJSON *kept;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(fixture);
 	fixture_deploy(fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(fixture, &image);
@@ -202,27 +185,22 @@ static void apply_back_and_touch(struct fixture *fixture, int64_t generation)
 /* Its controller writes there all the time. */
 Test(deploy_back, a_changed_status_is_no_conflict)
 {
-	struct fixture fixture;
 	const struct apiserver_request *patch;
 	size_t patches;
 
-	apply_back_and_touch(&fixture, 0);
-	patches = apiserver_count(fixture.server, "PATCH", SET_PATH);
-	cr_assert_eq(deploy_restore_template(fixture.client, fixture_set(&fixture), INT64_MAX, &fixture.err), 0, "%s",
-	             fixture.err.message);
-	cr_expect_eq(apiserver_count(fixture.server, "PATCH", SET_PATH), patches + 2);
-	patch = apiserver_find(fixture.server, "PATCH", SET_PATH, patches + 1);
+	apply_back_and_touch(&world, 0);
+	patches = apiserver_count(world.server, "PATCH", SET_PATH);
+	cr_assert_eq(deploy_restore_template(world.client, fixture_set(&world), INT64_MAX, &world.err), 0, "%s",
+	             world.err.message);
+	cr_expect_eq(apiserver_count(world.server, "PATCH", SET_PATH), patches + 2);
+	patch = apiserver_find(world.server, "PATCH", SET_PATH, patches + 1);
 	cr_assert_not_null(patch);
 	cr_expect_not_null(strstr(patch->body, "\"resourceVersion\":\"999\""));
-	fixture_stop(&fixture);
 }
 
 Test(deploy_back, a_changed_specification_is_a_conflict)
 {
-	struct fixture fixture;
-
-	apply_back_and_touch(&fixture, 7);
-	cr_assert_eq(deploy_restore_template(fixture.client, fixture_set(&fixture), INT64_MAX, &fixture.err), -1);
-	cr_expect_eq(fixture.err.kind, ERR_CONFLICT);
-	fixture_stop(&fixture);
+	apply_back_and_touch(&world, 7);
+	cr_assert_eq(deploy_restore_template(world.client, fixture_set(&world), INT64_MAX, &world.err), -1);
+	cr_expect_eq(world.err.kind, ERR_CONFLICT);
 }

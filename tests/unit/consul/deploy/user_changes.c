@@ -33,11 +33,10 @@ static void set_managers(struct fixture *fixture, const char *path, const char *
 }
 
 /* A cluster whose pods have a nodeSelector and another memory request, by `deploy -f`. */
-static void start(struct fixture *fixture)
+static void deploy_and_edit(struct fixture *fixture)
 {
 	cJSON *container;
 
-	fixture_start(fixture);
 	fixture_deploy(fixture, &usual);
 	json_set(kept_pod(fixture), "nodeSelector", json_object("disk", json_string("ssd"), NULL));
 	container = member(kept_pod(fixture), "containers")->child;
@@ -59,90 +58,83 @@ static void expect_kept(struct fixture *fixture)
 	cr_expect_eq(fixture->round.wanted.losses.count, 0);
 }
 
+TestSuite(deploy_merge, .init = world_start, .fini = world_stop);
+
 Test(deploy_merge, what_files_have_set_stays)
 {
-	struct fixture fixture;
 	struct deploy_request settings = usual, image = usual;
 	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("debug"), NULL);
 
 	settings.extra = extra;
 	image.given.image = "mine/consul:1.9.0";
-	start(&fixture);
-	plan(&fixture, &usual);
-	expect_kept(&fixture);
-	cr_expect_not(fixture_restarts(&fixture));
-	plan(&fixture, &settings);
-	expect_kept(&fixture);
-	cr_expect(fixture_restarts(&fixture));
-	plan(&fixture, &image);
-	expect_kept(&fixture);
-	cr_expect(fixture_restarts(&fixture));
-	fixture_stop(&fixture);
+	deploy_and_edit(&world);
+	plan(&world, &usual);
+	expect_kept(&world);
+	cr_expect_not(fixture_restarts(&world));
+	plan(&world, &settings);
+	expect_kept(&world);
+	cr_expect(fixture_restarts(&world));
+	plan(&world, &image);
+	expect_kept(&world);
+	cr_expect(fixture_restarts(&world));
 }
 
 Test(deploy_merge, values_of_objects_restart_no_server_and_stay)
 {
-	struct fixture fixture;
 	struct deploy_request request = usual;
 	_cleanup_json_ cJSON *values = cJSON_Parse("{\"service\":{\"type\":\"LoadBalancer\"}}"),
 	                     *none = cJSON_CreateObject();
 
 	request.values = values;
-	start(&fixture);
-	plan(&fixture, &request);
-	expect_kept(&fixture);
-	cr_expect_not(fixture_restarts(&fixture));
-	fixture_deploy(&fixture, &request);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SERVICE_PATH), "spec.type"), "LoadBalancer");
+	deploy_and_edit(&world);
+	plan(&world, &request);
+	expect_kept(&world);
+	cr_expect_not(fixture_restarts(&world));
+	fixture_deploy(&world, &request);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	cr_expect_str_eq(json_string_at(fixture_kept(&world, SERVICE_PATH), "spec.type"), "LoadBalancer");
 
 	request.values = none;
-	plan(&fixture, &request);
-	cr_assert_eq(fixture.round.wanted.losses.count, 1);
-	cr_expect_str_eq(fixture.round.wanted.losses.items[0], "values: service");
-	fixture_deploy(&fixture, &request);
-	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SERVICE_PATH), "spec.type"), "ClusterIP");
+	plan(&world, &request);
+	cr_assert_eq(world.round.wanted.losses.count, 1);
+	cr_expect_str_eq(world.round.wanted.losses.items[0], "values: service");
+	fixture_deploy(&world, &request);
+	cr_expect_str_eq(json_string_at(fixture_kept(&world, SERVICE_PATH), "spec.type"), "ClusterIP");
 	cr_expect_null(
-	    json_get(json_at(fixture_kept(&fixture, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES));
-	fixture_stop(&fixture);
+	    json_get(json_at(fixture_kept(&world, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES));
 }
 
 Test(deploy_merge, what_a_request_overwrites_is_told)
 {
-	struct fixture fixture;
 	struct deploy_request request = usual;
 	_cleanup_json_ cJSON *values = cJSON_Parse("{\"nodeSelector\":{\"disk\":\"nvme\"}}");
 
 	request.values = values;
-	start(&fixture);
-	set_managers(&fixture, SET_PATH, OTHERS);
-	plan(&fixture, &request);
-	cr_assert_eq(fixture.round.wanted.losses.count, 1);
-	cr_expect_str_eq(fixture.round.wanted.losses.items[0],
+	deploy_and_edit(&world);
+	set_managers(&world, SET_PATH, OTHERS);
+	plan(&world, &request);
+	cr_assert_eq(world.round.wanted.losses.count, 1);
+	cr_expect_str_eq(world.round.wanted.losses.items[0],
 	                 "statefulset.apps/consul: spec.template.spec.nodeSelector.disk \"ssd\"");
-	cr_expect(fixture.stage->objects.takes_over);
-	fixture_stop(&fixture);
+	cr_expect(world.stage->objects.takes_over);
 }
 
 /* The same values as the cluster has already, from another source. */
 Test(deploy_merge, values_that_are_there_restart_no_server)
 {
-	struct fixture fixture;
 	struct deploy_request request = usual;
 	_cleanup_json_ cJSON *values = cJSON_Parse("{\"nodeSelector\":{\"disk\":\"ssd\"}}");
 
 	request.values = values;
-	start(&fixture);
-	plan(&fixture, &request);
-	expect_kept(&fixture);
-	cr_expect_not(fixture_restarts(&fixture));
-	fixture_stop(&fixture);
+	deploy_and_edit(&world);
+	plan(&world, &request);
+	expect_kept(&world);
+	cr_expect_not(fixture_restarts(&world));
 }
 
 Test(deploy_merge, set_config_replaces_the_settings_of_the_values)
 {
-	struct fixture fixture;
 	struct deploy_request first = usual, second = usual, third = usual;
 	_cleanup_json_ cJSON *values = cJSON_Parse("{\"config\":{\"a\":1}}"), *extra = cJSON_Parse("{\"b\":2}");
 	_cleanup_json_ cJSON *other = cJSON_Parse("{\"labels\":{\"a\":\"b\"}}");
@@ -151,72 +143,61 @@ Test(deploy_merge, set_config_replaces_the_settings_of_the_values)
 	first.values = values;
 	second.extra = extra;
 	third.values = other;
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &first);
-	fixture_deploy(&fixture, &second);
-	text = json_get(json_at(fixture_kept(&fixture, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES);
+	fixture_deploy(&world, &first);
+	fixture_deploy(&world, &second);
+	text = json_get(json_at(fixture_kept(&world, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES);
 	cr_assert(cJSON_IsString(text));
 	cr_expect_str_eq(text->valuestring, "{\"config\":{\"b\":2}}");
-	plan(&fixture, &third);
-	cr_assert_eq(fixture.round.wanted.losses.count, 1);
-	cr_expect_str_eq(fixture.round.wanted.losses.items[0], "values: config");
-	fixture_stop(&fixture);
+	plan(&world, &third);
+	cr_assert_eq(world.round.wanted.losses.count, 1);
+	cr_expect_str_eq(world.round.wanted.losses.items[0], "values: config");
 }
 
 /* Servers are spread over zones, too, but none restarts for it. */
 Test(deploy_merge, only_new_clusters_have_topology_spread_constraints)
 {
-	struct fixture fixture;
 	struct deploy_request image = usual;
 
 	image.given.image = "mine/consul:1.9.0";
-	fixture_start(&fixture);
-	fixture_deploy(&fixture, &usual);
-	cr_expect_eq(cJSON_GetArraySize(member(kept_pod(&fixture), "topologySpreadConstraints")), 2);
-	json_set(kept_pod(&fixture), "topologySpreadConstraints", NULL);
-	fixture_deploy(&fixture, &usual);
-	fixture_expect_all(&fixture, "unchanged");
-	fixture_deploy(&fixture, &image);
-	cr_expect_null(member(kept_pod(&fixture), "topologySpreadConstraints"));
-	fixture_stop(&fixture);
+	fixture_deploy(&world, &usual);
+	cr_expect_eq(cJSON_GetArraySize(member(kept_pod(&world), "topologySpreadConstraints")), 2);
+	json_set(kept_pod(&world), "topologySpreadConstraints", NULL);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+	fixture_deploy(&world, &image);
+	cr_expect_null(member(kept_pod(&world), "topologySpreadConstraints"));
 }
 
 /* Earlier releases stored HCL as JSON. */
 Test(deploy_merge, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
 {
-	struct fixture fixture;
 	struct deploy_request request = usual;
 	_cleanup_json_ cJSON *json = cJSON_Parse("{\"limits\":{\"a\":400}}");
 	_cleanup_json_ cJSON *same = json_string("limits { a = 400 }"), *octal = json_string("limits { a = 0400 }");
 
-	fixture_start(&fixture);
 	request.extra = json;
-	fixture_deploy(&fixture, &request);
+	fixture_deploy(&world, &request);
 	request.extra = same;
-	plan(&fixture, &request);
-	cr_expect_not(fixture_restarts(&fixture));
+	plan(&world, &request);
+	cr_expect_not(fixture_restarts(&world));
 	request.extra = octal;
-	plan(&fixture, &request);
-	cr_expect(fixture_restarts(&fixture));
-	fixture_deploy(&fixture, &request);
-	plan(&fixture, &usual);
-	cr_expect_not(fixture_restarts(&fixture));
-	fixture_stop(&fixture);
+	plan(&world, &request);
+	cr_expect(fixture_restarts(&world));
+	fixture_deploy(&world, &request);
+	plan(&world, &usual);
+	cr_expect_not(fixture_restarts(&world));
 }
 
 Test(deploy_merge, the_log_store_is_chosen_once)
 {
-	struct fixture fixture;
 	struct deploy_request request = usual;
 	_cleanup_json_ cJSON *bolt = json_string("raft_logstore { backend = \"boltdb\" }"),
 	                     *none = cJSON_CreateObject();
 
-	fixture_start(&fixture);
 	request.extra = bolt;
-	fixture_deploy(&fixture, &request);
-	plan(&fixture, &usual);
+	fixture_deploy(&world, &request);
+	plan(&world, &usual);
 	request.extra = none;
-	cr_assert_eq(fixture_plan(&fixture, &request), -1);
-	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	fixture_stop(&fixture);
+	cr_assert_eq(fixture_plan(&world, &request), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
 }

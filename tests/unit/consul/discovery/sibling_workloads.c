@@ -62,8 +62,6 @@ Test(several_sets, the_leader_may_be_elsewhere)
 Test(several_sets, sets_at_0_are_scaled_up_again)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
-	const struct finding *finding;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
@@ -74,14 +72,11 @@ Test(several_sets, sets_at_0_are_scaled_up_again)
 	forget_place(&snapshot);
 	sample_add_claim(&snapshot, "data-consul-b-0", 5000);
 	sample_add_claim(&snapshot, "data-consul-c-0", 5000);
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "quorum-lost");
-	cr_expect_str_eq(
-	    finding->cause,
-	    "a scale-down removed consul-b-0 and consul-c-0 without a graceful leave; the PVCs still have the data");
-	cr_expect_str_eq(finding->command, "kubectl scale statefulset/consul-b --replicas=1 -n ns && kubectl scale "
-	                                   "statefulset/consul-c --replicas=1 -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(
+	    &snapshot, "quorum-lost", NULL,
+	    "a scale-down removed consul-b-0 and consul-c-0 without a graceful leave; the PVCs still have the data",
+	    "kubectl scale statefulset/consul-b --replicas=1 -n ns && kubectl scale "
+	    "statefulset/consul-c --replicas=1 -n ns");
 	cluster_state_release(&snapshot);
 }
 
@@ -89,19 +84,15 @@ Test(several_sets, sets_at_0_are_scaled_up_again)
 Test(several_sets, a_set_at_0_is_scaled_up_again)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
-	const struct finding *finding;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
 	snapshot.others[0].replicas = 0;
 	snapshot.others[0].name[strlen("consul-")] = 'z';
 	sample_add_claim(&snapshot, "data-consul-z-0", 5000);
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "scaled-to-zero");
-	cr_expect_str_eq(finding->message, "consul-z is scaled to 0, and the data of consul-z-0 still exists");
-	cr_expect_str_eq(finding->command, "kubectl scale statefulset/consul-z --replicas=1 -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "scaled-to-zero",
+	                     "consul-z is scaled to 0, and the data of consul-z-0 still exists", NULL,
+	                     "kubectl scale statefulset/consul-z --replicas=1 -n ns");
 	cluster_state_release(&snapshot);
 }
 

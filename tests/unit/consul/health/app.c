@@ -2,7 +2,6 @@
  * consul/health/app/report.h and consul/model/app/: each step of `health --from`, from a pod's spec to the result.
  * The responses of Consul are written by hand. tests/e2e/health_from.sh has real ones.
  */
-#include <assert.h>
 
 #include <criterion/criterion.h>
 
@@ -11,10 +10,10 @@
 #include "consul/model/app/binding_rule.h"
 #include "consul/model/app/dns_names.h"
 #include "support/pki.h"
+#include "unit/parsed.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
-#include "util/yaml.h"
 
 #define READY          "conditions: [{type: Ready, status: 'True'}]"
 #define ENV(variables) "containers: [{name: app, env: [" variables "]}]"
@@ -58,23 +57,13 @@ struct story {
 	const char *secret;     /* every Secret */
 };
 
-static cJSON *parse(const char *text)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	assert(text);
-	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
-	return json;
-}
-
 static void follow(struct scene *scene, struct app_route *route, const char *agent)
 {
 	route_resolve(route, scene->app.pod, scene->app.services, &scene->state);
 	if (route->kind == ROUTE_OWN_POD)
 		route->pods = json_array(cJSON_Duplicate(scene->app.pod, true));
 	else if (route->kind != ROUTE_NO_SERVICE && route->kind != ROUTE_UNKNOWN)
-		route->pods = json_array(parse(server_pod), agent ? parse(agent) : NULL);
+		route->pods = json_array(parsed_yaml(server_pod), agent ? parsed_yaml(agent) : NULL);
 	route_choose(route, scene->app.pod, &scene->state);
 }
 
@@ -87,8 +76,8 @@ static void read_settings(struct app *app, const struct story *story)
 			if (object->json)
 				continue;
 			object->json = str_equal(object->kind, "secret")
-			                   ? parse(story->secret)
-			                   : json_object("data", parse(story->config_map), NULL);
+			                   ? parsed_yaml(story->secret)
+			                   : json_object("data", parsed_yaml(story->config_map), NULL);
 		}
 	}
 }
@@ -115,12 +104,12 @@ static struct scene *scene_new(struct story story)
 		                               .taken_at = clock_wall_s() };
 	scene->assessment.leader = &scene->server;
 	cr_assert_eq(app_reference_parse("shop/deploy/shop", &app->reference, &err), 0);
-	app->pod = parse(pod);
-	app->pods = json_array(parse(pod));
-	app->workload = json_object("spec", json_object("template", parse(pod), NULL), NULL);
+	app->pod = parsed_yaml(pod);
+	app->pods = json_array(parsed_yaml(pod));
+	app->workload = json_object("spec", json_object("template", parsed_yaml(pod), NULL), NULL);
 	app->has_pod = true;
 	cr_assert_eq(kube_pod_decode(app->pod, &app->status, &err), 0, "%s", err.message);
-	app->services = parse(services);
+	app->services = parsed_yaml(services);
 	app->instances = cJSON_CreateArray();
 	read_settings(app, &story);
 	if (app->settings.host && app->settings.port) {
@@ -162,7 +151,7 @@ static void respond(struct app_response *response, long status, const char *body
 {
 	app_response_release(response);
 	*response = (struct app_response){ .status = status,
-		                           .json = status == 200 ? parse(body) : NULL,
+		                           .json = status == 200 ? parsed_yaml(body) : NULL,
 		                           .words = status == 200 ? NULL : xstrdup(body) };
 }
 
@@ -257,13 +246,14 @@ Test(app, chooses_an_unready_pod_and_then_the_oldest)
 {
 	_cleanup_(app_reference_release) struct app_reference reference = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_json_ cJSON *pods = parse("[{metadata: {name: new, creationTimestamp: '2'}, status: {" READY "}},"
-	                                   " {metadata: {name: old, creationTimestamp: '1'}, status: {" READY "}},"
-	                                   " {metadata: {name: leaving, deletionTimestamp: '3'}}]");
+	_cleanup_json_ cJSON *pods =
+	    parsed_yaml("[{metadata: {name: new, creationTimestamp: '2'}, status: {" READY "}},"
+	                " {metadata: {name: old, creationTimestamp: '1'}, status: {" READY "}},"
+	                " {metadata: {name: leaving, deletionTimestamp: '3'}}]");
 
 	cr_assert_eq(app_reference_parse("Deployments.apps/shop", &reference, &err), 0);
 	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "old");
-	cJSON_AddItemToArray(pods, parse("{metadata: {name: unready}}"));
+	cJSON_AddItemToArray(pods, parsed_yaml("{metadata: {name: unready}}"));
 	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "unready");
 }
 
@@ -311,7 +301,7 @@ Test(app, reports_a_pod_on_a_node_without_an_agent)
 {
 	SCENE(.spec = ENV(TO_AGENTS), .agent = AGENT("n1", READY));
 
-	cJSON_AddItemToArray(scene->app.pods, parse("{metadata: {name: shop-2}, spec: {nodeName: n2}}"));
+	cJSON_AddItemToArray(scene->app.pods, parsed_yaml("{metadata: {name: shop-2}, spec: {nodeName: n2}}"));
 	expect_step(scene, APP_ADDRESS, APP_FAILED, "kubectl consul health --from shop/pod/shop-2 -n consul");
 }
 
@@ -357,7 +347,7 @@ Test(app, takes_the_address_from_the_log_and_names_the_services_of_the_servers)
 	cr_assert_str_eq(app->settings.host, "registry");
 	app->route = (struct app_route){ .host = xstrdup("registry"), .port = app->settings.port, .protocol = "TCP" };
 	follow(scene, &app->route, NULL);
-	app->server_pod = parse(server_pod);
+	app->server_pod = parsed_yaml(server_pod);
 	expect_step(scene, APP_ADDRESS, APP_FAILED,
 	            "service/consul points to the Consul servers. Change the address to consul.consul.svc:8500");
 }
@@ -370,7 +360,7 @@ static void stop_container(struct scene *scene, const char *status)
 	_cleanup_free_ char *text =
 	    xasprintf("{phase: Running, podIP: 10.1.0.9, containerStatuses: [{name: app, %s}]}", status);
 
-	json_set(scene->app.pod, "status", parse(text));
+	json_set(scene->app.pod, "status", parsed_yaml(text));
 	kube_pod_release(&scene->app.status);
 	cr_assert_eq(kube_pod_decode(scene->app.pod, &scene->app.status, &err), 0, "%s", err.message);
 }
@@ -381,8 +371,9 @@ Test(app, gives_the_reason_why_a_container_ended_as_the_only_cause)
 {
 	SCENE(.spec = "containers: [{name: app, resources: {limits: {memory: 25Mi}}}]");
 
-	cJSON_AddItemToArray(scene->app.instances,
-	                     parse("{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Status: critical}]}"));
+	cJSON_AddItemToArray(
+	    scene->app.instances,
+	    parsed_yaml("{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Status: critical}]}"));
 	stop_container(scene, CRASHED("reason: OOMKilled, exitCode: 137"));
 	expect_step(scene, APP_POD, APP_FAILED, "OOMKilled, and its memory limit is 25Mi");
 	cr_expect(scene->report.steps[APP_POD].is_independent);
@@ -424,11 +415,11 @@ Test(app, evaluates_the_policies_of_both_namespaces)
 		SCENE(.spec = ENV(TO_SERVERS));
 
 		scene->app.dns.uses_cluster_dns = true;
-		scene->app.source = (struct app_namespace){ .object = parse("{metadata: {labels: {name: shop}}}"),
-			                                    .policies = parse(row->source) };
+		scene->app.source = (struct app_namespace){ .object = parsed_yaml("{metadata: {labels: {name: shop}}}"),
+			                                    .policies = parsed_yaml(row->source) };
 		scene->app.destination =
-		    (struct app_namespace){ .object = parse("{metadata: {labels: {name: consul}}}"),
-			                    .policies = parse(row->destination) };
+		    (struct app_namespace){ .object = parsed_yaml("{metadata: {labels: {name: consul}}}"),
+			                    .policies = parsed_yaml(row->destination) };
 		expect_step(scene, APP_NETWORK, row->result, row->text);
 	}
 }
@@ -593,7 +584,8 @@ Test(app, explains_a_rejected_login_with_the_binding_rules)
 	scene->server.view.self.acls_enabled = 1;
 	json_set(
 	    json_member(app->pod, "metadata"), "annotations",
-	    parse("{consul.hashicorp.com/connect-inject-status: injected, consul.hashicorp.com/connect-service: web}"));
+	    parsed_yaml(
+	        "{consul.hashicorp.com/connect-inject-status: injected, consul.hashicorp.com/connect-service: web}"));
 	strv_add(&app->log, "unable to login");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "could not be read");
 	respond(&app->binding_rules, 200, RULE("serviceaccount.name!=default"));
@@ -673,7 +665,7 @@ Test(app, looks_for_the_instance_of_the_pod)
 		SCENE(.spec = ENV(TO_SERVERS));
 
 		cJSON_Delete(scene->app.instances);
-		scene->app.instances = parse(row->instances);
+		scene->app.instances = parsed_yaml(row->instances);
 		strv_add(&scene->app.log, row->log);
 		expect_step(scene, APP_SERVICE, row->result, row->text);
 	}

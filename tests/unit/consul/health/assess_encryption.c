@@ -56,18 +56,7 @@ static void set_rpc_all(struct cluster_state *snapshot, int64_t outgoing, int64_
 static void expect_finding(struct cluster_state *snapshot, const char *name, const char *message, const char *cause,
                            const char *command, const char *judgement)
 {
-	struct assessment assessment;
-	const struct finding *finding;
-
-	assess(snapshot, &assessment);
-	finding = sample_finding(&assessment, name);
-	if (message)
-		cr_expect_str_eq(finding->message, message);
-	if (cause)
-		cr_expect_str_eq(finding->cause, cause);
-	if (command)
-		cr_expect_str_eq(finding->command, command);
-	assessment_release(&assessment);
+	sample_check_finding(snapshot, name, message, cause, command);
 	sample_expect(snapshot, judgement);
 }
 

@@ -22,8 +22,6 @@ static void lose_data(struct cluster_state *snapshot, size_t server)
 Test(assess_lost, a_majority_without_data_is_one_finding)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
-	const struct finding *finding;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -38,25 +36,17 @@ Test(assess_lost, a_majority_without_data_is_one_finding)
 			replace_string(&member->id, xstrdup("new"));
 		}
 	}
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "quorum-lost");
-	cr_expect_str_eq(finding->message,
-	                 "1 voter is alive, 2 are needed; dead or not responding: 10.0.0.11:8300 and 10.0.0.12:8300");
-	cr_expect_str_eq(finding->cause,
-	                 "consul-1 and consul-2 run without Raft data and cannot replace the lost voters");
-	cr_expect_str_eq(finding->command, "kubectl consul recover -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(
+	    &snapshot, "quorum-lost",
+	    "1 voter is alive, 2 are needed; dead or not responding: 10.0.0.11:8300 and 10.0.0.12:8300",
+	    "consul-1 and consul-2 run without Raft data and cannot replace the lost voters",
+	    "kubectl consul recover -n ns");
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
 }
 
 static void expect_lost(struct cluster_state *snapshot, const char *cause, const char *command)
 {
-	struct assessment assessment;
-
-	assess(snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "quorum-lost")->cause, cause);
-	cr_expect_str_eq(sample_finding(&assessment, "quorum-lost")->command, command);
-	assessment_release(&assessment);
+	sample_check_finding(snapshot, "quorum-lost", NULL, cause, command);
 	cluster_state_release(snapshot);
 }
 
@@ -226,8 +216,6 @@ Test(assess_lost, a_voter_whose_raft_is_shut_down_is_dead)
 Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
-	const struct finding *finding;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -236,11 +224,9 @@ Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 		for (size_t k = 0; k < 3; k++)
 			replace_string(&snapshot.servers[k].view.members[i].address, xasprintf("10.0.0.7%zu", i));
 	}
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "quorum-lost");
-	cr_expect_str_eq(finding->cause,
-	                 "these servers are running again with new addresses; Raft needs a few seconds to find them");
-	cr_expect_str_eq(finding->command, "kubectl consul health --wait -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(
+	    &snapshot, "quorum-lost", NULL,
+	    "these servers are running again with new addresses; Raft needs a few seconds to find them",
+	    "kubectl consul health --wait -n ns");
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
 }

@@ -181,14 +181,12 @@ Test(assess_raft, a_second_cluster_is_recognized)
 Test(assess_raft, peer_sets_that_disagree)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	sample_forget_peer(&snapshot, 2, "consul-1");
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "peers-disagree")->message,
-	                 "the Raft peers of consul-2 and consul-0 differ: only consul-0 has 10.0.0.11:8300");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "peers-disagree",
+	                     "the Raft peers of consul-2 and consul-0 differ: only consul-0 has 10.0.0.11:8300", NULL,
+	                     NULL);
 	sample_expect(&snapshot, "DEGRADED peers-disagree(consul-2)");
 }
 
@@ -299,7 +297,6 @@ Test(assess_raft, lag_has_a_threshold)
 Test(assess_raft, a_cluster_that_was_never_bootstrapped)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -309,11 +306,10 @@ Test(assess_raft, a_cluster_that_was_never_bootstrapped)
 		for (size_t k = 0; k < 3; k++)
 			snapshot.servers[i].view.members[k].expect = k == 1 ? 5 : 3;
 	}
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(
-	    sample_finding(&assessment, "no-leader")->cause,
-	    "the cluster was never bootstrapped, because the servers have different bootstrap_expect values (3 and 5)");
-	assessment_release(&assessment);
+	sample_check_finding(
+	    &snapshot, "no-leader", NULL,
+	    "the cluster was never bootstrapped, because the servers have different bootstrap_expect values (3 and 5)",
+	    NULL);
 	sample_expect(&snapshot, "CRITICAL no-leader");
 }
 
@@ -453,16 +449,13 @@ Test(assess_raft, leftover_claims_become_stale)
 Test(assess_raft, commands_are_safe_to_paste)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.set.name, xstrdup("vault; reboot"));
 	replace_string(&snapshot.namespace_name, xstrdup("it's"));
 	sample_add_member(&snapshot, "$(reboot)", "10.0.0.13", MEMBER_FAILED, true);
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "leftover-failed")->command,
-	                 "kubectl consul reap '$(reboot)' -n 'it'\\''s' --name 'vault; reboot'");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "leftover-failed", NULL, NULL,
+	                     "kubectl consul reap '$(reboot)' -n 'it'\\''s' --name 'vault; reboot'");
 	cluster_state_release(&snapshot);
 }
 

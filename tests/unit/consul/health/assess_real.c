@@ -105,16 +105,14 @@ Test(assess_real, alone_without_a_leader)
 Test(assess_real, waiting_for_the_others_to_bootstrap)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 
 	make_real(&snapshot);
 	sample_stop(&snapshot, 1, "ContainerCreating");
 	sample_stop(&snapshot, 2, "ContainerCreating");
 	take_view(&snapshot, 0, "bootstrapping", false);
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "no-leader")->cause,
-	                 "the cluster was never bootstrapped: bootstrap_expect is 3, but only 1 server responds");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "no-leader", NULL,
+	                     "the cluster was never bootstrapped: bootstrap_expect is 3, but only 1 server responds",
+	                     NULL);
 	sample_expect(&snapshot, "CRITICAL no-leader pod-not-starting" REAL_DEFAULTS);
 }
 

@@ -35,14 +35,7 @@ Test(assess_update, strategies)
 
 static void expect_words(struct cluster_state *snapshot, const char *name, const char *message, const char *command)
 {
-	struct assessment assessment;
-	const struct finding *finding;
-
-	assess(snapshot, &assessment);
-	finding = sample_finding(&assessment, name);
-	cr_expect_str_eq(finding->message, message);
-	cr_expect_str_eq(finding->command, command);
-	assessment_release(&assessment);
+	sample_check_finding(snapshot, name, message, NULL, command);
 }
 
 Test(assess_update, says_what_to_do)
@@ -72,7 +65,6 @@ Test(assess_update, says_what_to_do)
 Test(assess_update, a_sidecar_that_is_not_ready)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 	struct kube_pod *pod;
 
 	sample_init(&snapshot, 3);
@@ -82,20 +74,14 @@ Test(assess_update, a_sidecar_that_is_not_ready)
 	pod->init_containers[0] =
 	    (struct kube_container){ .name = xstrdup("shipper"), .always = true, .started = true };
 	pod->ready = false;
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "pod-not-ready")->cause,
-	                 "another of its containers is not ready: shipper (a sidecar)");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "pod-not-ready", NULL,
+	                     "another of its containers is not ready: shipper (a sidecar)", NULL);
 
 	/* It keeps Consul from starting. */
 	sample_stop(&snapshot, 1, "PodInitializing");
 	pod->init_containers[0].started = false;
 	pod->init_containers[0].waiting_reason = xstrdup("CrashLoopBackOff");
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "pod-not-starting")->message,
-	                 "pod consul-1 cannot run yet: shipper: CrashLoopBackOff");
-	cr_expect_str_eq(sample_finding(&assessment, "pod-not-starting")->cause,
-	                 "Consul starts when the sidecar shipper has started up");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "pod-not-starting", "pod consul-1 cannot run yet: shipper: CrashLoopBackOff",
+	                     "Consul starts when the sidecar shipper has started up", NULL);
 	cluster_state_release(&snapshot);
 }

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 
 #include "unit/consul/sample.h"
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/yaml.h"
 #include "consul/observe/cronjob.h"
 
 #define HOUR ((int64_t)3600)
@@ -54,19 +54,11 @@ Test(check_schedule, warns_when_two_snapshots_are_missing)
 	"items: [{metadata: {creationTimestamp: '2023-11-14T03:00:00Z', ownerReferences: [{uid: " job                  \
 	"}]}, status: {" status "}}]"
 
-static cJSON *parse(const char *text)
-{
-	struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert(!text || yaml_parse_first(text, strlen(text), &json, &err) == 0, "%s", err.message);
-	return json;
-}
-
 static void expect_jobs(const char *cron_jobs, const char *jobs, const char *pods, int64_t copied_at, const char *words,
                         const char *judgement)
 {
-	_cleanup_json_ cJSON *cron_list = parse(cron_jobs), *job_list = parse(jobs), *pod_list = parse(pods);
+	_cleanup_json_ cJSON *cron_list = parsed_yaml(cron_jobs), *job_list = parsed_yaml(jobs),
+	                     *pod_list = parsed_yaml(pods);
 	struct cluster_state state;
 
 	sample_init(&state, 3);
@@ -133,7 +125,8 @@ Test(check_schedule, quotes_the_warnings_of_a_job_that_has_succeeded)
 static void expect_report(const char *cron_jobs, const char *jobs, const char *pods, int64_t saved_at,
                           const char *held_because, const char *judgement)
 {
-	_cleanup_json_ cJSON *cron_list = parse(cron_jobs), *job_list = parse(jobs), *pod_list = parse(pods);
+	_cleanup_json_ cJSON *cron_list = parsed_yaml(cron_jobs), *job_list = parsed_yaml(jobs),
+	                     *pod_list = parsed_yaml(pods);
 	struct cluster_state state;
 
 	sample_init(&state, 3);

@@ -50,13 +50,6 @@ static const char *cause_of(const char *name)
 	return findings_root(&assessment.findings, finding)->kind->name;
 }
 
-static void expect_judgement(const char *expected)
-{
-	_cleanup_free_ char *judgement = sample_judge(&state);
-
-	cr_expect_str_eq(judgement, expected, "%s", judgement);
-}
-
 /* Every ten seconds of the last minute. */
 static void log_lines(struct recent_log *log, const char *line)
 {
@@ -128,7 +121,7 @@ Test(evidence, an_unknown_line_is_quoted_and_changes_no_verdict)
 
 	say(0, "[ERROR] agent.future: cannot frobnicate 17 things");
 	say(2, "[ERROR] agent.future: cannot frobnicate 4 things");
-	expect_judgement("HEALTHY log-errors");
+	sample_check(&state, "HEALTHY log-errors");
 	finding = find("log-errors");
 	cr_assert_eq(finding->evidence_count, 1);
 	cr_expect_str_eq(
@@ -149,7 +142,7 @@ Test(evidence, a_known_line_adds_its_cause_and_the_cure_only_where_it_works)
 Test(evidence, what_clients_cause_is_a_note)
 {
 	say(1, "[ERROR] agent.http: Request error: method=GET url=/v1/kv/a from=10.9.9.9:1 error=\"ACL not found\"");
-	expect_judgement("HEALTHY client-errors");
+	sample_check(&state, "HEALTHY client-errors");
 	cr_expect_eq(find("client-errors")->kind->severity, SEVERITY_INFO);
 }
 
@@ -157,7 +150,7 @@ Test(evidence, lines_about_a_server_that_does_not_run_add_nothing)
 {
 	sample_lose_pod(&state, 2);
 	say(0, "[ERROR] agent.server.raft: failed to heartbeat to: peer=10.0.0.12:8300 error=\"no route to host\"");
-	expect_judgement("DEGRADED pod-missing(consul-2)");
+	sample_check(&state, "DEGRADED pod-missing(consul-2)");
 	cr_expect_eq(find("pod-missing")->evidence_count, 0);
 }
 
@@ -385,7 +378,7 @@ Test(evidence, throttling_counts_if_it_lasts_through_the_sample)
 {
 	state.servers[1].diagnostics.cpu = (struct throttling){ .periods = 10, .throttled = 10 };
 	state.servers[2].diagnostics.cpu = (struct throttling){ .periods = 20, .throttled = 14 };
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	state.servers[2].diagnostics.cpu.throttled = 19;
 	state.servers[2].pod.containers[0].cpu_limit = xstrdup("100m");
 	cr_expect_str_eq(find("cpu-throttled")->cause,
@@ -397,7 +390,7 @@ Test(evidence, a_mesh_without_an_authority_has_the_leaders_words)
 {
 	state.diagnostics.certs.mesh_lacks_root = true;
 	say(0, "[ERROR] connect.ca: Failed to initialize Connect CA: error=\"vault is sealed\"");
-	expect_judgement("HEALTHY mesh-no-authority");
+	sample_check(&state, "HEALTHY mesh-no-authority");
 	cr_expect(has_seen(find("mesh-no-authority"), "vault is sealed"));
 }
 
@@ -441,7 +434,7 @@ Test(evidence, an_unknown_error_of_requests_is_a_warning_with_rate_and_workload)
 	struct client_pod *pod;
 
 	say(1, REQUEST("/v1/kv/a", "10.9.9.9", "something new"));
-	expect_judgement("HEALTHY requests-fail");
+	sample_check(&state, "HEALTHY requests-fail");
 	cr_expect(strv_contains(&find("requests-fail")->addresses, "10.9.9.9"));
 	pod = add_client("10.9.9.9", "kv");
 	cr_expect_str_eq(find("requests-fail")->message,
@@ -458,19 +451,19 @@ Test(evidence, acls_that_refuse_several_clients_are_a_warning)
 	say(0, REQUEST("/v1/kv/a", "10.9.9.9", "ACL not found"));
 	say(1, REQUEST("/v1/txn", "10.9.9.9", "ACL not found"));
 	say(1, REQUEST("/v1/kv/a", "127.0.0.1", "ACL not found"));
-	expect_judgement("HEALTHY client-errors");
+	sample_check(&state, "HEALTHY client-errors");
 	say(2, REQUEST("/v1/kv/a", "10.9.9.8", "rpc error making call: ACL not found"));
-	expect_judgement("HEALTHY requests-fail");
+	sample_check(&state, "HEALTHY requests-fail");
 }
 
 Test(evidence, a_sender_that_tries_many_paths_is_a_note)
 {
 	say(0, REQUEST("/v1/agent/self", "10.9.9.9", "method PUT not allowed"));
-	expect_judgement("HEALTHY requests-fail");
+	sample_check(&state, "HEALTHY requests-fail");
 	say(0, REQUEST("/v1/agent/members", "10.9.9.9", "method PUT not allowed"));
 	say(0, REQUEST("/v1/kv/", "10.9.9.9", "Missing key name"));
 	say(0, REQUEST("/v1/txn", "10.9.9.9", "Request decode failed: EOF"));
-	expect_judgement("HEALTHY client-errors");
+	sample_check(&state, "HEALTHY client-errors");
 }
 
 Test(evidence, a_service_is_blamed_for_unknown_ids_only_if_one_client_reaches_several_servers)
@@ -483,7 +476,7 @@ Test(evidence, a_service_is_blamed_for_unknown_ids_only_if_one_client_reaches_se
 	state.diagnostics.instances.doubtful = 11;
 	strv_add(&state.diagnostics.instances.doubtful_services, "shop");
 	cr_expect(has_seen(find("not-registered"), "11 service instances"));
-	expect_judgement("HEALTHY not-registered doubtful-instances");
+	sample_check(&state, "HEALTHY not-registered doubtful-instances");
 }
 
 Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
@@ -494,7 +487,7 @@ Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
 	cr_expect_not(has_seen(find("clients-failed"), "runs an agent"), "only its container is known to run");
 	cr_expect_str_eq(find("clients-failed")->command, "kubectl logs shop-5d-x -n web -c c");
 	log_lines(&pod->log, "[ERROR] agent.client: RPC failed to server: error=\"no route to host\"");
-	expect_judgement("HEALTHY clients-failed");
+	sample_check(&state, "HEALTHY clients-failed");
 	cr_expect(has_seen(find("clients-failed"), "pod web/shop-5d-x on node n runs an agent"));
 	cr_expect(has_seen(find("clients-failed"), "no route to host"));
 	cr_expect_null(strstr(find("clients-failed")->command, "force-leave"));
@@ -525,12 +518,12 @@ Test(evidence, a_client_agent_is_quoted_while_the_servers_work)
 {
 	struct client_pod *pod = add_client("10.9.9.9", "agent");
 
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	log_lines(&pod->log, "[WARN]  agent.router.manager: No servers available");
 	cr_expect(has_seen(find("agent-errors"), "No servers available"));
 	cr_expect(has_seen(find("agent-errors"), "has no alive member"));
 	sample_no_leader(&state);
-	expect_judgement("CRITICAL no-leader");
+	sample_check(&state, "CRITICAL no-leader");
 }
 
 /* ------------------------------------------------------------------------------------- what is refuted */
@@ -598,7 +591,7 @@ Test(evidence, a_shared_claim_is_the_cause_unless_the_servers_have_their_own_dat
 		replace_string(&state.servers[i].pod.volumes[0].claim, xstrdup("one"));
 		replace_string(&state.servers[i].agent.data_dir, xstrdup("/consul/data"));
 	}
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	sample_forget_peer(&state, -1, "consul-2");
 	sample_silence(&state, 2, ERR_UNREACHABLE, "connection refused");
 	cr_expect_str_eq(cause_of("agent-silent"), "data-shared");
@@ -620,11 +613,11 @@ Test(evidence, unused_claims_matter_only_if_they_are_older_than_new_ones)
 
 	*ARRAY_PUSH(state.unused_claims, state.unused_claim_count) =
 	    (struct kube_claim){ .name = xstrdup("old-consul-0"), .created_at = SAMPLE_NOW - 60 };
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	state.unused_claims[0].created_at = 1;
 	cr_expect_eq(find("former-claims")->basis, CAUSE_GUESS);
 	present->created_at = SAMPLE_NOW - (int64_t)8 * 24 * 3600;
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 }
 
 Test(evidence, a_client_with_all_its_connections_is_named)
@@ -635,7 +628,7 @@ Test(evidence, a_client_with_all_its_connections_is_named)
 	add_client("10.9.9.7", "watch");
 	diagnostics_take_connections(output, 8500, &state.servers[1].diagnostics);
 	state.servers[1].view.self.connections_max = 201;
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	state.servers[1].view.self.connections_max = 200;
 	cr_expect(
 	    str_starts_with(find("client-at-limit")->cause, "deployment/shop in namespace web holds 200 connections"));
@@ -644,10 +637,10 @@ Test(evidence, a_client_with_all_its_connections_is_named)
 Test(evidence, one_client_with_a_valid_token_that_may_not_write_is_a_warning)
 {
 	say(0, REQUEST("/v1/kv/a", "10.9.9.9", "Permission denied: anonymous token lacks permission 'key:write'"));
-	expect_judgement("HEALTHY client-errors");
+	sample_check(&state, "HEALTHY client-errors");
 	say(1, "[INFO]  agent.http: Request cancelled: method=PUT url=/v1/kv/a from=10.9.9.9:1 error=\"Permission "
 	       "denied: token with AccessorID '12' lacks permission 'key:write'\"");
-	expect_judgement("HEALTHY requests-fail client-errors");
+	sample_check(&state, "HEALTHY requests-fail client-errors");
 	cr_expect(has_seen(find("requests-fail"), "'key:write'"));
 }
 
@@ -655,7 +648,7 @@ Test(evidence, asking_for_what_does_not_exist_is_a_note)
 {
 	say(0, "[ERROR] agent.http: Request error: method=GET url=/v1/config/mesh/mesh from=10.9.9.9:1 error=\"Config "
 	       "entry not found\"");
-	expect_judgement("HEALTHY client-errors");
+	sample_check(&state, "HEALTHY client-errors");
 }
 
 Test(evidence, a_container_that_is_ready_refutes_its_failed_probe)

@@ -60,19 +60,12 @@ static void log_lines(const char *line, int count, int64_t ago_s)
 	recent_log_read(buf_text(&text), &(struct log_context){ .machines = &names }, log);
 }
 
-static void expect_judgement(const char *expected)
-{
-	_cleanup_free_ char *judgement = sample_judge(&state);
-
-	cr_expect_str_eq(judgement, expected, "%s", judgement);
-}
-
 static const struct finding *expect_finding(const char *name, const char *message, const char *cause)
 {
 	_cleanup_free_ char *judgement = xasprintf("HEALTHY %s", name);
 	const struct finding *finding;
 
-	expect_judgement(judgement);
+	sample_check(&state, judgement);
 	assessment_release(&assessment);
 	assess(&state, &assessment);
 	finding = sample_finding(&assessment, name);
@@ -91,7 +84,7 @@ static size_t count_tests(void)
 
 Test(machines, healthy_machines_cause_no_finding_and_are_tested_only_in_a_deep_check)
 {
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	cr_expect_eq(count_tests(), 0);
 	state.diagnostics.is_deep = true;
 	cr_expect_eq(count_tests(), 2);
@@ -106,9 +99,9 @@ Test(machines, failed_udp_probes_are_a_fault_of_the_machine_and_not_of_the_serve
 Test(machines, a_few_or_past_udp_failures_are_not_reported)
 {
 	log_lines(UDP_LINE("vm1"), 2, 1);
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	log_lines(UDP_LINE("vm1"), 12, 60);
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 }
 
 Test(machines, failed_udp_probes_of_a_server_remain_a_fault_of_the_servers)
@@ -123,13 +116,13 @@ Test(machines, failed_udp_probes_of_a_server_remain_a_fault_of_the_servers)
 Test(machines, the_connection_test_decides_whether_tcp_is_blocked)
 {
 	log_lines(TCP_LINE, 1, 20);
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	cr_expect_eq(count_tests(), 1);
 	vm1->connection = MACHINE_TIMES_OUT;
 	expect_finding("machine-tcp-blocked", "machine vm1", "TCP to 192.0.2.1 port 8301");
 	log_lines(TCP_LINE, 3, 20);
 	vm1->connection = MACHINE_CONNECTS;
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	vm1->connection = MACHINE_NOT_TESTED;
 	expect_finding("machine-tcp-blocked", "machine vm1", "firewall");
 }
@@ -151,7 +144,7 @@ Test(machines, a_machine_that_refutes_its_failure_is_still_unreachable)
 	log_lines(SILENT_LINE, 12, 1);
 	expect_finding("machine-unreachable", "machine vm1", "blocks TCP and UDP");
 	vm1->connection = MACHINE_CONNECTS;
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 }
 
 Test(machines, machines_that_are_not_members_share_a_note)
@@ -165,7 +158,7 @@ Test(machines, a_certificate_is_reported_in_its_last_30_days_and_after_it_has_ex
 {
 	vm1->not_before = SAMPLE_NOW - 334 * CERTIFICATE_DAY_S;
 	vm1->not_after = SAMPLE_NOW + 31 * CERTIFICATE_DAY_S;
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	vm1->not_after = SAMPLE_NOW + 29 * CERTIFICATE_DAY_S;
 	cr_expect(strstr(expect_finding("machine-certificate-expires", "vm1 expires in 29 days", "reload")->command,
 	                 "client machine vm1 --overwrite"));
@@ -177,7 +170,7 @@ Test(machines, a_machine_without_the_servers_ca_is_outdated)
 {
 	struct certificates *certs = &state.diagnostics.certs;
 
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 	*ARRAY_PUSH(certs->items, certs->count) = (struct cert_in_use){
 		.certificate = { .known = true, .fingerprint = xstrdup("new"), .not_after = 2 * SAMPLE_NOW },
 		.uses = 1u << CERT_USE_RPC,
@@ -185,7 +178,7 @@ Test(machines, a_machine_without_the_servers_ca_is_outdated)
 	strv_add(&state.inventory.machines.items[1].trusted_cas, "new");
 	expect_finding("machine-outdated", "machine vm1 was written before the servers got their current CA", "reload");
 	strv_add(&vm1->trusted_cas, "new");
-	expect_judgement("HEALTHY");
+	sample_check(&state, "HEALTHY");
 }
 
 Test(machines, a_machine_without_a_token_is_outdated_when_acls_are_enabled)

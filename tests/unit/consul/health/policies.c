@@ -4,8 +4,8 @@
 #include "consul/plan/start_guard.h"
 #include "consul/startcheck/network.h"
 #include "unit/consul/sample.h"
+#include "unit/parsed.h"
 #include "util/json.h"
-#include "util/yaml.h"
 
 #define OLD "2020-01-01T00:00:00Z"
 #define NEW "2030-01-01T00:00:00Z"
@@ -22,19 +22,10 @@ static struct cluster_state state;
 static struct network_policies *const policies = &state.diagnostics.policies;
 static struct assessment assessment;
 
-static cJSON *parse(const char *yaml)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(yaml_parse_first(yaml, strlen(yaml), &json, &err), 0, "%s", err.message);
-	return json;
-}
-
 static void begin(void)
 {
 	sample_init(&state, 3);
-	policies->servers = parse("{metadata: {labels: {app: server}}}");
+	policies->servers = parsed_yaml("{metadata: {labels: {app: server}}}");
 }
 
 static void end(void)
@@ -49,7 +40,7 @@ TestSuite(policies, .init = begin, .fini = end);
 static const char *report(const char *items, enum finding_id kind)
 {
 	cJSON_Delete(policies->items);
-	policies->items = parse(items);
+	policies->items = parsed_yaml(items);
 	assessment_release(&assessment);
 	assess(&state, &assessment);
 	cr_expect_eq(assessment.verdict, VERDICT_HEALTHY);
@@ -67,7 +58,7 @@ static struct inventory_workload *add_agents(const char *namespace_name)
 		                               .name = xstrdup("daemonset/a"),
 		                               .desired = 2,
 		                               .ready = 2,
-		                               .template = parse("{metadata: {labels: {app: agent}}}") };
+		                               .template = parsed_yaml("{metadata: {labels: {app: agent}}}") };
 	return agents;
 }
 
@@ -97,7 +88,7 @@ Test(policies, names_each_direction_of_the_agents)
 	    "servers, and 8301/TCP and 8301/UDP between its agents");
 	cr_expect_str_eq(sample_finding(&assessment, "policy-blocks-agents")->workload, "daemonset/a");
 	cr_expect_str_empty(report("[" ALLOW("{podSelector: {}}") "]", FINDING_POLICY_BLOCKS_AGENTS));
-	json_set(agents->template, "spec", parse("{hostNetwork: true}"));
+	json_set(agents->template, "spec", parsed_yaml("{hostNetwork: true}"));
 	cr_expect_str_empty(report("[" ALLOW(SERVERS) "]", FINDING_POLICY_BLOCKS_AGENTS));
 }
 
@@ -110,7 +101,7 @@ Test(policies, evaluates_both_namespaces)
 	cr_expect_str_empty(report("[" ALLOW(NAMESPACE("team: a")) "]", FINDING_POLICY_BLOCKS_AGENTS));
 	cr_expect_str_empty(report(FROM_SHOP, FINDING_POLICY_BLOCKS_AGENTS));
 	policies->foreign =
-	    parse("[" POLICY("own", "shop", OLD, "podSelector: {}, ingress: [{from: [{podSelector: {}}]}]") "]");
+	    parsed_yaml("[" POLICY("own", "shop", OLD, "podSelector: {}, ingress: [{from: [{podSelector: {}}]}]") "]");
 	cr_expect_str_eq(
 	    report(FROM_SHOP, FINDING_POLICY_BLOCKS_AGENTS),
 	    "daemonset/a in namespace shop: NetworkPolicy own denies 8301/TCP and 8301/UDP from the servers to "
@@ -121,7 +112,7 @@ Test(policies, evaluates_both_namespaces)
 static bool refuses(const char *items, const char *set_yaml, const char *app)
 {
 	_cleanup_free_ char *pod = xasprintf("[{metadata: {name: consul-0, labels: {app: %s}}}]", app);
-	_cleanup_json_ cJSON *list = parse(items), *set = parse(set_yaml), *pods = parse(pod);
+	_cleanup_json_ cJSON *list = parsed_yaml(items), *set = parsed_yaml(set_yaml), *pods = parsed_yaml(pod);
 	_cleanup_free_ char *subject = xstrdup("consul-2");
 	const struct goal goal = { .kind = GOAL_ROLLOUT };
 	const struct step step = { .kind = STEP_RESTART, .subject = subject };

@@ -11,14 +11,7 @@
 /* Judges, and releases the snapshot. */
 static void expect_command(struct cluster_state *snapshot, const char *finding, const char *command)
 {
-	struct assessment assessment;
-	const struct finding *found;
-
-	assess(snapshot, &assessment);
-	found = sample_finding(&assessment, finding);
-	cr_assert_not_null(found->command, "%s tells nothing to type", finding);
-	cr_expect_str_eq(found->command, command);
-	assessment_release(&assessment);
+	sample_check_finding(snapshot, finding, NULL, NULL, command);
 	cluster_state_release(snapshot);
 }
 
@@ -301,17 +294,15 @@ Test(remedy, refusals_of_kubernetes_are_short)
 Test(remedy, names_the_missing_verb)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN,
 		               "pods \"consul-0\" is forbidden: you cannot create resource \"pods/exec\" in API group "
 		               "\"\" in the namespace \"ns\"");
-	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "exec-denied")->cause,
-	                 "your Kubernetes user is missing the permission create on pods/exec in namespace ns");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "exec-denied", NULL,
+	                     "your Kubernetes user is missing the permission create on pods/exec in namespace ns",
+	                     NULL);
 	sample_expect(&snapshot, "UNKNOWN exec-denied");
 }
 

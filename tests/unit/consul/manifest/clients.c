@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "consul/model/labels.h"
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -139,12 +140,9 @@ static cJSON *agent_config(const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *objects = clients_agent(settings, NULL);
 	const cJSON *text = json_get(json_at(cJSON_GetArrayItem(objects, 0), "data"), "client.json");
-	cJSON *config = NULL;
-	struct err err = ERR_INIT;
 
 	cr_assert(cJSON_IsString(text));
-	cr_assert_eq(json_parse(text->valuestring, strlen(text->valuestring), &config, &err), 0);
-	return config;
+	return parsed_json(text->valuestring);
 }
 
 Test(clients, agents_have_a_certificate_in_a_secret_or_from_the_servers)

@@ -4,26 +4,14 @@
 
 #include "consul/manifest/diff.h"
 #include "consul/manifest/manifest.h"
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* JSON with ' for ", so that it can be read here. */
-static cJSON *parse(const char *text)
-{
-	_cleanup_free_ char *quoted = xstrdup(text);
-	cJSON *json;
-
-	for (char *at = quoted; *at; at++)
-		*at = *at == '\'' ? '"' : *at;
-	json = cJSON_Parse(quoted);
-	cr_assert_not_null(json, "%s", quoted);
-	return json;
-}
-
 static char *difference_of(const char *live, const char *wanted)
 {
-	_cleanup_json_ cJSON *before = live ? parse(live) : NULL, *after = parse(wanted);
+	_cleanup_json_ cJSON *before = live ? parsed_quoted(live) : NULL, *after = parsed_quoted(wanted);
 	_cleanup_json_ cJSON *before_copy = cJSON_Duplicate(before, true), *after_copy = cJSON_Duplicate(after, true);
 	struct buf out = BUF_TEXT;
 	bool any = difference_add("thing/x", before, after, &out);
@@ -171,7 +159,7 @@ Test(difference, secrets_in_clear_are_masked_and_compared_too)
 
 static bool restarts(const char *live, const char *wanted)
 {
-	_cleanup_json_ cJSON *before = live ? parse(live) : NULL, *after = parse(wanted);
+	_cleanup_json_ cJSON *before = live ? parsed_quoted(live) : NULL, *after = parsed_quoted(wanted);
 
 	return difference_restarts(before, after);
 }

@@ -7,6 +7,7 @@
 
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -43,11 +44,8 @@ static cJSON *server_config(const cJSON *objects)
 	const cJSON *annotations =
 	    json_at(find(objects, "StatefulSet", "consul"), "spec.template.metadata.annotations");
 	const cJSON *text = json_get(annotations, MANIFEST_ANNOTATION_SERVER);
-	struct err err = ERR_INIT;
-	cJSON *config = NULL;
 
-	cr_assert_eq(json_parse(text->valuestring, strlen(text->valuestring), &config, &err), 0);
-	return config;
+	return parsed_json(text->valuestring);
 }
 
 Test(manifest, objects_come_in_the_order_of_application)
@@ -352,23 +350,14 @@ Test(manifest_check, even_and_small_numbers_get_a_warning)
 
 /* -------------------------------------------------------------------------------------- from elsewhere */
 
-static cJSON *parse(const char *text)
-{
-	struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(json_parse(text, strlen(text), &json, &err), 0, "%s", err.message);
-	return json;
-}
-
 Test(manifest, immutable_fields_are_copied_from_the_live_set)
 {
 	_cleanup_json_ cJSON *objects = manifest_render(&usual);
-	_cleanup_json_ cJSON *live = parse("{\"spec\":{\"serviceName\":\"old\",\"podManagementPolicy\":"
-	                                   "\"OrderedReady\",\"selector\":{\"matchLabels\":{\"a\":\"b\"}},"
-	                                   "\"volumeClaimTemplates\":[{\"metadata\":{\"name\":\"data\","
-	                                   "\"creationTimestamp\":null},\"spec\":{\"volumeMode\":"
-	                                   "\"Filesystem\"},\"status\":{\"phase\":\"Pending\"}}]}}");
+	_cleanup_json_ cJSON *live = parsed_json("{\"spec\":{\"serviceName\":\"old\",\"podManagementPolicy\":"
+	                                         "\"OrderedReady\",\"selector\":{\"matchLabels\":{\"a\":\"b\"}},"
+	                                         "\"volumeClaimTemplates\":[{\"metadata\":{\"name\":\"data\","
+	                                         "\"creationTimestamp\":null},\"spec\":{\"volumeMode\":"
+	                                         "\"Filesystem\"},\"status\":{\"phase\":\"Pending\"}}]}}");
 	cJSON *set = cJSON_GetArrayItem(objects, cJSON_GetArraySize(objects) - 1);
 	const cJSON *claim;
 
@@ -385,11 +374,11 @@ Test(manifest, immutable_fields_are_copied_from_the_live_set)
 Test(manifest, missing_protocols_are_completed)
 {
 	_cleanup_json_ cJSON *service =
-	    parse("{\"kind\":\"Service\",\"spec\":{\"ports\":[{\"port\":1},{\"port\":2,\"protocol\":\"UDP\"}]}}");
-	_cleanup_json_ cJSON *set =
-	    parse("{\"kind\":\"StatefulSet\",\"spec\":{\"template\":{\"spec\":{\"containers\":[{\"ports\":[{}]}, 7]}},"
-	          "\"volumeClaimTemplates\":[{},\"x\"]}}");
-	_cleanup_json_ cJSON *odd = parse("{\"kind\":\"Service\",\"spec\":[1,{\"ports\":3}]}");
+	    parsed_json("{\"kind\":\"Service\",\"spec\":{\"ports\":[{\"port\":1},{\"port\":2,\"protocol\":\"UDP\"}]}}");
+	_cleanup_json_ cJSON *set = parsed_json(
+	    "{\"kind\":\"StatefulSet\",\"spec\":{\"template\":{\"spec\":{\"containers\":[{\"ports\":[{}]}, 7]}},"
+	    "\"volumeClaimTemplates\":[{},\"x\"]}}");
+	_cleanup_json_ cJSON *odd = parsed_json("{\"kind\":\"Service\",\"spec\":[1,{\"ports\":3}]}");
 
 	manifest_complete(service);
 	manifest_complete(set);
@@ -422,7 +411,7 @@ Test(manifest, sets_that_run_consul_are_told_from_others)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *set = parse(rows[i].set);
+		_cleanup_json_ cJSON *set = parsed_json(rows[i].set);
 
 		cr_expect_eq(manifest_runs_consul(set), rows[i].runs, "%s", rows[i].set);
 	}

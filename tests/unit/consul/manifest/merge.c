@@ -3,22 +3,10 @@
 #include <string.h>
 
 #include "consul/manifest/merge.h"
+#include "unit/parsed.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-/* JSON with ' for ", so that it can be read here. */
-static cJSON *parse(const char *text)
-{
-	_cleanup_free_ char *quoted = xstrdup(text);
-	cJSON *json;
-
-	for (char *at = quoted; *at; at++)
-		*at = *at == '\'' ? '"' : *at;
-	json = cJSON_Parse(quoted);
-	cr_assert_not_null(json, "%s", quoted);
-	return json;
-}
 
 /* A StatefulSet whose pod template has this specification, and who has set what of it. */
 static cJSON *set_of(const char *spec, const char *ours, const char *others)
@@ -31,7 +19,7 @@ static cJSON *set_of(const char *spec, const char *ours, const char *others)
 	         : xstrdup("");
 	_cleanup_free_ char *text = xasprintf("{%s'spec':{'template':{'spec':%s}}}", managers, spec);
 
-	return parse(text);
+	return parsed_quoted(text);
 }
 
 /* Fields that no row has: an empty set would own everything. */
@@ -50,7 +38,7 @@ static void expect_merged(const struct row *row, const struct row *plain, bool o
 	_cleanup_json_ cJSON *before = set_of(row->before, NULL, NULL), *wanted = set_of(row->wanted, NULL, NULL);
 	_cleanup_json_ cJSON *live = set_of(row->live, row->ours, row->others);
 	_cleanup_json_ cJSON *without = plain ? set_of(plain->wanted, NULL, NULL) : NULL;
-	_cleanup_json_ cJSON *expected = parse(row->expected);
+	_cleanup_json_ cJSON *expected = parsed_quoted(row->expected);
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 	struct merge keep = { .before = before, .plain = without, .overwrites = overwrites, .losses = &losses };
 	_cleanup_json_ cJSON *merged = merge_user_fields(&keep, "set/x", wanted, live);
@@ -157,9 +145,10 @@ Test(keep, given_values_win_and_force_wins)
 
 static cJSON *configured(const char *config)
 {
-	cJSON *set = parse("{'metadata':{'managedFields':[{'manager':'kubectl-consul','operation':'Apply','fieldsV1':"
-	                   "{'f:spec':{}}}]},'spec':{'template':{'metadata':{'annotations':{}}}}}");
-	_cleanup_json_ cJSON *json = parse(config);
+	cJSON *set =
+	    parsed_quoted("{'metadata':{'managedFields':[{'manager':'kubectl-consul','operation':'Apply','fieldsV1':"
+	                  "{'f:spec':{}}}]},'spec':{'template':{'metadata':{'annotations':{}}}}}");
+	_cleanup_json_ cJSON *json = parsed_quoted(config);
 	_cleanup_free_ char *text = json_text(json);
 	cJSON *template = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template");
 
@@ -205,7 +194,7 @@ Test(keep, an_apply_is_predicted_by_who_owns_what)
 	_cleanup_json_ cJSON *wanted = set_of("{'new':1,'env':[{'name':'C'}]}", NULL, NULL);
 	_cleanup_json_ cJSON *result = merge_predict(wanted, live);
 	_cleanup_json_ cJSON *expected =
-	    parse("{'shared':1,'theirs':1,'default':1,'env':[{'name':'B'},{'name':'C'}],'new':1}");
+	    parsed_quoted("{'shared':1,'theirs':1,'default':1,'env':[{'name':'B'},{'name':'C'}],'new':1}");
 	_cleanup_free_ char *text = json_text(json_at(result, "spec.template.spec"));
 
 	cr_expect(cJSON_Compare(json_at(result, "spec.template.spec"), expected, true), "%s", text);

@@ -2,19 +2,10 @@
 #include <criterion/criterion.h>
 
 #include "consul/model/settings/agent_settings.h"
+#include "unit/parsed.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/yaml.h"
-
-static cJSON *parse(const char *text)
-{
-	_cleanup_err_ struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
-	return json;
-}
 
 static const char *kind_name(enum agent_kind kind)
 {
@@ -53,7 +44,7 @@ static char *as_line(const struct agent_settings *settings)
 /* spec: a pod's, in YAML's flow style. config_maps: a list, or NULL. */
 static char *line_of(const char *spec, const char *config_maps)
 {
-	_cleanup_json_ cJSON *pod_spec = parse(spec), *maps = config_maps ? parse(config_maps) : NULL;
+	_cleanup_json_ cJSON *pod_spec = parsed_yaml(spec), *maps = config_maps ? parsed_yaml(config_maps) : NULL;
 	_cleanup_json_ cJSON *json =
 	    json_object("metadata",
 	                json_object("name", json_string("p-0"), "namespace", json_string("n"), "uid", json_string("u"),

@@ -3,21 +3,10 @@
 
 #include "consul/model/inventory/collect.h"
 #include "unit/consul/sample.h"
+#include "unit/parsed.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
-
-static cJSON *parse(const char *text)
-{
-	_cleanup_free_ char *json = xstrdup(text);
-	cJSON *parsed;
-
-	for (char *at = json; *at; at++)
-		*at = *at == '\'' ? '"' : *at;
-	parsed = cJSON_Parse(json);
-	cr_assert_not_null(parsed, "%s", json);
-	return parsed;
-}
 
 Test(inventory, matches_addresses_by_service_and_namespace)
 {
@@ -62,7 +51,7 @@ Test(inventory, expands_the_node_name_or_admits_that_it_cannot)
 		    "{'metadata':{'name':'pod'},'spec':{'nodeName':'worker','containers':[{'command':['sh','-c','%s'],"
 		    "'env':[{'name':'NODE','valueFrom':{'fieldRef':{'fieldPath':'spec.nodeName'}}}]}]}}",
 		    rows[i][0]);
-		_cleanup_json_ cJSON *pod = parse(text);
+		_cleanup_json_ cJSON *pod = parsed_quoted(text);
 		_cleanup_free_ char *name = client_member_name(pod, pod_agent_container(pod));
 
 		cr_expect(str_equal(name, rows[i][1]), "%s", rows[i][0]);
@@ -79,7 +68,7 @@ Test(inventory, follows_a_path_to_its_secret_or_configmap)
 		{ "/tls/more/x", "rest", "x", false },       { "/etc/ca.pem", "plain", "ca.crt", true },
 		{ "/tlsx/ca.crt", NULL, NULL, false },       { "/tls", NULL, NULL, false },
 	};
-	_cleanup_json_ cJSON *spec = parse(
+	_cleanup_json_ cJSON *spec = parsed_quoted(
 	    "{'containers':[{'volumeMounts':[{'name':'a','mountPath':'/tls/'},{'name':'b','mountPath':'/tls/more'},"
 	    "{'name':'a','mountPath':'/etc/ca.pem','subPath':'ca.crt'}]}],"
 	    "'volumes':[{'name':'a','secret':{'secretName':'plain'}},{'name':'b','projected':{'sources':["
@@ -116,7 +105,7 @@ Test(inventory, tells_where_the_ca_and_the_token_come_from)
 	known_sources_add(&known, "web", "secret", "consul-app-web", "CONSUL_HTTP_TOKEN", true);
 	known_sources_add(&known, "other", "secret", "database", "ca.crt", false);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *spec = parse(rows[i][0]);
+		_cleanup_json_ cJSON *spec = parsed_quoted(rows[i][0]);
 		_cleanup_(credentials_release) struct held_credentials held = credentials_read(spec, "web", &known);
 		_cleanup_free_ char *ca = credential_text(&held.ca), *token = credential_text(&held.token);
 
@@ -131,7 +120,7 @@ Test(inventory, tells_where_the_ca_and_the_token_come_from)
 Test(inventory, leaves_the_clients_of_other_servers_in_the_namespace_to_them)
 {
 	/* clang-format off */
-	_cleanup_json_ cJSON *pods = parse("{'items':["
+	_cleanup_json_ cJSON *pods = parsed_quoted("{'items':["
 		POD("other-0", "'release':'other'", "'agent','-server'", "'subdomain':'other',") ","
 		POD("by-release", "'release':'other'", "'agent'", "") ","
 		POD("by-address", "", "'agent','-retry-join=other'", "") ","

@@ -8,11 +8,11 @@
 
 #include "consul/observe/helm_release.h"
 #include "consul/run/partition_override.h"
+#include "unit/parsed.h"
 #include "util/base64.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/yaml.h"
 
 #define RELEASE "annotations: {meta.helm.sh/release-name: m, meta.helm.sh/release-namespace: ns"
 #define ENTRY(manager, operation, spec)                                                                                \
@@ -22,18 +22,9 @@
 #define PARTITION "'f:updateStrategy': {'f:type': {}, 'f:rollingUpdate': {'f:partition': {}}}"
 #define HELD      "updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 3}}"
 
-static cJSON *parse(const char *text)
-{
-	struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s", err.message);
-	return json;
-}
-
 static struct owner owner_of(const char *text)
 {
-	_cleanup_json_ cJSON *object = parse(text);
+	_cleanup_json_ cJSON *object = parsed_yaml(text);
 	struct owner owner = { 0 };
 
 	owner_read(object, &owner);
@@ -42,7 +33,7 @@ static struct owner owner_of(const char *text)
 
 static void expect_json(const cJSON *json, const char *expected)
 {
-	_cleanup_json_ cJSON *wanted = parse(expected);
+	_cleanup_json_ cJSON *wanted = parsed_yaml(expected);
 	_cleanup_free_ char *text = json ? json_text(json) : xstrdup("nothing");
 
 	cr_expect(cJSON_Compare(json, wanted, true), "%s is not %s", text, expected);
@@ -142,7 +133,7 @@ Test(owner, the_release_has_helms_number)
 
 Test(lent_fields, the_replicas_go_back_only_when_the_numbers_agree)
 {
-	_cleanup_json_ cJSON *set = parse("{spec: {replicas: 3}, metadata: {" RELEASE "}, managedFields: [" ENTRY(
+	_cleanup_json_ cJSON *set = parsed_yaml("{spec: {replicas: 3}, metadata: {" RELEASE "}, managedFields: [" ENTRY(
 	    "helm", "Apply", TEMPLATE) ", " ENTRY("kubectl-consul", "Update", REPLICAS) "]}}");
 	_cleanup_json_ cJSON *patch = NULL;
 
@@ -158,14 +149,14 @@ Test(lent_fields, the_replicas_go_back_only_when_the_numbers_agree)
 /* The StatefulSet with this spec, after the partition was lifted. */
 static cJSON *after_lifting(const char *spec)
 {
-	_cleanup_json_ cJSON *set = parse(
+	_cleanup_json_ cJSON *set = parsed_yaml(
 	    "{spec: {" HELD "}, metadata: {managedFields: [" ENTRY("helm", "Apply", TEMPLATE ", " PARTITION) "]}}");
 	_cleanup_json_ cJSON *patch = partition_override_patch(set);
-	cJSON *after = parse("{metadata: {managedFields: [" ENTRY("helm", "Apply", TEMPLATE) ", " ENTRY(
+	cJSON *after = parsed_yaml("{metadata: {managedFields: [" ENTRY("helm", "Apply", TEMPLATE) ", " ENTRY(
 	    "kubectl-consul", "Update", PARTITION) "]}}");
 
 	expect_json(json_get(patch, "spec"), "{updateStrategy: {type: OnDelete, rollingUpdate: null}}");
-	json_set(after, "spec", parse(spec));
+	json_set(after, "spec", parsed_yaml(spec));
 	json_set(cJSON_GetObjectItem(after, "metadata"), "annotations",
 	         cJSON_Duplicate(json_at(patch, "metadata.annotations"), true));
 	return after;
@@ -190,7 +181,7 @@ Test(lent_fields, the_strategy_goes_back_and_then_its_manager)
 Test(lent_fields, a_partition_that_helm_has_removed_meanwhile_does_not_return)
 {
 	_cleanup_json_ cJSON *lifted = after_lifting("{updateStrategy: {type: OnDelete}}"),
-	                     *spec = parse("{replicas: 3}");
+	                     *spec = parsed_yaml("{replicas: 3}");
 	_cleanup_json_ cJSON *patch = partition_restore_patch(lifted, &(struct owner){ .spec = spec }, true);
 
 	expect_json(json_get(patch, "spec"), "{updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}}");

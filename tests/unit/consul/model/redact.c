@@ -5,6 +5,7 @@
 
 #include <criterion/criterion.h>
 
+#include "unit/parsed.h"
 #include "util/json.h"
 
 #define NODE  "5d3e4a62-66fb-3971-84a9-000000000001"
@@ -26,19 +27,10 @@ static void expect_text(const char *text, const char *wanted)
 	cr_expect_str_eq(got, wanted ? wanted : text);
 }
 
-/* JSON with ' for ". */
-static char *with_quotes(const char *text)
-{
-	char *copy = xstrdup(text);
-
-	for (char *at = copy; (at = strchr(at, '\''));)
-		*at = '"';
-	return copy;
-}
-
 static void expect_json(void (*hide)(struct redactor *hider, cJSON *json), const char *text, const char *wanted)
 {
-	_cleanup_free_ char *before = with_quotes(text), *after = with_quotes(wanted ? wanted : text), *got = NULL;
+	_cleanup_free_ char *before = with_double_quotes(text), *after = with_double_quotes(wanted ? wanted : text),
+	                    *got = NULL;
 	_cleanup_json_ cJSON *json = cJSON_Parse(before);
 
 	cr_assert_not_null(json, "%s", before);

@@ -63,29 +63,20 @@ Test(budget, which_one_protects_the_servers)
 Test(budget, two_for_one_pod)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment;
-	const struct finding *finding;
 
 	find(&snapshot, WIDE "," OWN, SERVERS "," OTHERS, false);
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "budgets-overlap");
-	cr_expect_str_eq(finding->message,
-	                 "2 PodDisruptionBudgets select consul-0, consul-1 and consul-2: consul and all");
-	cr_expect_str_eq(finding->cause,
-	                 "Kubernetes does not evict a pod that two budgets select, so every drain of their nodes "
-	                 "fails; budget all also selects other pods, so edit its selector to exclude the servers");
-	cr_expect_str_eq(finding->command, "kubectl edit poddisruptionbudget all -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(&snapshot, "budgets-overlap",
+	                     "2 PodDisruptionBudgets select consul-0, consul-1 and consul-2: consul and all",
+	                     "Kubernetes does not evict a pod that two budgets select, so every drain of their nodes "
+	                     "fails; budget all also selects other pods, so edit its selector to exclude the servers",
+	                     "kubectl edit poddisruptionbudget all -n ns");
 	cluster_state_release(&snapshot);
 
 	find(&snapshot, OWN "," BUDGET("one", "{\"matchLabels\":{\"pod\":\"consul-1\"}}", "\"maxUnavailable\":0"),
 	     SERVERS, false);
-	assess(&snapshot, &assessment);
-	finding = sample_finding(&assessment, "budgets-overlap");
-	cr_expect_str_eq(finding->message, "2 PodDisruptionBudgets select consul-1: consul and one");
-	cr_expect_str_eq(finding->cause,
-	                 "Kubernetes does not evict a pod that two budgets select, so every drain of its node fails");
-	cr_expect_str_eq(finding->command, "kubectl delete poddisruptionbudget one -n ns");
-	assessment_release(&assessment);
+	sample_check_finding(
+	    &snapshot, "budgets-overlap", "2 PodDisruptionBudgets select consul-1: consul and one",
+	    "Kubernetes does not evict a pod that two budgets select, so every drain of its node fails",
+	    "kubectl delete poddisruptionbudget one -n ns");
 	sample_expect(&snapshot, "HEALTHY budgets-overlap");
 }

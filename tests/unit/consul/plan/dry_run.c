@@ -5,25 +5,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CHECK_FORWARD(snapshot_, goal_, ...)                                                                           \
-	plan_check_forward((snapshot_), (goal_), (const char *const[]){ __VA_ARGS__, NULL })
-
-/* The steps end in done, and the last snapshot stays the goal. Releases it. */
-static void expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas)
-{
-	struct assessment assessment;
-
-	plan_check(snapshot, goal, "done");
-	cr_expect_eq(snapshot->set.replicas, replicas);
-	cr_expect_eq(snapshot->server_count, (size_t)replicas);
-	assess(snapshot, &assessment);
-	cr_expect_eq(assessment.quorum.voters, replicas);
-	cr_expect_eq(assessment.quorum.live_voters, replicas);
-	cr_expect_not_null(assessment.leader);
-	assessment_release(&assessment);
-	cluster_state_release(snapshot);
-}
-
 /* -------------------------------------------------------------------------------------------- up */
 
 Test(plan_predict, three_to_five)
@@ -35,7 +16,7 @@ Test(plan_predict, three_to_five)
 	CHECK_FORWARD(&snapshot, SCALE(5), "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4",
 	              "step replicas 5: replicas 4 -> 5: consul-4 joins; 4/4 -> 5/5",
 	              "step min-quorum 3 via consul-0: autopilot's min_quorum 2 -> 3; 5/5 -> 5/5", "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 }
 
 Test(plan_predict, one_to_three)
@@ -45,7 +26,7 @@ Test(plan_predict, one_to_three)
 	sample_init(&snapshot, 1);
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* bootstrap_expect is set once, before the first server joins. */
@@ -61,7 +42,7 @@ Test(plan_predict, one_to_three_of_servers_that_would_bootstrap_alone)
 	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
 	cr_expect_eq(snapshot.expect.expect, 3);
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, up_with_ordinals_that_start_elsewhere_and_claims_that_are_deleted)
@@ -81,7 +62,7 @@ Test(plan_predict, up_with_ordinals_that_start_elsewhere_and_claims_that_are_del
 	              "step replicas 5: replicas 4 -> 5: consul-104 joins; 4/4 -> 5/5",
 	              "step delete-claim data-consul-105: delete PVC data-consul-105 (24h old); 5/5 -> 5/5", "done");
 	cr_expect_eq(snapshot.claim_count, 1);
-	expect_end(&snapshot, goal, 5);
+	plan_expect_end(&snapshot, goal, 5);
 }
 
 /* ------------------------------------------------------------------------------------------ down */
@@ -103,7 +84,7 @@ Test(plan_predict, five_to_three)
 	              "step min-quorum 2 via consul-0: autopilot's min_quorum 3 -> 2; 3/3 -> 3/3",
 	              "step delete-claim data-consul-3: *; 3/3 -> 3/3",
 	              "step delete-claim data-consul-4: *; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, goal, 3);
+	plan_expect_end(&snapshot, goal, 3);
 }
 
 Test(plan_predict, five_to_three_of_servers_that_do_not_leave_by_themselves)
@@ -116,7 +97,7 @@ Test(plan_predict, five_to_three_of_servers_that_do_not_leave_by_themselves)
 	              "step replicas 4: replicas 5 -> 4: consul-4 stops; 4/4 -> 4/4",
 	              "step leave via consul-3: consul-3 leaves Consul; 4/4 -> 3/3",
 	              "step replicas 3: replicas 4 -> 3: consul-3 stops; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, five_to_three_when_the_victim_leads_and_can_hand_over)
@@ -130,7 +111,7 @@ Test(plan_predict, five_to_three_when_the_victim_leads_and_can_hand_over)
 	              "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
 	cr_expect_str_eq(snapshot.servers[2].view.self.leader_address, "10.0.0.10:8300");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, five_to_three_when_the_victim_leads_and_cannot_hand_over)
@@ -142,7 +123,7 @@ Test(plan_predict, five_to_three_when_the_victim_leads_and_cannot_hand_over)
 	sample_lead(&snapshot, 4);
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 	sample_init(&snapshot, 5);
 	sample_set_version(&snapshot, "1.8.7");
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -152,7 +133,7 @@ Test(plan_predict, five_to_three_when_the_victim_leads_and_cannot_hand_over)
 	              "step replicas 4: replicas 5 -> 4: consul-4 stops; 4/4 -> 4/4",
 	              "step leave via consul-3: consul-3 leaves Consul; 4/4 -> 3/3",
 	              "step replicas 3: replicas 4 -> 3: consul-3 stops; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* With raft protocol 2 no next leader can be named: any other server may be it. */
@@ -171,7 +152,7 @@ Test(plan_predict, five_to_three_when_any_other_server_may_lead)
 	CHECK_FORWARD(&snapshot, SCALE(3), "step transfer-leader \"\" via consul-4: *; 5/5 -> 5/5",
 	              "step replicas 4: *consul-4 leaves and stops; 5/5 -> 4/4", "step replicas 3: *; 4/4 -> 3/3",
 	              "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, three_to_one)
@@ -185,7 +166,7 @@ Test(plan_predict, three_to_one)
 	              "step transfer-leader id-0 via consul-1: consul-1 transfers leadership; 2/2 -> 2/2",
 	              "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1",
 	              "step replicas 1: replicas 2 -> 1: consul-1 stops; 1/1 -> 1/1", "done");
-	expect_end(&snapshot, goal, 1);
+	plan_expect_end(&snapshot, goal, 1);
 }
 
 /* The last but one cannot leave: the plan ends there, and two servers stay. */
@@ -210,7 +191,7 @@ Test(plan_predict, a_dead_victim_is_cleaned_up_before_the_next_goes)
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 4: replicas 5 -> 4: consul-4 is dead; 4/5 -> 4/5",
 	              "step force-leave consul-4 via consul-0: *; 4/5 -> 4/4",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, a_victim_that_cannot_leave_is_cleaned_up_before_the_next_goes)
@@ -224,7 +205,7 @@ Test(plan_predict, a_victim_that_cannot_leave_is_cleaned_up_before_the_next_goes
 	              "step force-leave consul-4 via consul-0: *; 4/5 -> 4/4",
 	              "step leave via consul-3: consul-3 leaves Consul; 4/4 -> 3/3",
 	              "step replicas 3: replicas 4 -> 3: consul-3 stops; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_predict, a_non_voter_leaves_too)
@@ -235,7 +216,7 @@ Test(plan_predict, a_non_voter_leaves_too)
 	sample_set_voter(&snapshot, -1, "consul-4", false);
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 4: *consul-4 leaves and stops; 4/4 -> 4/4",
 	              "step replicas 3: *consul-3 leaves and stops; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* When its pod is gone, only the run that scaled it away knows that it belonged to the cluster. */
@@ -250,7 +231,7 @@ Test(plan_predict, a_dead_victim_of_another_name_is_cleaned_up)
 	sample_see(&snapshot, -1, "node-e", MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 4: *consul-4 is dead; 4/5 -> 4/5",
 	              "step force-leave node-e via consul-0: *; 4/5 -> 4/4", "step replicas 3: *; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* ------------------------------------------------------------------------------------------ reap */
@@ -271,7 +252,7 @@ Test(plan_predict, members_that_only_a_follower_lists_are_all_reaped)
 	sample_see(&snapshot, 2, "consul-4", MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, PRUNE, "step prune consul-3 via consul-1: *", "step force-leave consul-4 *",
 	              "step prune consul-4 *", "done");
-	expect_end(&snapshot, PRUNE, 3);
+	plan_expect_end(&snapshot, PRUNE, 3);
 }
 
 Test(plan_predict, two_failed_are_reaped_one_after_the_other)
@@ -285,12 +266,12 @@ Test(plan_predict, two_failed_are_reaped_one_after_the_other)
 	    "step force-leave consul-3 via consul-0: force-leave consul-3 (10.0.0.13), which has failed; 3/5 -> 3/4",
 	    "step prune consul-3 via consul-0: *; 3/4 -> 3/4", "step force-leave consul-4 via consul-0: *; 3/4 -> 3/3",
 	    "step prune consul-4 via consul-0: *; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, PRUNE, 3);
+	plan_expect_end(&snapshot, PRUNE, 3);
 	sample_init(&snapshot, 5);
 	sample_scale(&snapshot, 3, MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, REAP, "step force-leave consul-3 via consul-0: *; 3/5 -> 3/4",
 	              "step force-leave consul-4 via consul-0: *; 3/4 -> 3/3", "done");
-	expect_end(&snapshot, REAP, 3);
+	plan_expect_end(&snapshot, REAP, 3);
 }
 
 Test(plan_predict, a_voter_that_has_left_is_removed)
@@ -303,7 +284,7 @@ Test(plan_predict, a_voter_that_has_left_is_removed)
 	CHECK_FORWARD(&snapshot, REAP, "step remove-peer id-3 via consul-0: *; 3/5 -> 3/4",
 	              "step remove-peer id-4 via consul-0: *; 3/4 -> 3/3",
 	              "step remove-peer 10.0.0.77:8300 via consul-0: *; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, REAP, 3);
+	plan_expect_end(&snapshot, REAP, 3);
 }
 
 /* A scale that was begun without the plugin is finished first: then it goes up. */
@@ -316,7 +297,7 @@ Test(plan_predict, leftovers_are_removed_before_servers_join)
 	CHECK_FORWARD(&snapshot, SCALE(5), "step force-leave consul-3 via consul-0: *; 3/4 -> 3/3",
 	              "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4",
 	              "step replicas 5: replicas 4 -> 5: consul-4 joins; 4/4 -> 5/5", "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 }
 
 /* From every size to every other, for both kinds of servers and each leader: it ends, and rule 1 holds. */
@@ -342,6 +323,6 @@ Test(plan_predict, every_way_ends)
 						              steps.items[i].after.quorum);
 					steps_release(&steps);
 					decision_release(&last);
-					expect_end(&snapshot, goal, to);
+					plan_expect_end(&snapshot, goal, to);
 				}
 }

@@ -164,3 +164,26 @@ void plan_check_notes(const struct cluster_state *snapshot, const struct goal *g
 	got = strv_join(&notes, "\n", "\n");
 	expect_line(got, expected);
 }
+
+void plan_expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas)
+{
+	struct assessment assessment;
+
+	plan_check(snapshot, goal, "done");
+	cr_expect_eq(snapshot->set.replicas, replicas);
+	cr_expect_eq(snapshot->server_count, (size_t)replicas);
+	assess(snapshot, &assessment);
+	cr_expect_eq(assessment.quorum.voters, replicas);
+	cr_expect_eq(assessment.quorum.live_voters, replicas);
+	cr_expect_not_null(assessment.leader);
+	assessment_release(&assessment);
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct agent_view *view = &snapshot->servers[i].view;
+
+		cr_expect_eq(view->peer_count, (size_t)replicas);
+		for (size_t k = 0; k < view->peer_count; k++)
+			for (size_t m = 0; m < k; m++)
+				cr_expect_str_neq(view->peers[k].address, view->peers[m].address);
+	}
+	cluster_state_release(snapshot);
+}

@@ -38,6 +38,12 @@ void plan_expect_reap(struct cluster_state *snapshot, const char *names, const c
  */
 void plan_check_forward(struct cluster_state *snapshot, const struct goal *goal, const char *const *lines);
 
+#define CHECK_FORWARD(snapshot_, goal_, ...)                                                                           \
+	plan_check_forward((snapshot_), (goal_), (const char *const[]){ __VA_ARGS__, NULL })
+
+/* Asserts that the goal is reached: so many servers, each of them a peer once, all voters. Releases the snapshot. */
+void plan_expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas);
+
 /* Asserts plan_notes' lines, joined by newlines. */
 void plan_check_notes(const struct cluster_state *snapshot, const struct goal *goal, const char *expected);
 

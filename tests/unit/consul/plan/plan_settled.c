@@ -5,34 +5,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CHECK_FORWARD(snapshot_, goal_, ...)                                                                           \
-	plan_check_forward((snapshot_), (goal_), (const char *const[]){ __VA_ARGS__, NULL })
-
 #define JOINS_5TH "step replicas 5: replicas 4 -> 5: consul-4 joins; 4/4 -> 5/5"
-
-/* The prediction is the goal, and stays it: so many servers, each of them once, all voters. Releases the snapshot. */
-static void expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas)
-{
-	struct assessment assessment;
-
-	plan_check(snapshot, goal, "done");
-	cr_expect_eq(snapshot->set.replicas, replicas);
-	cr_expect_eq(snapshot->server_count, (size_t)replicas);
-	assess(snapshot, &assessment);
-	cr_expect_eq(assessment.quorum.voters, replicas);
-	cr_expect_eq(assessment.quorum.live_voters, replicas);
-	cr_expect_not_null(assessment.leader);
-	assessment_release(&assessment);
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct agent_view *view = &snapshot->servers[i].view;
-
-		cr_expect_eq(view->peer_count, (size_t)replicas);
-		for (size_t k = 0; k < view->peer_count; k++)
-			for (size_t m = 0; m < k; m++)
-				cr_expect_str_neq(view->peers[k].address, view->peers[m].address);
-	}
-	cluster_state_release(snapshot);
-}
 
 /* ------------------------------------------------------------------------------------- one that comes */
 
@@ -43,19 +16,19 @@ Test(plan_settled, a_server_without_a_vote)
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: joined, not voting yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* It is starting, and is not wanted any more. */
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-3: joined, not voting yet",
 	              "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 	/* Nothing else is left to do. */
 	sample_init(&snapshot, 3);
 	sample_set_voter(&snapshot, -1, "consul-2", false);
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: joined, not voting yet", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_settled, a_server_that_is_not_in_raft)
@@ -68,14 +41,14 @@ Test(plan_settled, a_server_that_is_not_in_raft)
 	sample_set_min_quorum(&snapshot, 2);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: running, not in raft yet", JOINS_5TH,
 	              "step min-quorum 3 via consul-0: *; 5/5 -> 5/5", "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* No server knows it yet. */
 	sample_init(&snapshot, 4);
 	sample_leave(&snapshot, 3);
 	sample_forget_member(&snapshot, -1, "consul-3");
 	sample_silence(&snapshot, 3, ERR_UNREACHABLE, "connection refused");
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: running, not responding yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* It answers, but is not in raft, and so knows no leader. */
 	sample_init(&snapshot, 4);
 	sample_leave(&snapshot, 3);
@@ -84,7 +57,7 @@ Test(plan_settled, a_server_that_is_not_in_raft)
 	for (size_t i = 0; i < 4; i++)
 		sample_forget_peer(&snapshot, 3, snapshot.servers[i].name);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: running, not in raft yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 }
 
 Test(plan_settled, a_server_without_a_pod)
@@ -96,13 +69,13 @@ Test(plan_settled, a_server_without_a_pod)
 	sample_leave(&snapshot, 3);
 	sample_forget_member(&snapshot, -1, "consul-3");
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* A server with the same name and another address was there before. */
 	sample_init(&snapshot, 4);
 	sample_lose_pod(&snapshot, 3);
 	sample_leave(&snapshot, 3);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* Kubernetes has not created the pod yet. */
 	sample_init(&snapshot, 4);
 	sample_lose_pod(&snapshot, 3);
@@ -110,13 +83,13 @@ Test(plan_settled, a_server_without_a_pod)
 	snapshot.set.generation = 2;
 	snapshot.set.observed_generation = 1;
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 3);
 	snapshot.set.generation = 2;
 	snapshot.set.observed_generation = 1;
 	CHECK_FORWARD(&snapshot, SCALE(4, .force = true), "waits for waiting for Kubernetes to notice the last change",
 	              "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4", "done");
-	expect_end(&snapshot, SCALE(4), 4);
+	plan_expect_end(&snapshot, SCALE(4), 4);
 }
 
 Test(plan_settled, a_server_that_cannot_be_scheduled)
@@ -128,7 +101,7 @@ Test(plan_settled, a_server_that_cannot_be_scheduled)
 	sample_leave(&snapshot, 3);
 	sample_forget_member(&snapshot, -1, "consul-3");
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: not scheduled: *", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 }
 
 Test(plan_settled, a_voter_that_is_not_stable_yet)
@@ -138,27 +111,27 @@ Test(plan_settled, a_voter_that_is_not_stable_yet)
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].pod.ready = false;
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: voting, not ready yet", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].view.self.last_log_index = 10;
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, 990 log entries behind", JOINS_5TH,
 	              "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	sample_see(&snapshot, -1, "consul-3", MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3 is a Raft voter, but gossip reports it as failed",
 	              JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	/* The leader sees it, another server does not yet; a stopping server does not count. */
 	sample_init(&snapshot, 4);
 	sample_see(&snapshot, 1, "consul-3", MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, but consul-1 sees it as failed",
 	              JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 1, "consul-2", MEMBER_FAILED);
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: a Raft voter, but consul-1 sees it as failed", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* ------------------------------------------------------------------------------------- one that goes */
@@ -176,20 +149,20 @@ Test(plan_settled, a_pod_that_stops)
 		snapshot.servers[3].pod.deleting = way & 2;
 		CHECK_FORWARD(&snapshot, SCALE(3), way & 2 ? "waits for consul-3: stopping" : "waits for consul-3: *",
 		              "done");
-		expect_end(&snapshot, SCALE(3), 3);
+		plan_expect_end(&snapshot, SCALE(3), 3);
 	}
 	sample_init(&snapshot, 5);
 	sample_set_replicas(&snapshot, 4);
 	snapshot.servers[4].pod.deleting = true;
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-4: stopping",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 	/* Scaled up again. */
 	sample_init(&snapshot, 5);
 	sample_set_replicas(&snapshot, 4);
 	snapshot.servers[4].pod.deleting = true;
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-4: stopping", JOINS_5TH, "done");
-	expect_end(&snapshot, SCALE(5), 5);
+	plan_expect_end(&snapshot, SCALE(5), 5);
 }
 
 /* It is killed before it has left: then it has failed, and is still a voter. */
@@ -203,7 +176,7 @@ Test(plan_settled, a_pod_that_stops_without_a_leave)
 	snapshot.servers[3].pod.deleting = true;
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-3: stopping",
 	              "step force-leave consul-3 via consul-0: *; 3/4 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_settled, two_pods_that_stop_and_one_is_the_leader)
@@ -215,7 +188,7 @@ Test(plan_settled, two_pods_that_stop_and_one_is_the_leader)
 	sample_lead(&snapshot, 4);
 	snapshot.servers[4].pod.deleting = true;
 	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-*", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 /* It was told to leave, and is still in raft. */
@@ -230,7 +203,7 @@ Test(plan_settled, a_victim_that_is_leaving)
 	              "step replicas 4: replicas 5 -> 4: consul-4 stops; 4/4 -> 4/4",
 	              "step leave via consul-3: consul-3 leaves Consul; 4/4 -> 3/3",
 	              "step replicas 3: replicas 4 -> 3: consul-3 stops; 3/3 -> 3/3", "done");
-	expect_end(&snapshot, SCALE(3), 3);
+	plan_expect_end(&snapshot, SCALE(3), 3);
 }
 
 Test(plan_settled, a_member_that_is_leaving)
@@ -241,7 +214,7 @@ Test(plan_settled, a_member_that_is_leaving)
 	sample_scale(&snapshot, 3, MEMBER_LEAVING);
 	sample_forget_peer(&snapshot, -1, "consul-3");
 	CHECK_FORWARD(&snapshot, REAP, "waits for consul-3: leaving", "done");
-	expect_end(&snapshot, REAP, 3);
+	plan_expect_end(&snapshot, REAP, 3);
 }
 
 Test(plan_settled, a_claim_that_is_being_deleted)
@@ -255,7 +228,7 @@ Test(plan_settled, a_claim_that_is_being_deleted)
 	CHECK_FORWARD(&snapshot, goal, "waits for PVC data-consul-3: being deleted",
 	              "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4",
 	              "step delete-claim data-consul-4: *; 4/4 -> 4/4", JOINS_5TH, "done");
-	expect_end(&snapshot, goal, 5);
+	plan_expect_end(&snapshot, goal, 5);
 }
 
 /* --------------------------------------------------------------------------------------- not foreseen */
@@ -290,20 +263,4 @@ Test(plan_settled, a_refusal_is_no_wait)
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: *",
 	              "refuse consul-0: a rolling update is in progress*");
 	cluster_state_release(&snapshot);
-}
-
-/* bootstrap_expect is set once, before the first server joins. */
-Test(plan_settled, servers_that_would_bootstrap_alone)
-{
-	struct cluster_state snapshot;
-
-	sample_init(&snapshot, 1);
-	sample_set_expect(&snapshot, 1, true);
-	CHECK_FORWARD(&snapshot, SCALE(3),
-	              "step expect 3: change bootstrap_expect from 1 to 3, so that no joining server starts a separate "
-	              "cluster; 1/1 -> 1/1",
-	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
-	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
-	cr_expect_eq(snapshot.expect.expect, 3);
-	expect_end(&snapshot, SCALE(3), 3);
 }

@@ -1,11 +1,11 @@
 /* Which pods of an older template are deleted, and above all which are not; and how. */
 #include <criterion/criterion.h>
 
-#include "support/apiserver.h"
 #include "unit/consul/sample.h"
 #include "consul/plan/plan.h"
 #include "consul/plan/unblock.h"
 #include "consul/run/ops_kube.h"
+#include "unit/kube/connected.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -326,34 +326,25 @@ static void expect_delete(int http_status, const char *body, enum err_kind kind)
 		                              .path = "/api/v1/namespaces/ns/pods/consul-1",
 		                              .answer = { .status = http_status, .body = body } },
 		                            { 0 } };
-	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes });
-	struct loop *loop = loop_new();
-	struct kube_config config = { .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("ns") };
-	struct kube_client_options options = { 0 };
-	struct kube_client *client = NULL;
+	struct connected api;
 	struct cluster_state snapshot;
-	struct err err = ERR_INIT;
 	struct consul_cluster cluster;
 	struct cluster_ops ops;
 
 	forced_rollback(&snapshot);
 	snapshot.servers[1].pod.resource_version = xstrdup("77");
-	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
-	cluster = cluster_make(client, "ns", "consul", NULL);
+	connected_start(&api, &(struct apiserver_options){ .routes = routes });
+	cluster = cluster_make(api.client, "ns", "consul", NULL);
 	ops_kube(&cluster, &ops);
-	cr_expect_eq(ops.delete_pod(ops.context, &snapshot, "consul-1", &err), kind == ERR_NONE ? 0 : -1);
+	cr_expect_eq(ops.delete_pod(ops.context, &snapshot, "consul-1", &api.err), kind == ERR_NONE ? 0 : -1);
 	cluster_release(&cluster);
-	cr_expect_eq(err.kind, kind);
-	cr_assert_eq(apiserver_count(server, "DELETE", "*"), 1);
-	cr_expect_str_eq(apiserver_find(server, "DELETE", "*", 0)->body,
+	cr_expect_eq(api.err.kind, kind);
+	cr_assert_eq(apiserver_count(api.server, "DELETE", "*"), 1);
+	cr_expect_str_eq(apiserver_find(api.server, "DELETE", "*", 0)->body,
 	                 "{\"kind\":\"DeleteOptions\",\"apiVersion\":\"v1\","
 	                 "\"preconditions\":{\"uid\":\"uid-1\",\"resourceVersion\":\"77\"}}");
-	cr_expect_str_eq(apiserver_find(server, "DELETE", "*", 0)->query, "");
-	err_release(&err);
-	kube_client_free(client);
-	loop_free(loop);
-	apiserver_stop(server);
-	kube_config_release(&config);
+	cr_expect_str_eq(apiserver_find(api.server, "DELETE", "*", 0)->query, "");
+	connected_stop(&api);
 	cluster_state_release(&snapshot);
 }
 

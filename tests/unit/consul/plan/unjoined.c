@@ -1,10 +1,10 @@
 /* Which new servers are joined to which, and above all when nobody is; and how. */
 #include <criterion/criterion.h>
 
-#include "support/apiserver.h"
 #include "consul/plan/unblock.h"
 #include "consul/run/ops_kube.h"
 #include "unit/consul/sample.h"
+#include "unit/kube/connected.h"
 #include "util/mem.h"
 
 /* Three new servers, each alone. */
@@ -154,35 +154,26 @@ static void expect_join(int http_status, const char *body, const char *error)
 		{ 0 }
 	};
 	struct apiserver_port ports[] = { { .pod = "consul-1" }, { 0 } };
-	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes, .ports = ports });
-	struct loop *loop = loop_new();
-	struct kube_config config = { .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("ns") };
-	struct kube_client_options options = { 0 };
-	struct kube_client *client = NULL;
+	struct connected api;
 	struct cluster_state snapshot;
-	struct err err = ERR_INIT;
 	struct consul_cluster cluster;
 	struct decision decision;
 	struct cluster_ops ops;
 
 	all_lone(&snapshot);
-	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
-	cluster = cluster_make(client, "ns", "consul", NULL);
+	connected_start(&api, &(struct apiserver_options){ .routes = routes, .ports = ports });
+	cluster = cluster_make(api.client, "ns", "consul", NULL);
 	cluster.access.via = VIA_TUNNEL;
 	ops_kube(&cluster, &ops);
 	plan_next(&snapshot, &(struct goal){ .kind = GOAL_UNBLOCK }, &decision);
 	cr_assert_eq(decision.kind, DECISION_STEP, "%s", decision.text);
-	cr_expect_eq(ops.send(ops.context, &snapshot, &decision.step, &err), error ? -1 : 0);
+	cr_expect_eq(ops.send(ops.context, &snapshot, &decision.step, &api.err), error ? -1 : 0);
 	decision_release(&decision);
 	cluster_release(&cluster);
 	if (error)
-		cr_expect_str_eq(err.message, error);
-	cr_expect_eq(apiserver_count(server, "PUT", "*"), 1);
-	err_release(&err);
-	kube_client_free(client);
-	loop_free(loop);
-	apiserver_stop(server);
-	kube_config_release(&config);
+		cr_expect_str_eq(api.err.message, error);
+	cr_expect_eq(apiserver_count(api.server, "PUT", "*"), 1);
+	connected_stop(&api);
 	cluster_state_release(&snapshot);
 }
 

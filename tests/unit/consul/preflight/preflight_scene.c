@@ -7,6 +7,7 @@
 #include "consul/model/labels.h"
 #include "support/patience.h"
 #include "consul/manifest/manifest.h"
+#include "unit/parsed.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -27,18 +28,13 @@ static const char *or_else(const char *text, const char *otherwise)
 	return text ? text : otherwise;
 }
 
-static void requote(char *text)
-{
-	for (; *text; text++)
-		*text = *text == '\'' ? '"' : *text;
-}
-
 static void answer_text(struct http_answer *answer, const char *text)
 {
+	_cleanup_free_ char *json = with_double_quotes(text);
+
 	answer->scratch.max = BUF_TEXT_MAX;
 	buf_clear(&answer->scratch);
-	buf_adds(&answer->scratch, text);
-	requote(answer->scratch.data);
+	buf_adds(&answer->scratch, json);
 	answer->body = buf_text(&answer->scratch);
 }
 
@@ -173,16 +169,10 @@ static void merge(cJSON *into, const cJSON *from)
 
 static void merge_text(cJSON *into, const char *text)
 {
-	_cleanup_free_ char *json = text ? xstrdup(text) : NULL;
-	cJSON *from;
+	_cleanup_json_ cJSON *from = text ? parsed_quoted(text) : NULL;
 
-	if (!text)
-		return;
-	requote(json);
-	from = cJSON_Parse(json);
-	cr_assert_not_null(from, "%s", text);
-	merge(into, from);
-	cJSON_Delete(from);
+	if (from)
+		merge(into, from);
 }
 
 static void change_object(const struct preflight_case *how, struct apply_object *object)

@@ -9,14 +9,13 @@
 /* A shell continues after a line that failed: nothing may be deleted unless the copy has succeeded. */
 Test(recovery, data_is_deleted_only_after_its_copy)
 {
-	struct recovery_scene scene;
 	_cleanup_free_ char *commands = NULL;
 
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, STARTUP_CORRUPT);
-	recovery_scene_empty(&scene, 2);
-	free(recovery_scene_judge(&scene));
-	commands = strv_join(&scene.recovery.commands, "\n", "\n");
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_stop(&outage, 1, STARTUP_CORRUPT);
+	recovery_scene_empty(&outage, 2);
+	free(recovery_scene_judge(&outage));
+	commands = strv_join(&outage.recovery.commands, "\n", "\n");
 	cr_expect(strstr(commands, "\ntest ! -e consul-1-data.tar &&\nkubectl apply -n ns -f - <<'END' &&\n"), "%s",
 	          commands);
 	cr_expect(
@@ -28,20 +27,18 @@ Test(recovery, data_is_deleted_only_after_its_copy)
 	           "kubectl delete pvc data-consul-1 -n ns --wait=false &&\n"
 	           "kubectl delete pod consul-1 -n ns"),
 	    "%s", commands);
-	recovery_scene_end(&scene);
 }
 
 /* kubectl wait knows no --for=jsonpath before 1.23; and the repair pod stays where it could not do its work. */
 Test(recovery, a_file_in_the_way_is_removed_by_one_command)
 {
-	struct recovery_scene scene;
 	_cleanup_free_ char *commands = NULL;
 
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, STARTUP_TOO_OLD);
-	recovery_scene_empty(&scene, 2);
-	free(recovery_scene_judge(&scene));
-	commands = strv_join(&scene.recovery.commands, "\n", "\n");
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_stop(&outage, 1, STARTUP_TOO_OLD);
+	recovery_scene_empty(&outage, 2);
+	free(recovery_scene_judge(&outage));
+	commands = strv_join(&outage.recovery.commands, "\n", "\n");
 	cr_expect(strstr(commands, "\nkubectl apply -n ns -f - <<'END' &&\n"), "%s", commands);
 	cr_expect(
 	    strstr(commands,
@@ -50,7 +47,6 @@ Test(recovery, a_file_in_the_way_is_removed_by_one_command)
 	           "/consul/data/*/server_metadata.json' &&\n"
 	           "kubectl delete pod consul-1-repair -n ns --now\n"),
 	    "%s", commands);
-	recovery_scene_end(&scene);
 }
 
 Test(recovery, the_repair_pod_has_the_label_that_the_injector_skips_if_the_servers_share_it)
@@ -72,15 +68,13 @@ Test(recovery, the_repair_pod_has_the_label_that_the_injector_skips_if_the_serve
 
 Test(recovery, with_two_claims_the_volume_is_not_known)
 {
-	struct recovery_scene scene;
 	_cleanup_free_ char *commands = NULL;
 
-	recovery_scene_begin(&scene, 3);
-	strv_add(&scene.snapshot.set.claim_templates, "audit");
-	recovery_scene_stop(&scene, 1, STARTUP_CORRUPT);
-	recovery_scene_empty(&scene, 2);
-	free(recovery_scene_judge(&scene));
-	commands = strv_join(&scene.recovery.commands, "\n", "\n");
+	recovery_scene_begin(&outage, 3);
+	strv_add(&outage.snapshot.set.claim_templates, "audit");
+	recovery_scene_stop(&outage, 1, STARTUP_CORRUPT);
+	recovery_scene_empty(&outage, 2);
+	free(recovery_scene_judge(&outage));
+	commands = strv_join(&outage.recovery.commands, "\n", "\n");
 	cr_expect_str_eq(commands, "# consul-1: find the volume with its data: kubectl describe pod consul-1 -n ns");
-	recovery_scene_end(&scene);
 }

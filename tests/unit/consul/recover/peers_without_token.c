@@ -36,105 +36,89 @@ static void expect(struct recovery_scene *scene, const char *judgement)
 
 #define ONE_REMAINS "GO consul-0:remains consul-1:empty consul-2:empty 10.0.0.11:8300:gone 10.0.0.12:8300:gone"
 
+TestSuite(recovery_status, .fini = outage_end);
+
 Test(recovery_status, servers_without_peers_have_no_newer_data)
 {
-	struct recovery_scene scene;
-
-	begin(&scene, 3, 1, 1);
-	expect(&scene, ONE_REMAINS);
-	recovery_scene_end(&scene);
+	begin(&outage, 3, 1, 1);
+	expect(&outage, ONE_REMAINS);
 }
 
 Test(recovery_status, the_only_server_with_data_needs_no_token_at_its_new_address)
 {
-	struct recovery_scene scene;
-
-	begin(&scene, 3, 1, 0);
-	replace_string(&scene.snapshot.servers[0].pod.ip, xstrdup("10.0.0.99"));
-	expect(&scene, ONE_REMAINS);
-	cr_expect_str_eq(scene.recovery.peers_json,
+	begin(&outage, 3, 1, 0);
+	replace_string(&outage.snapshot.servers[0].pod.ip, xstrdup("10.0.0.99"));
+	expect(&outage, ONE_REMAINS);
+	cr_expect_str_eq(outage.recovery.peers_json,
 	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.99:8300\",\"non_voter\":false}]");
-	recovery_scene_end(&scene);
 }
 
 Test(recovery_status, two_logs_cannot_be_compared)
 {
-	struct recovery_scene scene;
-
-	begin(&scene, 5, 2, 0);
-	recovery_take_status(&scene.snapshot, scene.remains);
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
+	begin(&outage, 5, 2, 0);
+	recovery_take_status(&outage.snapshot, outage.remains);
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
 	recovery_scene_text(
-	    &scene,
+	    &outage,
 	    "cannot determine how recent the data of consul-1 is, so it may be newer than the data of consul-0");
-	recovery_scene_end(&scene);
 }
 
 /* consul-1 may have a claim from before the pods got new addresses. */
 Test(recovery_status, other_addresses_do_not_prove_two_clusters)
 {
-	struct recovery_scene scene;
 	struct strv *addresses;
 
-	begin(&scene, 5, 2, 1);
-	addresses = &scene.snapshot.servers[1].view.status.peers;
+	begin(&outage, 5, 2, 1);
+	addresses = &outage.snapshot.servers[1].view.status.peers;
 	for (size_t i = 0; i < addresses->count; i++)
 		replace_string(&addresses->items[i], xasprintf("10.9.0.%zu:8300", i));
-	replace_string(&scene.remains[1].node_id, xstrdup("id-9"));
-	recovery_take_status(&scene.snapshot, scene.remains);
-	free(recovery_scene_judge(&scene));
-	cr_expect_not(scene.recovery.forceable);
-	recovery_scene_text(&scene, "there may be two clusters: the raft peers of consul-0 and the raft peers of "
-	                            "consul-1 have no address in common, and their IDs are unknown without a token");
-	recovery_scene_end(&scene);
+	replace_string(&outage.remains[1].node_id, xstrdup("id-9"));
+	recovery_take_status(&outage.snapshot, outage.remains);
+	free(recovery_scene_judge(&outage));
+	cr_expect_not(outage.recovery.forceable);
+	recovery_scene_text(&outage, "there may be two clusters: the raft peers of consul-0 and the raft peers of "
+	                             "consul-1 have no address in common, and their IDs are unknown without a token");
 }
 
 Test(recovery_status, two_equal_logs_do_not_outvote_an_unknown_one)
 {
-	struct recovery_scene scene;
-
-	begin(&scene, 7, 3, 2);
-	scene.options.force = true;
-	recovery_take_status(&scene.snapshot, scene.remains);
-	free(recovery_scene_judge(&scene));
-	cr_expect_str_eq(scene.recovery.peers_json,
+	begin(&outage, 7, 3, 2);
+	outage.options.force = true;
+	recovery_take_status(&outage.snapshot, outage.remains);
+	free(recovery_scene_judge(&outage));
+	cr_expect_str_eq(outage.recovery.peers_json,
 	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
 	                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":true},"
 	                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false}]");
-	cr_expect(recovery_scene_is_noted(&scene, "all servers will have the data of consul-0 or consul-2, whichever"));
-	recovery_scene_end(&scene);
+	cr_expect(
+	    recovery_scene_is_noted(&outage, "all servers will have the data of consul-0 or consul-2, whichever"));
 }
 
 Test(recovery_status, an_interrupted_recovery_has_made_no_second_cluster)
 {
-	struct recovery_scene scene;
 	struct strv *first;
 
-	begin(&scene, 5, 2, 0);
-	first = &scene.snapshot.servers[0].view.status.peers;
-	replace_string(&scene.snapshot.servers[0].pod.ip, xstrdup("10.0.0.98"));
-	replace_string(&scene.snapshot.servers[1].pod.ip, xstrdup("10.0.0.99"));
+	begin(&outage, 5, 2, 0);
+	first = &outage.snapshot.servers[0].view.status.peers;
+	replace_string(&outage.snapshot.servers[0].pod.ip, xstrdup("10.0.0.98"));
+	replace_string(&outage.snapshot.servers[1].pod.ip, xstrdup("10.0.0.99"));
 	strv_release(first);
 	strv_add(first, "10.0.0.98:8300");
 	strv_add(first, "10.0.0.99:8300");
-	recovery_take_status(&scene.snapshot, scene.remains);
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "2 of 2 voters are alive*cannot determine how recent the data of*");
-	recovery_scene_end(&scene);
+	recovery_take_status(&outage.snapshot, outage.remains);
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
+	recovery_scene_text(&outage, "2 of 2 voters are alive*cannot determine how recent the data of*");
 }
 
 Test(recovery_status, a_leader_is_seen_without_a_token)
 {
-	struct recovery_scene scene;
-
-	begin(&scene, 3, 3, 0);
-	scene.options.force = true;
-	scene.snapshot.servers[1].view.status.leader_address = xstrdup("10.0.0.10:8300");
-	recovery_take_status(&scene.snapshot, scene.remains);
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_REFUSED);
-	recovery_scene_text(&scene, "*a leader*");
-	recovery_scene_end(&scene);
+	begin(&outage, 3, 3, 0);
+	outage.options.force = true;
+	outage.snapshot.servers[1].view.status.leader_address = xstrdup("10.0.0.10:8300");
+	recovery_take_status(&outage.snapshot, outage.remains);
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_REFUSED);
+	recovery_scene_text(&outage, "*a leader*");
 }

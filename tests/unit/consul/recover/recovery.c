@@ -8,96 +8,86 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
+TestSuite(recovery, .fini = outage_end);
+
 /* ------------------------------------------------------------------------------------------- it goes on */
 
 Test(recovery, one_of_three_remains)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	sample_forget_member(&scene.snapshot, -1, "consul-1");
-	sample_forget_member(&scene.snapshot, -1, "consul-2");
-	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:empty 10.0.0.11:8300:gone "
-	                              "10.0.0.12:8300:gone");
-	cr_expect_str_eq(scene.recovery.peers_json,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	sample_forget_member(&outage.snapshot, -1, "consul-1");
+	sample_forget_member(&outage.snapshot, -1, "consul-2");
+	recovery_scene_expect(&outage, "GO consul-0:remains consul-1:empty consul-2:empty 10.0.0.11:8300:gone "
+	                               "10.0.0.12:8300:gone");
+	cr_expect_str_eq(outage.recovery.peers_json,
 	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false}]");
-	cr_expect_str_eq(scene.recovery.best->name, "consul-0");
-	cr_expect_eq(scene.recovery.quorum.voters, 3);
-	cr_expect_eq(scene.recovery.quorum.live_voters, 1);
-	cr_expect_eq(scene.recovery.quorum.quorum, 2);
-	cr_expect_eq(scene.recovery.remaining, 1);
+	cr_expect_str_eq(outage.recovery.best->name, "consul-0");
+	cr_expect_eq(outage.recovery.quorum.voters, 3);
+	cr_expect_eq(outage.recovery.quorum.live_voters, 1);
+	cr_expect_eq(outage.recovery.quorum.quorum, 2);
+	cr_expect_eq(outage.recovery.remaining, 1);
 	cr_expect(
-	    recovery_scene_is_noted(&scene, "any data that exists only on the lost voters (2 of 3) will be lost"));
+	    recovery_scene_is_noted(&outage, "any data that exists only on the lost voters (2 of 3) will be lost"));
 	cr_expect(recovery_scene_is_noted(
-	    &scene, "these servers have no data, and will join automatically: consul-1 and consul-2"));
-	recovery_scene_end(&scene);
+	    &outage, "these servers have no data, and will join automatically: consul-1 and consul-2"));
 }
 
 /* Gossip still knows their names: other servers have replaced them. */
 Test(recovery, the_lost_have_names)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_lose(&scene, 2, 0);
-	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
-	cr_expect_str_eq(scene.recovery.servers[2].id, "id-2");
-	cr_expect_str_eq(scene.recovery.servers[2].why, "no pod; it has no PVC");
-	cr_expect_str_eq(scene.recovery.servers[3].id, "id-1");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_lose(&outage, 2, 0);
+	recovery_scene_expect(&outage, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
+	cr_expect_str_eq(outage.recovery.servers[2].id, "id-2");
+	cr_expect_str_eq(outage.recovery.servers[2].why, "no pod; it has no PVC");
+	cr_expect_str_eq(outage.recovery.servers[3].id, "id-1");
 }
 
 /* The term of the last entry counts first, the current term does not; a server that lags has no vote at first. */
 Test(recovery, the_newest_log_is_best)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 7);
+	recovery_scene_begin(&outage, 7);
 	for (size_t i = 4; i < 7; i++)
-		recovery_scene_empty(&scene, i);
-	recovery_scene_empty(&scene, 3);
-	scene.snapshot.servers[0].view.self.term = 99;
-	recovery_scene_log(&scene, 0, 3, 990);
-	recovery_scene_log(&scene, 1, 4, 980);
-	recovery_scene_log(&scene, 2, 4, 985);
-	free(recovery_scene_judge(&scene));
-	cr_assert_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	cr_expect_str_eq(scene.recovery.best->name, "consul-2");
-	cr_expect_eq(scene.recovery.best, &scene.recovery.servers[0]);
-	cr_expect_str_eq(scene.recovery.servers[1].name, "consul-1");
-	cr_expect_eq(scene.recovery.servers[1].behind, 5);
-	cr_expect_eq(scene.recovery.servers[2].behind, 0);
-	cr_expect_str_eq(scene.recovery.peers_json,
+		recovery_scene_empty(&outage, i);
+	recovery_scene_empty(&outage, 3);
+	outage.snapshot.servers[0].view.self.term = 99;
+	recovery_scene_log(&outage, 0, 3, 990);
+	recovery_scene_log(&outage, 1, 4, 980);
+	recovery_scene_log(&outage, 2, 4, 985);
+	free(recovery_scene_judge(&outage));
+	cr_assert_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
+	cr_expect_str_eq(outage.recovery.best->name, "consul-2");
+	cr_expect_eq(outage.recovery.best, &outage.recovery.servers[0]);
+	cr_expect_str_eq(outage.recovery.servers[1].name, "consul-1");
+	cr_expect_eq(outage.recovery.servers[1].behind, 5);
+	cr_expect_eq(outage.recovery.servers[2].behind, 0);
+	cr_expect_str_eq(outage.recovery.peers_json,
 	                 "[{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false},"
 	                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":true},"
 	                 "{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":true}]");
-	cr_expect(recovery_scene_is_noted(&scene, "consul-1 is 5 log entries behind consul-2"));
-	cr_expect(recovery_scene_is_noted(&scene, "consul-0 has older data than consul-2"));
-	recovery_scene_end(&scene);
+	cr_expect(recovery_scene_is_noted(&outage, "consul-1 is 5 log entries behind consul-2"));
+	cr_expect(recovery_scene_is_noted(&outage, "consul-0 has older data than consul-2"));
 }
 
 Test(recovery, equal_logs_vote_and_non_voters_do_not)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 7);
+	recovery_scene_begin(&outage, 7);
 	for (size_t i = 3; i < 7; i++)
-		recovery_scene_empty(&scene, i);
+		recovery_scene_empty(&outage, i);
 	for (size_t i = 0; i < 3; i++)
-		scene.snapshot.servers[i].view.peers[2].voter = false;
-	sample_forget_member(&scene.snapshot, 1, "consul-1");
-	replace_string(&scene.snapshot.servers[1].pod.ip, xstrdup("fd00::7"));
-	free(recovery_scene_judge(&scene));
-	cr_assert_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	cr_expect_str_eq(scene.recovery.peers_json,
+		outage.snapshot.servers[i].view.peers[2].voter = false;
+	sample_forget_member(&outage.snapshot, 1, "consul-1");
+	replace_string(&outage.snapshot.servers[1].pod.ip, xstrdup("fd00::7"));
+	free(recovery_scene_judge(&outage));
+	cr_assert_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
+	cr_expect_str_eq(outage.recovery.peers_json,
 	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
 	                 "{\"id\":\"id-1\",\"address\":\"[fd00::7]:8300\",\"non_voter\":false},"
 	                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":true}]");
-	cr_expect_eq(scene.recovery.quorum.voters, 6);
-	recovery_scene_end(&scene);
+	cr_expect_eq(outage.recovery.quorum.voters, 6);
 }
 
 /* consul-0 and consul-1 have the same log. consul-2 and consul-3 are non-voters, of which so many hide their log. */
@@ -141,304 +131,253 @@ Test(recovery, two_such_non_voters_do_not_outvote_the_best)
 /* Its agent refuses the token, but its data directory can be read. */
 Test(recovery, a_data_directory_tells_what_an_agent_does_not)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 5);
+	recovery_scene_begin(&outage, 5);
 	for (size_t i = 2; i < 5; i++) {
-		recovery_scene_empty(&scene, i);
-		recovery_scene_silence(&scene, i);
+		recovery_scene_empty(&outage, i);
+		recovery_scene_silence(&outage, i);
 	}
-	recovery_scene_silence(&scene, 1);
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
+	recovery_scene_silence(&outage, 1);
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
 	recovery_scene_text(
-	    &scene,
+	    &outage,
 	    "cannot determine how recent the data of consul-1 is, so it may be newer than the data of consul-0");
-	cr_expect_eq(scene.recovery.servers[1].role, ROLE_REMAINS);
-	cr_expect_eq(scene.recovery.servers[2].role, ROLE_EMPTY);
-	scene.options.force = true;
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
-	cr_expect_eq(scene.recovery.remaining, 2);
+	cr_expect_eq(outage.recovery.servers[1].role, ROLE_REMAINS);
+	cr_expect_eq(outage.recovery.servers[2].role, ROLE_EMPTY);
+	outage.options.force = true;
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO);
+	cr_expect_eq(outage.recovery.remaining, 2);
 	cr_expect(
-	    recovery_scene_is_noted(&scene, "--force ignores this: cannot determine how recent the data of consul-1"));
-	cr_expect(strstr(scene.recovery.peers_json, "\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false"));
-	recovery_scene_end(&scene);
+	    recovery_scene_is_noted(&outage, "--force ignores this: cannot determine how recent the data of consul-1"));
+	cr_expect(strstr(outage.recovery.peers_json, "\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false"));
 }
 
 /* ------------------------------------------------------------------------------------- never, whatever */
 
 Test(recovery, a_leader_is_there)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	sample_lead(&scene.snapshot, 1);
-	scene.options.force = true;
-	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "the cluster has a leader, consul-1: there is nothing to recover");
-	cr_expect_eq(scene.recovery.exit_is, ERR_REFUSED);
-	cr_expect_not(scene.recovery.is_transient);
-	cr_expect_str_eq(scene.recovery.hint, "kubectl consul health -n ns");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	sample_lead(&outage.snapshot, 1);
+	outage.options.force = true;
+	recovery_scene_expect(&outage, "NO");
+	recovery_scene_text(&outage, "the cluster has a leader, consul-1: there is nothing to recover");
+	cr_expect_eq(outage.recovery.exit_is, ERR_REFUSED);
+	cr_expect_not(outage.recovery.is_transient);
+	cr_expect_str_eq(outage.recovery.hint, "kubectl consul health -n ns");
 }
 
 /* It is alive, but not visible from here. */
 Test(recovery, a_leader_is_heard)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 0);
-	recovery_scene_empty(&scene, 1);
-	sample_set_leader(&scene.snapshot, 2, "10.9.9.9:8300");
-	scene.snapshot.servers[2].view.self.last_contact_ms = 100;
-	scene.options.force = true;
-	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "*leader*10.9.9.9*");
-	scene.snapshot.servers[2].view.self.last_contact_ms = 60000;
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 0);
+	recovery_scene_empty(&outage, 1);
+	sample_set_leader(&outage.snapshot, 2, "10.9.9.9:8300");
+	outage.snapshot.servers[2].view.self.last_contact_ms = 100;
+	outage.options.force = true;
+	recovery_scene_expect(&outage, "NO");
+	recovery_scene_text(&outage, "*leader*10.9.9.9*");
+	outage.snapshot.servers[2].view.self.last_contact_ms = 60000;
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
 }
 
 Test(recovery, two_clusters)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_peers(&scene, 0, "x");
-	recovery_scene_peers(&scene, 1, "12");
-	recovery_scene_peers(&scene, 2, "12");
-	scene.options.force = true;
-	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "there are two clusters: the raft peers of consul-0 have nothing in common with "
-	                            "the raft peers of consul-1 and consul-2");
-	cr_expect_str_eq(scene.recovery.hint,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_peers(&outage, 0, "x");
+	recovery_scene_peers(&outage, 1, "12");
+	recovery_scene_peers(&outage, 2, "12");
+	outage.options.force = true;
+	recovery_scene_expect(&outage, "NO");
+	recovery_scene_text(&outage, "there are two clusters: the raft peers of consul-0 have nothing in common with "
+	                             "the raft peers of consul-1 and consul-2");
+	cr_expect_str_eq(outage.recovery.hint,
 	                 "to learn how to choose which cluster to keep: kubectl consul explain CON403");
-	recovery_scene_end(&scene);
 }
 
 Test(recovery, all_are_empty)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
+	recovery_scene_begin(&outage, 3);
 	for (size_t i = 0; i < 3; i++)
-		recovery_scene_empty(&scene, i);
-	scene.options.force = true;
-	recovery_scene_expect(&scene, "NO consul-0:empty consul-1:empty consul-2:empty");
-	recovery_scene_text(&scene, "no server has data: there is nothing to recover");
-	recovery_scene_end(&scene);
+		recovery_scene_empty(&outage, i);
+	outage.options.force = true;
+	recovery_scene_expect(&outage, "NO consul-0:empty consul-1:empty consul-2:empty");
+	recovery_scene_text(&outage, "no server has data: there is nothing to recover");
 }
 
 Test(recovery, no_server_has_data)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 0);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_stop(&scene, 2, STARTUP_CORRUPT);
-	scene.options.force = true;
-	recovery_scene_expect(&scene, "NO consul-0:empty consul-1:empty consul-2:broken");
-	recovery_scene_text(&scene,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 0);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_stop(&outage, 2, STARTUP_CORRUPT);
+	outage.options.force = true;
+	recovery_scene_expect(&outage, "NO consul-0:empty consul-1:empty consul-2:broken");
+	recovery_scene_text(&outage,
 	                    "no server has data that can be used*consul-2: Consul does not start: its raft data*");
-	cr_expect_eq(scene.recovery.exit_is, ERR_REFUSED);
-	cr_expect_gt(scene.recovery.commands.count, 0);
-	recovery_scene_end(&scene);
+	cr_expect_eq(outage.recovery.exit_is, ERR_REFUSED);
+	cr_expect_gt(outage.recovery.commands.count, 0);
 }
 
 Test(recovery, no_server_answers)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
+	recovery_scene_begin(&outage, 3);
 	for (size_t i = 0; i < 3; i++) {
-		recovery_scene_silence(&scene, i);
-		scene.remains[i].known = false;
+		recovery_scene_silence(&outage, i);
+		outage.remains[i].known = false;
 	}
-	recovery_scene_expect(&scene, "NO consul-0:may return consul-1:may return consul-2:may return");
-	cr_expect_eq(scene.recovery.exit_is, ERR_FAILED);
-	cr_expect(scene.recovery.is_transient);
-	recovery_scene_end(&scene);
+	recovery_scene_expect(&outage, "NO consul-0:may return consul-1:may return consul-2:may return");
+	cr_expect_eq(outage.recovery.exit_is, ERR_FAILED);
+	cr_expect(outage.recovery.is_transient);
 }
 
 Test(recovery, scaled_to_nothing)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	sample_scale(&scene.snapshot, 0, MEMBER_FAILED);
-	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "the StatefulSet is scaled to 0: no server is running");
+	recovery_scene_begin(&outage, 3);
+	sample_scale(&outage.snapshot, 0, MEMBER_FAILED);
+	recovery_scene_expect(&outage, "NO");
+	recovery_scene_text(&outage, "the StatefulSet is scaled to 0: no server is running");
 	cr_expect(str_starts_with(
-	    scene.recovery.hint,
+	    outage.recovery.hint,
 	    "start the servers that still have PVCs: kubectl scale statefulset/consul --replicas=3 -n ns"));
-	recovery_scene_end(&scene);
 }
 
 Test(recovery, what_cannot_be_written)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	scene.options.force = true;
-	scene.remains[0].writable = false;
-	free(recovery_scene_judge(&scene));
-	cr_expect_str_eq(scene.recovery.hint, "the container must run as the same user as Consul's process");
-	recovery_scene_text(&scene, "cannot write raft/peers.json on consul-0: a command run with exec has no write "
-	                            "access to the raft directory");
-	cr_expect_not(scene.recovery.forceable);
-	scene.remains[0].known = false;
-	err_set(&scene.remains[0].err, ERR_FAILED, "no shell");
-	err_hint(&scene.remains[0].err, "kubectl debug");
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "cannot read the data directory of consul-0: no shell");
-	cr_expect_str_eq(scene.recovery.hint, "kubectl debug");
-	cr_expect_eq(scene.recovery.exit_is, ERR_FAILED);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	outage.options.force = true;
+	outage.remains[0].writable = false;
+	free(recovery_scene_judge(&outage));
+	cr_expect_str_eq(outage.recovery.hint, "the container must run as the same user as Consul's process");
+	recovery_scene_text(&outage, "cannot write raft/peers.json on consul-0: a command run with exec has no write "
+	                             "access to the raft directory");
+	cr_expect_not(outage.recovery.forceable);
+	outage.remains[0].known = false;
+	err_set(&outage.remains[0].err, ERR_FAILED, "no shell");
+	err_hint(&outage.remains[0].err, "kubectl debug");
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "cannot read the data directory of consul-0: no shell");
+	cr_expect_str_eq(outage.recovery.hint, "kubectl debug");
+	cr_expect_eq(outage.recovery.exit_is, ERR_FAILED);
 }
 
 Test(recovery, old_raft_protocols_have_another_file)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	scene.snapshot.servers[0].view.peers[0].protocol = 2;
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "*raft protocol older than version 3*");
-	cr_expect_not(scene.recovery.forceable);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	outage.snapshot.servers[0].view.peers[0].protocol = 2;
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "*raft protocol older than version 3*");
+	cr_expect_not(outage.recovery.forceable);
 }
 
 /* All pods are starting: that is no error, but something to wait for. */
 Test(recovery, all_of_them_start)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
+	recovery_scene_begin(&outage, 3);
 	for (size_t i = 0; i < 3; i++) {
-		recovery_scene_stop(&scene, i, STARTUP_FINE);
-		sample_stop(&scene.snapshot, i, "ContainerCreating");
+		recovery_scene_stop(&outage, i, STARTUP_FINE);
+		sample_stop(&outage.snapshot, i, "ContainerCreating");
 	}
-	recovery_scene_expect(&scene, "NO consul-0:may return consul-1:may return consul-2:may return");
-	cr_expect_eq(scene.recovery.exit_is, ERR_REFUSED);
-	cr_expect(scene.recovery.is_transient);
-	cr_expect_str_eq(scene.recovery.hint,
+	recovery_scene_expect(&outage, "NO consul-0:may return consul-1:may return consul-2:may return");
+	cr_expect_eq(outage.recovery.exit_is, ERR_REFUSED);
+	cr_expect(outage.recovery.is_transient);
+	cr_expect_str_eq(outage.recovery.hint,
 	                 "watch whether the servers return: kubectl consul health --watch -n ns; then "
 	                 "try again: kubectl consul recover -n ns");
-	recovery_scene_end(&scene);
 }
 
 /* -------------------------------------------------------------------------------------- unless forced */
 
 Test(recovery, enough_voters_live)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:remains consul-2:remains");
-	recovery_scene_text(&scene, "3 of 3 voters are alive: they need a few seconds to find each other");
-	cr_expect(scene.recovery.is_transient);
-	cr_expect_str_eq(scene.recovery.hint,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_expect(&outage, "FORCE consul-0:remains consul-1:remains consul-2:remains");
+	recovery_scene_text(&outage, "3 of 3 voters are alive: they need a few seconds to find each other");
+	cr_expect(outage.recovery.is_transient);
+	cr_expect_str_eq(outage.recovery.hint,
 	                 "wait until the cluster is healthy: kubectl consul health --wait -n ns\nuse --force to "
 	                 "recover anyway; any data that the new leader does not have will be lost");
-	recovery_scene_end(&scene);
 }
 
 /* The case: restarting, all addresses are new, and some have not answered yet. */
 Test(recovery, merely_restarting)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, STARTUP_FINE);
-	sample_stop(&scene.snapshot, 1, "ContainerCreating");
-	recovery_scene_lose(&scene, 2, 86400);
-	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:may return consul-2:may return");
-	recovery_scene_text(&scene, "consul-1 may return with its data (*PVC data-consul-1 exists); consul-2 may "
-	                            "return with its data (no pod; its PVC data-consul-2 exists)");
-	cr_expect(scene.recovery.is_transient);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_stop(&outage, 1, STARTUP_FINE);
+	sample_stop(&outage.snapshot, 1, "ContainerCreating");
+	recovery_scene_lose(&outage, 2, 86400);
+	recovery_scene_expect(&outage, "FORCE consul-0:remains consul-1:may return consul-2:may return");
+	recovery_scene_text(&outage, "consul-1 may return with its data (*PVC data-consul-1 exists); consul-2 may "
+	                             "return with its data (no pod; its PVC data-consul-2 exists)");
+	cr_expect(outage.recovery.is_transient);
 }
 
 Test(recovery, a_pod_that_cannot_be_scheduled)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 2);
-	sample_stop(&scene.snapshot, 1, NULL);
-	scene.remains[1].known = false;
-	replace_string(&scene.snapshot.servers[1].pod.unscheduled_message, xstrdup("no node has its volume"));
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-1 may return with its data (not scheduled: no node has its volume; *");
-	cr_expect(strstr(scene.recovery.hint, "details: kubectl describe pod consul-1 -n ns\n"));
-	cr_expect_not(scene.recovery.is_transient);
-	scene.options.force = true;
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
-	cr_expect_not(scene.recovery.is_transient);
-	cr_expect(recovery_scene_is_noted(&scene, "--force ignores this: consul-1 may return with its data"));
-	cr_expect(recovery_scene_is_noted(&scene, "consul-1 must not return with its old data"));
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 2);
+	sample_stop(&outage.snapshot, 1, NULL);
+	outage.remains[1].known = false;
+	replace_string(&outage.snapshot.servers[1].pod.unscheduled_message, xstrdup("no node has its volume"));
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "consul-1 may return with its data (not scheduled: no node has its volume; *");
+	cr_expect(strstr(outage.recovery.hint, "details: kubectl describe pod consul-1 -n ns\n"));
+	cr_expect_not(outage.recovery.is_transient);
+	outage.options.force = true;
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO);
+	cr_expect_not(outage.recovery.is_transient);
+	cr_expect(recovery_scene_is_noted(&outage, "--force ignores this: consul-1 may return with its data"));
+	cr_expect(recovery_scene_is_noted(&outage, "consul-1 must not return with its old data"));
 }
 
 /* Seed 1203019 of the simulation. */
 Test(recovery, force_does_not_replace_a_quorum_that_restarts)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	scene.options.force = true;
+	recovery_scene_begin(&outage, 3);
+	outage.options.force = true;
 	for (size_t i = 1; i < 3; i++) {
-		recovery_scene_silence(&scene, i);
-		scene.snapshot.servers[i].pod.deleting = true;
+		recovery_scene_silence(&outage, i);
+		outage.snapshot.servers[i].pod.deleting = true;
 	}
-	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return consul-2:may return");
+	recovery_scene_expect(&outage, "NO consul-0:remains consul-1:may return consul-2:may return");
 	recovery_scene_text(
-	    &scene, "Kubernetes is restarting enough voters (consul-1 and consul-2) to elect their own leader, *");
-	cr_expect(scene.recovery.is_transient);
+	    &outage, "Kubernetes is restarting enough voters (consul-1 and consul-2) to elect their own leader, *");
+	cr_expect(outage.recovery.is_transient);
 
-	scene.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
-	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:may return consul-2:may return");
-	cr_expect(recovery_scene_is_noted(&scene, "they will elect a second leader"));
-	recovery_scene_end(&scene);
+	outage.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
+	recovery_scene_expect(&outage, "GO consul-0:remains consul-1:may return consul-2:may return");
+	cr_expect(recovery_scene_is_noted(&outage, "they will elect a second leader"));
 }
 
 /* Seed 571800: with OrderedReady its pod is created as soon as consul-0 has a leader. */
 Test(recovery, force_does_not_replace_the_only_voter_while_its_claim_exists)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 2);
-	scene.options.force = true;
-	scene.snapshot.servers[0].view.peers[0].voter = false;
-	recovery_scene_lose(&scene, 1, 86400);
-	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return");
-	cr_expect(strstr(scene.recovery.hint, "first delete that server's PVC"));
-	recovery_scene_lose(&scene, 1, 0);
-	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:gone");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 2);
+	outage.options.force = true;
+	outage.snapshot.servers[0].view.peers[0].voter = false;
+	recovery_scene_lose(&outage, 1, 86400);
+	recovery_scene_expect(&outage, "NO consul-0:remains consul-1:may return");
+	cr_expect(strstr(outage.recovery.hint, "first delete that server's PVC"));
+	recovery_scene_lose(&outage, 1, 0);
+	recovery_scene_expect(&outage, "GO consul-0:remains consul-1:gone");
 }
 
 Test(recovery, an_unreachable_node)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_silence(&scene, 1);
-	scene.remains[1].known = false;
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_silence(&outage, 1);
+	outage.remains[1].known = false;
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage,
 	                    "consul-1 may return with its data (is running, but does not respond: ACL not found)");
-	recovery_scene_end(&scene);
 }
 
 Test(recovery, an_unreadable_log_may_be_newer)
@@ -473,18 +412,15 @@ Test(recovery, an_unreadable_log_may_be_newer)
 /* It does not return by itself. */
 Test(recovery, if_all_data_is_damaged_only_a_backup_helps)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 1);
-	recovery_scene_stop(&scene, 0, STARTUP_CORRUPT);
-	recovery_scene_expect(&scene, "NO consul-0:broken");
-	recovery_scene_text(&scene, "no server has data that can be used: consul-0: Consul does not start: its raft "
-	                            "data is damaged: it says why");
-	cr_expect(strstr(scene.recovery.hint,
+	recovery_scene_begin(&outage, 1);
+	recovery_scene_stop(&outage, 0, STARTUP_CORRUPT);
+	recovery_scene_expect(&outage, "NO consul-0:broken");
+	recovery_scene_text(&outage, "no server has data that can be used: consul-0: Consul does not start: its raft "
+	                             "data is damaged: it says why");
+	cr_expect(strstr(outage.recovery.hint,
 	                 "the data of consul-0 cannot be repaired: start it without data with the commands above; when "
 	                 "the cluster has a leader, restore a snapshot: kubectl consul snapshot restore FILE"),
-	          "%s", scene.recovery.hint);
-	recovery_scene_end(&scene);
+	          "%s", outage.recovery.hint);
 }
 
 /* Its data is intact: nothing may delete it, and another image can read it. */
@@ -543,41 +479,35 @@ Test(recovery, peer_sets_that_differ)
 /* It left, and a leader confirmed that: so it has newer data than the servers that remain. */
 Test(recovery, a_stranger_with_newer_data)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 4);
-	recovery_scene_peers(&scene, 0, "012");
-	recovery_scene_peers(&scene, 3, "012");
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_log(&scene, 3, 3, 1001);
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "consul-3 has newer data than consul-0 (*");
-	recovery_scene_log(&scene, 3, 3, 999);
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 4);
+	recovery_scene_peers(&outage, 0, "012");
+	recovery_scene_peers(&outage, 3, "012");
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_log(&outage, 3, 3, 1001);
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
+	recovery_scene_text(&outage, "consul-3 has newer data than consul-0 (*");
+	recovery_scene_log(&outage, 3, 3, 999);
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
 }
 
 /* Its files were removed while it ran: after a restart it would have less data than in memory now. */
 Test(recovery, a_data_directory_that_was_emptied)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 5);
+	recovery_scene_begin(&outage, 5);
 	for (size_t i = 2; i < 5; i++)
-		recovery_scene_empty(&scene, i);
-	recovery_scene_log(&scene, 1, 3, 1001);
-	scene.remains[1].has_raft = false;
-	free(recovery_scene_judge(&scene));
-	cr_expect_str_eq(scene.recovery.best->name, "consul-0");
-	recovery_scene_text(&scene, "consul-1 has newer data than consul-0 (its data directory was emptied*");
-	scene.remains[1].has_raft = true;
-	replace_string(&scene.remains[1].node_id, NULL);
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "*(its node-id file is missing or contains a different ID)");
-	recovery_scene_end(&scene);
+		recovery_scene_empty(&outage, i);
+	recovery_scene_log(&outage, 1, 3, 1001);
+	outage.remains[1].has_raft = false;
+	free(recovery_scene_judge(&outage));
+	cr_expect_str_eq(outage.recovery.best->name, "consul-0");
+	recovery_scene_text(&outage, "consul-1 has newer data than consul-0 (its data directory was emptied*");
+	outage.remains[1].has_raft = true;
+	replace_string(&outage.remains[1].node_id, NULL);
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "*(its node-id file is missing or contains a different ID)");
 }
 
 /* ---------------------------------------------------------------------------------------------- equality */
@@ -610,16 +540,14 @@ Test(recovery, the_same_again)
 
 Test(recovery, a_refusal_as_an_error)
 {
-	struct recovery_scene scene;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	recovery_scene_begin(&scene, 3);
-	sample_lead(&scene.snapshot, 1);
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(recovery_refusal(&scene.recovery, &err), -1);
+	recovery_scene_begin(&outage, 3);
+	sample_lead(&outage.snapshot, 1);
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(recovery_refusal(&outage.recovery, &err), -1);
 	cr_expect_eq(err.kind, ERR_REFUSED);
 	cr_expect_str_eq(err.message, "the cluster has a leader, consul-1: there is nothing to recover");
 	cr_expect_str_eq(err.label, "refused");
 	cr_expect_not_null(err.hint);
-	recovery_scene_end(&scene);
 }

@@ -6,6 +6,8 @@
 #include "recovery_scene.h"
 #include "util/mem.h"
 
+TestSuite(recovery_claims, .fini = outage_end);
+
 /* `kubectl scale` from 3 to 1: scaling back undoes it, even if no server knows the names any more. */
 Test(recovery_claims, scaled_away)
 {
@@ -50,19 +52,16 @@ Test(recovery_claims, a_server_that_kubernetes_will_stop_is_not_enough)
 /* Old claims of five replicas: the three voters may all have been elsewhere. */
 Test(recovery_claims, old_claims_do_not_count)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_forget(&scene);
-	sample_add_claim(&scene.snapshot, "data-consul-3", 8640000);
-	sample_add_claim(&scene.snapshot, "data-consul-4", 8640000);
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_forget(&outage);
+	sample_add_claim(&outage.snapshot, "data-consul-3", 8640000);
+	sample_add_claim(&outage.snapshot, "data-consul-4", 8640000);
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
 	cr_expect(recovery_scene_is_noted(
-	    &scene, "consul-4 was removed by a scale-down, but its PVC data-consul-4 still exists"));
-	recovery_scene_end(&scene);
+	    &outage, "consul-4 was removed by a scale-down, but its PVC data-consul-4 still exists"));
 }
 
 /* consul-3 may have led after a removal that was never committed. Each sign of a restart is enough. */
@@ -101,17 +100,14 @@ Test(recovery_claims, after_a_restart_old_claims_need_force)
 
 Test(recovery_claims, a_restart_without_old_claims_needs_no_force)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_forget(&scene);
-	scene.snapshot.servers[0].view.self.commit_index = 0;
-	scene.snapshot.servers[0].view.self.last_contact_ms = -1;
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_forget(&outage);
+	outage.snapshot.servers[0].view.self.commit_index = 0;
+	outage.snapshot.servers[0].view.self.last_contact_ms = -1;
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
 }
 
 /* Scaled from 3 to 2. Unless its removal is committed, consul-2 may still be a voter, and have newer data. */
@@ -143,17 +139,14 @@ Test(recovery_claims, a_removal_that_may_not_be_committed)
 /* The leader was cut off while it removed consul-3, which went on with the others. */
 Test(recovery_claims, a_recent_removal_that_may_not_be_committed)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 0);
-	recovery_scene_empty(&scene, 1);
-	sample_add_claim(&scene.snapshot, "data-consul-3", 86400);
-	sample_add_member(&scene.snapshot, "consul-3", "10.0.0.77", MEMBER_LEFT, true);
-	scene.snapshot.servers[2].view.self.commit_index = 990;
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-3 may return with its data (was removed by a scale-down*");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 0);
+	recovery_scene_empty(&outage, 1);
+	sample_add_claim(&outage.snapshot, "data-consul-3", 86400);
+	sample_add_member(&outage.snapshot, "consul-3", "10.0.0.77", MEMBER_LEFT, true);
+	outage.snapshot.servers[2].view.self.commit_index = 990;
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "consul-3 may return with its data (was removed by a scale-down*");
 }
 
 /* The last server waits for its first start, on a claim of this age. */
@@ -219,15 +212,12 @@ Test(recovery_claims, the_age_of_a_claim)
 /* This machine's clock is an hour late: that does not make recent claims newer. */
 Test(recovery_claims, a_clock_that_is_behind)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	renew_last(&scene, 40);
-	scene.snapshot.taken_at -= 3600;
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	renew_last(&outage, 40);
+	outage.snapshot.taken_at -= 3600;
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
 }
 
 Test(recovery_claims, claims_that_have_nothing)
@@ -252,34 +242,28 @@ Test(recovery_claims, claims_that_have_nothing)
 
 Test(recovery_claims, claims_that_cannot_be_listed)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_lose(&scene, 2, 0);
-	scene.snapshot.claims_known = false;
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-2 may return*cannot determine whether it has a PVC*");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_lose(&outage, 2, 0);
+	outage.snapshot.claims_known = false;
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "consul-2 may return*cannot determine whether it has a PVC*");
 }
 
 /* Without claim templates the data is in the pod. */
 Test(recovery_claims, pods_that_hold_their_data)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	strv_release(&scene.snapshot.set.claim_templates);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_stop(&scene, 2, STARTUP_OTHER);
-	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-2 may return*its pod may still contain its data*");
-	scene.snapshot.servers[2].pod.created_at = SAMPLE_NOW - 5;
-	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
-	recovery_scene_lose(&scene, 2, 0);
-	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:empty consul-2:may return consul-1:gone");
-	recovery_scene_text(&scene, "consul-2 may return*cannot determine where its data is*");
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	strv_release(&outage.snapshot.set.claim_templates);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_stop(&outage, 2, STARTUP_OTHER);
+	free(recovery_scene_judge(&outage));
+	recovery_scene_text(&outage, "consul-2 may return*its pod may still contain its data*");
+	outage.snapshot.servers[2].pod.created_at = SAMPLE_NOW - 5;
+	recovery_scene_expect(&outage, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
+	recovery_scene_lose(&outage, 2, 0);
+	recovery_scene_expect(&outage, "FORCE consul-0:remains consul-1:empty consul-2:may return consul-1:gone");
+	recovery_scene_text(&outage, "consul-2 may return*cannot determine where its data is*");
 }
 
 /* The best server was cut off after it had removed the peer to add its new address: the others continued with it. */
@@ -307,70 +291,59 @@ Test(recovery_claims, a_server_may_be_a_peer_of_others_than_the_best)
 /* No names are known: a server that was scaled away cannot be told from one that runs without data. */
 Test(recovery_claims, nameless_voters_while_claims_cannot_be_listed)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_forget(&scene);
-	scene.snapshot.claims_known = false;
-	err_set(&scene.snapshot.claims_err, ERR_FORBIDDEN, "may not be listed");
-	err_hint(&scene.snapshot.claims_err, "a Role with list on claims");
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "a scaled-down server may return with its data (*PVCs cannot be listed*");
-	cr_expect(strstr(scene.recovery.hint, "a Role with list on claims\n"), "%s", scene.recovery.hint);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_forget(&outage);
+	outage.snapshot.claims_known = false;
+	err_set(&outage.snapshot.claims_err, ERR_FORBIDDEN, "may not be listed");
+	err_hint(&outage.snapshot.claims_err, "a Role with list on claims");
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
+	recovery_scene_text(&outage, "a scaled-down server may return with its data (*PVCs cannot be listed*");
+	cr_expect(strstr(outage.recovery.hint, "a Role with list on claims\n"), "%s", outage.recovery.hint);
 }
 
 /* The CLI reports no id, and the data directory could not be read: that does not make it a stranger. */
 Test(recovery_claims, a_server_whose_id_is_not_known)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	replace_string(&scene.snapshot.servers[1].view.self.id, NULL);
-	scene.remains[1].known = false;
-	recovery_scene_empty(&scene, 2);
-	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-2:empty consul-1:may return consul-2:gone");
-	recovery_scene_text(&scene,
+	recovery_scene_begin(&outage, 3);
+	replace_string(&outage.snapshot.servers[1].view.self.id, NULL);
+	outage.remains[1].known = false;
+	recovery_scene_empty(&outage, 2);
+	recovery_scene_expect(&outage, "FORCE consul-0:remains consul-2:empty consul-1:may return consul-2:gone");
+	recovery_scene_text(&outage,
 	                    "consul-1 may return with its data (is running with data, but its node ID is unknown)");
-	cr_expect(scene.recovery.is_transient);
-	scene.options.force = true;
-	free(recovery_scene_judge(&scene));
-	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
-	cr_expect(scene.recovery.is_transient, "wait until the cluster is healthy: force, too");
-	recovery_scene_end(&scene);
+	cr_expect(outage.recovery.is_transient);
+	outage.options.force = true;
+	free(recovery_scene_judge(&outage));
+	cr_expect_eq(outage.recovery.kind, RECOVERY_GO);
+	cr_expect(outage.recovery.is_transient, "wait until the cluster is healthy: force, too");
 }
 
 /* A server whose node has another name than any pod, and has left: it may only be rebooted. */
 Test(recovery_claims, a_server_that_has_left_is_not_gone)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	sample_call_node(&scene.snapshot, 2, "vm-7");
-	recovery_scene_lose(&scene, 2, 0);
-	sample_see(&scene.snapshot, -1, "vm-7", MEMBER_LEFT);
-	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene,
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	sample_call_node(&outage.snapshot, 2, "vm-7");
+	recovery_scene_lose(&outage, 2, 0);
+	sample_see(&outage.snapshot, -1, "vm-7", MEMBER_LEFT);
+	free(recovery_scene_judge(&outage));
+	cr_expect(outage.recovery.forceable);
+	recovery_scene_text(&outage,
 	                    "vm-7 may return with its data (none of the checked pods has its name and it has left, *");
-	recovery_scene_end(&scene);
 }
 
 /* Raft knows the advertised address, which may differ from the pod's. */
 Test(recovery_claims, an_advertised_address)
 {
-	struct recovery_scene scene;
-
-	recovery_scene_begin(&scene, 3);
-	recovery_scene_empty(&scene, 1);
-	recovery_scene_empty(&scene, 2);
-	replace_string(&scene.snapshot.servers[0].pod.ip, xstrdup("10.244.0.1"));
-	free(recovery_scene_judge(&scene));
-	cr_assert_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	cr_expect(strstr(scene.recovery.peers_json, "\"address\":\"10.0.0.10:8300\""), "%s", scene.recovery.peers_json);
-	recovery_scene_end(&scene);
+	recovery_scene_begin(&outage, 3);
+	recovery_scene_empty(&outage, 1);
+	recovery_scene_empty(&outage, 2);
+	replace_string(&outage.snapshot.servers[0].pod.ip, xstrdup("10.244.0.1"));
+	free(recovery_scene_judge(&outage));
+	cr_assert_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
+	cr_expect(strstr(outage.recovery.peers_json, "\"address\":\"10.0.0.10:8300\""), "%s",
+	          outage.recovery.peers_json);
 }

@@ -173,3 +173,10 @@ bool recovery_scene_is_noted(const struct recovery_scene *scene, const char *tex
 			return true;
 	return false;
 }
+
+struct recovery_scene outage;
+
+void outage_end(void)
+{
+	recovery_scene_end(&outage);
+}

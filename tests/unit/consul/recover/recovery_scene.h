@@ -54,4 +54,8 @@ void recovery_scene_text(const struct recovery_scene *scene, const char *pattern
 /* Whether a note has this text in it. */
 bool recovery_scene_is_noted(const struct recovery_scene *scene, const char *text);
 
+/* The scene of a suite that has .fini = outage_end. Each test begins it. */
+extern struct recovery_scene outage;
+void outage_end(void);
+
 #endif

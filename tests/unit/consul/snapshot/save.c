@@ -8,22 +8,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "support/run.h"
-#include "unit/kube/connected.h"
-#include "consul/snapshot/save.h"
-#include "unit/consul/fixture.h"
-#include "util/file.h"
-#include "util/str.h"
+#include "save_scene.h"
 
 #define CHUNKED "Transfer-Encoding: chunked\r\n"
-
-static struct connected world;
-static char *archive;
-static size_t archive_length;
-static char directory[64];
-static char *path; /* of the backup, in directory */
-static struct snapshot_info info;
-static struct kube_container container = { .name = (char[]){ "consul" } };
 
 /*
  * The system's own calls, but for disks that cannot do them: here they are found before those of libc. 0: as ever; else
@@ -111,37 +98,6 @@ static const struct apiserver_exec exec_whole[] = {
 	{ 0 },
 };
 
-static void set_up(void)
-{
-	archive = fixture_read("1.8.7/snapshot.tgz", &archive_length);
-	snprintf(directory, sizeof(directory), "/tmp/unit-backup-XXXXXX");
-	cr_assert(mkdtemp(directory));
-	path = file_join(directory, "backup.tgz");
-	connected_start(&world, &(struct apiserver_options){ 0 });
-}
-
-static size_t count_files(void)
-{
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	struct run_result result;
-
-	run_program(&(struct run_options){ .program = "/bin/ls", .argv = RUN_ARGV("-A", directory) }, &result);
-	strv_split(&names, result.output, '\n');
-	run_result_release(&result);
-	return names.count - 1;
-}
-
-static void tear_down(void)
-{
-	struct run_result result;
-
-	connected_stop(&world);
-	run_program(&(struct run_options){ .program = "/bin/rm", .argv = RUN_ARGV("-rf", directory) }, &result);
-	run_result_release(&result);
-	free(path);
-	free(archive);
-}
-
 TestSuite(backup, .init = set_up, .fini = tear_down, .timeout = 300);
 
 /* ----------------------------------------------------------------------------------------- helpers */
@@ -150,19 +106,13 @@ static bool has_no_leader; /* the server is a follower */
 
 static int save_within(enum agent_via via, enum agent_via asked_by, int64_t ms)
 {
-	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
-	};
+	static char dead_leader[] = "10.0.0.9:8300"; /* the server still names it */
 
-	server.pod.name = server.name;
-	server.pod.namespace_name = (char[]){ "ns" };
-	server.view.via = asked_by;
-	server.view.self_known = has_no_leader;
-	server.view.self.role = RAFT_FOLLOWER;
-	server.view.self.leader_address = (char[]){ "10.0.0.9:8300" }; /* a dead one, which it still names */
-	err_release(&world.err);
-	return snapshot_download(world.client, &server, &(struct access){ .via = via },
-	                         &(struct snapshot_target){ .path = path }, soon_ms(ms), &info, &world.err);
+	consul_0.view.via = asked_by;
+	consul_0.view.self_known = has_no_leader;
+	consul_0.view.self.role = RAFT_FOLLOWER;
+	consul_0.view.self.leader_address = dead_leader;
+	return fetch_within(&(struct snapshot_target){ .path = path }, via, ms);
 }
 
 static int save(enum agent_via via)

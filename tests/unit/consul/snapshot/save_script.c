@@ -3,17 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "save_scene.h"
 #include "support/run.h"
-#include "unit/kube/connected.h"
-#include "consul/snapshot/save.h"
-#include "unit/consul/fixture.h"
-#include "util/file.h"
-#include "util/str.h"
-
-static struct connected world;
-static char *archive;
-static size_t archive_length;
-static char directory[64];
 
 static int refusals; /* how often raft cannot take a snapshot yet */
 
@@ -35,49 +26,21 @@ static void make_output(void *context, const struct exec_request *request, struc
 
 static const struct apiserver_exec execs[] = { { .pod = "consul-0", .make = make_output }, { 0 } };
 
-static void set_up(void)
-{
-	archive = fixture_read("1.8.7/snapshot.tgz", &archive_length);
-	snprintf(directory, sizeof(directory), "/tmp/unit-backup-XXXXXX");
-	cr_assert(mkdtemp(directory));
-	connected_start(&world, &(struct apiserver_options){ .execs = execs });
-}
-
-static void tear_down(void)
-{
-	struct run_result result;
-
-	connected_stop(&world);
-	run_program(&(struct run_options){ .program = "/bin/rm", .argv = RUN_ARGV("-rf", directory) }, &result);
-	run_result_release(&result);
-	free(archive);
-}
-
 TestSuite(backup_script, .init = set_up, .fini = tear_down, .timeout = 300);
 
-/* To backup.tgz in the directory; the server has the script then. */
+/* Saves a snapshot; the server has the script then. */
 static void save(void)
 {
-	struct kube_container container = { .name = (char[]){ "consul" } };
-	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
-	};
-	_cleanup_free_ char *path = file_join(directory, "backup.tgz");
-	struct snapshot_info info;
-
-	server.pod.name = server.name;
-	server.pod.namespace_name = (char[]){ "ns" };
-	cr_assert_eq(snapshot_download(world.client, &server, &(struct access){ .via = VIA_EXEC },
-	                               &(struct snapshot_target){ .path = path }, soon_ms(LONG_MS), &info, &world.err),
-	             0, "%s", world.err.message);
+	apiserver_add(world.server, NULL, execs, NULL);
+	cr_assert_eq(fetch_within(&(struct snapshot_target){ .path = path }, VIA_EXEC, LONG_MS), 0, "%s",
+	             world.err.message);
 }
 
 static void write_consul(const char *text)
 {
 	_cleanup_free_ char *name = file_join(directory, "bin/consul");
-	FILE *file = fopen(name, "w");
 
-	cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0);
+	write_file(name, text);
 	cr_assert_eq(chmod(name, 0755), 0);
 }
 

@@ -1,24 +1,11 @@
 /* Where a snapshot goes: over an old file, to a sink, to nowhere. include/consul/snapshot/save.h. */
-#include <dirent.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "unit/kube/connected.h"
-#include "consul/snapshot/save.h"
-#include "unit/consul/fixture.h"
+#include "save_scene.h"
 #include "util/clock.h"
-#include "util/file.h"
-#include "util/str.h"
-
-static struct connected world;
-static char *archive;
-static size_t archive_length;
-static char directory[64];
-static char *path; /* in directory */
-static struct snapshot_info info;
-static struct kube_container container = { .name = (char[]){ "consul" } };
 
 static void make_answer(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
@@ -36,38 +23,13 @@ static const struct apiserver_route tunnel_whole[] = {
 	{ 0 },
 };
 
-static void set_up(void)
+static void expect_no_other_file(void)
 {
-	archive = fixture_read("1.8.7/snapshot.tgz", &archive_length);
-	snprintf(directory, sizeof(directory), "/tmp/unit-target-XXXXXX");
-	cr_assert(mkdtemp(directory));
-	path = file_join(directory, "backup.tgz");
-	connected_start(&world, &(struct apiserver_options){ 0 });
+	cr_expect_eq(count_files(), access(path, F_OK) == 0 ? 1 : 0);
+	tear_down();
 }
 
-static size_t count_files(void)
-{
-	DIR *entries = opendir(directory);
-	size_t count = 0;
-
-	cr_assert_not_null(entries);
-	while (readdir(entries))
-		count++;
-	closedir(entries);
-	return count - 2; /* . and .. */
-}
-
-static void tear_down(void)
-{
-	connected_stop(&world);
-	if (unlink(path) < 0)
-		rmdir(path);
-	cr_expect_eq(rmdir(directory), 0);
-	free(path);
-	free(archive);
-}
-
-TestSuite(snapshot_target, .init = set_up, .fini = tear_down, .timeout = 300);
+TestSuite(snapshot_target, .init = set_up, .fini = expect_no_other_file, .timeout = 300);
 
 struct poured {
 	size_t length, pieces;
@@ -88,19 +50,6 @@ static int pour(void *context, const void *data, size_t length, struct err *err)
 static void hear(void *context, uint64_t total)
 {
 	((struct poured *)context)->told = total;
-}
-
-static int fetch_within(const struct snapshot_target *target, enum agent_via via, int64_t milliseconds)
-{
-	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
-	};
-
-	server.pod.name = server.name;
-	server.pod.namespace_name = (char[]){ "ns" };
-	err_release(&world.err);
-	return snapshot_download(world.client, &server, &(struct access){ .via = via }, target, soon_ms(milliseconds),
-	                         &info, &world.err);
 }
 
 static int fetch(const struct snapshot_target *target)

@@ -7,6 +7,7 @@
 
 #include "kube/config/config.h"
 #include "kube/config/kubeconfig.h"
+#include "unit/files.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/mem.h"
@@ -21,10 +22,10 @@
 #define SERVER "server: 'https://10.0.0.1:6443/'"
 #define TOKEN  "token: secret"
 
+static char directory[] = "/tmp/unit-config-XXXXXX";
+
 static void make_directory(void)
 {
-	static char directory[] = "/tmp/unit-config-XXXXXX";
-
 	cr_assert_not_null(mkdtemp(directory));
 	cr_assert_eq(chdir(directory), 0);
 	cr_assert_eq(mkdir("sub", 0700), 0);
@@ -35,35 +36,7 @@ static void make_directory(void)
 
 static void remove_directory(void)
 {
-	static const char *const entries[] = { "config",
-		                               "other",
-		                               "cert",
-		                               "key",
-		                               "ca",
-		                               "home/.kube/config",
-		                               "sub/config",
-		                               "sub/ca",
-		                               "sub/token",
-		                               "account/token",
-		                               "account/namespace",
-		                               "account/ca.crt" };
-	static const char *const directories[] = { "home/.kube", "home", "sub", "account" };
-	_cleanup_free_ char *here = getcwd(NULL, 0);
-
-	for (size_t i = 0; i < ARRAY_SIZE(entries); i++)
-		unlink(entries[i]);
-	for (size_t i = 0; i < ARRAY_SIZE(directories); i++)
-		rmdir(directories[i]);
-	rmdir(here);
-}
-
-static void write_file(const char *path, const char *content)
-{
-	FILE *file = fopen(path, "w");
-
-	cr_assert_not_null(file);
-	fputs(content, file);
-	fclose(file);
+	remove_tree(directory);
 }
 
 static struct kube_config loaded(const struct kube_config_inputs *inputs)

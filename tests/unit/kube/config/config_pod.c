@@ -9,18 +9,12 @@
 #include <criterion/criterion.h>
 
 #include "kube/config/config.h"
+#include "unit/files.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 static char directory[] = "/tmp/unit-pod-XXXXXX";
 static struct err err;
-
-static void write_file(const char *name, const char *text)
-{
-	FILE *file = fopen(name, "w");
-
-	cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0);
-}
 
 static void set_up(void)
 {
@@ -33,10 +27,7 @@ static void set_up(void)
 static void tear_down(void)
 {
 	err_release(&err);
-	unlink("token");
-	unlink("namespace");
-	unlink("config");
-	rmdir(directory);
+	remove_tree(directory);
 }
 
 TestSuite(config_pod, .init = set_up, .fini = tear_down);

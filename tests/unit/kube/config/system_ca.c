@@ -1,6 +1,5 @@
 /* kube/config/system_ca.h: which files are used, in another root directory. */
 #include <criterion/criterion.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +7,7 @@
 #include <unistd.h>
 
 #include "kube/config/system_ca.h"
+#include "unit/files.h"
 #include "util/mem.h"
 
 #define DEBIAN    "etc/ssl/certs/ca-certificates.crt"
@@ -23,17 +23,9 @@ static void make_root(void)
 	cr_assert_eq(chdir(root), 0);
 }
 
-static int remove_entry(const char *path, const struct stat *info, int kind, struct FTW *where)
-{
-	(void)info;
-	(void)kind;
-	(void)where;
-	return remove(path);
-}
-
 static void remove_root(void)
 {
-	nftw(root, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+	remove_tree(root);
 }
 
 TestSuite(authorities, .init = make_root, .fini = remove_root);

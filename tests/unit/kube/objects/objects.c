@@ -3,21 +3,13 @@
 
 #include "kube/objects/objects.h"
 #include "kube/objects/selector.h"
+#include "unit/parsed.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 #define FIXTURES "tests/unit/kube/fixtures/"
-
-static cJSON *parsed(const char *text)
-{
-	struct err err = ERR_INIT;
-	cJSON *json = NULL;
-
-	cr_assert_eq(json_parse(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
-	return json;
-}
 
 static cJSON *fixture(const char *name)
 {
@@ -26,7 +18,7 @@ static cJSON *fixture(const char *name)
 	struct err err = ERR_INIT;
 
 	cr_assert_eq(file_read(path, &text, &err), 0, "%s", err.message);
-	return parsed(buf_text(&text));
+	return parsed_json(buf_text(&text));
 }
 
 Test(objects, a_pod_of_the_api_server)
@@ -96,7 +88,7 @@ Test(objects, statuses_are_matched_by_name)
 
 Test(objects, a_new_pod)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"metadata\":{\"name\":\"p\",\"deletionTimestamp\":\"2024-05-01T10:00:00Z\",\"ownerReferences\":null},"
 	    "\"spec\":{\"containers\":[{\"name\":\"c\"}],\"volumes\":[{\"emptyDir\":{}}]},\"status\":{\"conditions\":["
 	    "{\"type\":\"PodScheduled\",\"status\":\"False\",\"reason\":\"Unschedulable\",\"message\":\"0/3 "
@@ -118,7 +110,7 @@ Test(objects, a_new_pod)
 
 Test(objects, missing_reasons_of_the_kubelet)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"containers\":[{\"name\":\"a\"},{\"name\":\"b\"}]},\"status\":{"
 	    "\"containerStatuses\":[{\"name\":\"b\",\"state\":{\"terminated\":{\"exitCode\":1}}},"
 	    "{\"name\":\"a\",\"state\":{\"waiting\":{}}},{\"name\":\"unknown\"}]}}");
@@ -149,7 +141,7 @@ Test(objects, a_pod_on_a_lost_node)
 		    "{\"metadata\":{\"name\":\"p\"},\"spec\":{%s},\"status\":{\"conditions\":[{\"type\":\"Ready\","
 		    "\"status\":\"%s\"},{\"type\":\"ContainersReady\",\"status\":\"%s\"}]}}",
 		    cases[i].spec, cases[i].ready, cases[i].containers_ready);
-		_cleanup_json_ cJSON *json = parsed(text);
+		_cleanup_json_ cJSON *json = parsed_json(text);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct kube_pod pod = KUBE_POD_INIT;
 
@@ -185,7 +177,7 @@ Test(objects, pod_errors_name_pod_and_path)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *json = parsed(rows[i][0]);
+		_cleanup_json_ cJSON *json = parsed_json(rows[i][0]);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct kube_pod pod = KUBE_POD_INIT;
 
@@ -233,11 +225,11 @@ Test(objects, a_statefulset_of_the_api_server)
 
 Test(objects, the_secrets_that_a_statefulset_mounts)
 {
-	_cleanup_json_ cJSON *json =
-	    parsed("{\"metadata\":{\"name\":\"s\"},\"spec\":{\"template\":{\"spec\":{\"volumes\":["
-	           "{\"name\":\"a\",\"secret\":{\"secretName\":\"s-tls\"}},{\"name\":\"b\",\"emptyDir\":{}},"
-	           "{\"name\":\"c\",\"projected\":{\"sources\":[{\"configMap\":{\"name\":\"s-server\"}},"
-	           "{\"secret\":{\"name\":\"s-acl\",\"optional\":true}},{\"secret\":{\"name\":\"s-gossip\"}}]}}]}}}}");
+	_cleanup_json_ cJSON *json = parsed_json(
+	    "{\"metadata\":{\"name\":\"s\"},\"spec\":{\"template\":{\"spec\":{\"volumes\":["
+	    "{\"name\":\"a\",\"secret\":{\"secretName\":\"s-tls\"}},{\"name\":\"b\",\"emptyDir\":{}},"
+	    "{\"name\":\"c\",\"projected\":{\"sources\":[{\"configMap\":{\"name\":\"s-server\"}},"
+	    "{\"secret\":{\"name\":\"s-acl\",\"optional\":true}},{\"secret\":{\"name\":\"s-gossip\"}}]}}]}}}}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 	_cleanup_free_ char *names = NULL;
@@ -263,7 +255,7 @@ Test(objects, whether_claims_go_with_servers)
 		_cleanup_free_ char *text =
 		    xasprintf("{\"metadata\":{\"name\":\"s\"},\"spec\":{\"persistentVolumeClaimRetentionPolicy\":%s}}",
 		              cases[i].policy);
-		_cleanup_json_ cJSON *json = parsed(text);
+		_cleanup_json_ cJSON *json = parsed_json(text);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
@@ -275,7 +267,7 @@ Test(objects, whether_claims_go_with_servers)
 
 Test(objects, a_small_statefulset)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"kind\":\"StatefulSet\",\"metadata\":{\"name\":\"s\",\"labels\":{\"chart\":\"consul-0.1\"}},\"spec\":"
 	    "{\"selector\":{\"matchLabels\":{\"a\":\"b\"},\"matchExpressions\":[{\"key\":\"x\",\"operator\":\"Exists\"}"
 	    "]}}}");
@@ -309,7 +301,7 @@ Test(objects, statefulset_errors)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *json = parsed(rows[i][0]);
+		_cleanup_json_ cJSON *json = parsed_json(rows[i][0]);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
@@ -321,14 +313,14 @@ Test(objects, statefulset_errors)
 
 Test(objects, claims)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"kind\":\"PersistentVolumeClaim\",\"metadata\":{\"name\":\"data-consul-0\",\"uid\":\"claim-uid\","
 	    "\"resourceVersion\":\"4711\",\"creationTimestamp\":"
 	    "\"2024-05-01T10:00:00Z\"},\"spec\":{\"accessModes\":[\"ReadWriteOnce\"],\"resources\":{\"requests\":{"
 	    "\"storage\":\"1Gi\"}},\"storageClassName\":\"standard\",\"volumeName\":\"pvc-1\"},\"status\":{\"phase\":"
 	    "\"Bound\"}}");
 	_cleanup_json_ cJSON *bare =
-	    parsed("{\"metadata\":{\"name\":\"c\",\"deletionTimestamp\":\"2024-05-01T10:00:00Z\"}}");
+	    parsed_json("{\"metadata\":{\"name\":\"c\",\"deletionTimestamp\":\"2024-05-01T10:00:00Z\"}}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct kube_claim claim = KUBE_CLAIM_INIT;
 
@@ -352,11 +344,11 @@ Test(objects, claims)
 
 Test(objects, budgets)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"kind\":\"PodDisruptionBudget\",\"metadata\":{\"name\":\"b\"},\"spec\":{\"maxUnavailable\":1,"
 	    "\"minAvailable\":\"50%\",\"selector\":{\"matchLabels\":{\"app\":\"consul\",\"x\":\"y\"}}},\"status\":{"
 	    "\"disruptionsAllowed\":1,\"expectedPods\":3}}");
-	_cleanup_json_ cJSON *labels = parsed("{\"x\":\"y\",\"app\":\"consul\",\"z\":\"1\"}");
+	_cleanup_json_ cJSON *labels = parsed_json("{\"x\":\"y\",\"app\":\"consul\",\"z\":\"1\"}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct kube_budget budget = KUBE_BUDGET_INIT;
 
@@ -386,7 +378,7 @@ Test(objects, sidecars_and_init_containers)
 		    "\"sidecar\",\"restartPolicy\":\"Always\"}],\"containers\":[{\"name\":\"consul\"}]},\"status\":{"
 		    "\"initContainerStatuses\":%s}}",
 		    rows[i].statuses);
-		_cleanup_json_ cJSON *json = parsed(text);
+		_cleanup_json_ cJSON *json = parsed_json(text);
 		_cleanup_err_ struct err err = ERR_INIT;
 		struct kube_pod pod = KUBE_POD_INIT;
 		const struct kube_container *blocker;
@@ -431,8 +423,8 @@ Test(objects, lists)
 {
 	static const char *const bad[] = { "{}", "[]", "{\"kind\":\"Pod\",\"items\":[]}",
 		                           "{\"kind\":\"PodList\",\"items\":{}}" };
-	_cleanup_json_ cJSON *pods = parsed("{\"kind\":\"PodList\",\"items\":[{},{}]}"),
-	                     *none = parsed("{\"items\":null}");
+	_cleanup_json_ cJSON *pods = parsed_json("{\"kind\":\"PodList\",\"items\":[{},{}]}"),
+	                     *none = parsed_json("{\"items\":null}");
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *items = NULL;
 
@@ -441,7 +433,7 @@ Test(objects, lists)
 	cr_assert_eq(kube_list_items(none, &items, &err), 0);
 	cr_expect_eq(cJSON_GetArraySize(items), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
-		_cleanup_json_ cJSON *json = parsed(bad[i]);
+		_cleanup_json_ cJSON *json = parsed_json(bad[i]);
 		_cleanup_err_ struct err refused = ERR_INIT;
 
 		cr_expect_eq(kube_list_items(json, &items, &refused), -1, "%s", bad[i]);
@@ -472,7 +464,7 @@ Test(objects, ordinals)
 
 Test(objects, volumes_that_are_lost_with_the_pod)
 {
-	_cleanup_json_ cJSON *json = parsed(
+	_cleanup_json_ cJSON *json = parsed_json(
 	    "{\"metadata\": {\"name\": \"a\"}, \"spec\": {\"containers\": [{\"name\": \"consul\", \"volumeMounts\": ["
 	    "{\"name\": \"claim\", \"mountPath\": \"/consul/\"}, {\"name\": \"memory\", \"mountPath\": "
 	    "\"/consul/data/raft\", \"subPath\": \"raft\"}]}], \"volumes\": ["

@@ -5,8 +5,7 @@
 
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
-#include "support/apiserver.h"
-#include "support/patience.h"
+#include "unit/kube/connected.h"
 #include "util/clock.h"
 #include "util/json.h"
 
@@ -28,31 +27,19 @@ static const struct apiserver_route routes[] = {
 	{ 0 },
 };
 
-static struct apiserver *server;
-static struct loop *loop;
-static struct kube_config config;
-static struct kube_client_options options;
-static struct kube_client *client;
+static struct connected world;
 static struct kube_batch batch;
-static struct err err;
 
 static void set_up(void)
 {
-	server = apiserver_start(&(struct apiserver_options){ .routes = routes });
-	config = (struct kube_config){ .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("default") };
-	loop = loop_new();
-	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0, "%s", err.message);
-	batch = KUBE_BATCH(client, clock_monotonic_ms() + PATIENCE_LONG_MS);
+	connected_start(&world, &(struct apiserver_options){ .routes = routes });
+	batch = KUBE_BATCH(world.client, soon_ms(LONG_MS));
 }
 
 static void tear_down(void)
 {
 	kube_batch_release(&batch);
-	kube_client_free(client);
-	loop_free(loop);
-	apiserver_stop(server);
-	kube_config_release(&config);
-	err_release(&err);
+	connected_stop(&world);
 }
 
 TestSuite(batch, .init = set_up, .fini = tear_down);
@@ -62,7 +49,7 @@ Test(batch, each_call_has_its_own_result)
 	const struct kube_call *thing = kube_batch_get(&batch, xstrdup("/thing"));
 	const struct kube_call *absent = kube_batch_get(&batch, xstrdup("/absent"));
 
-	cr_assert_eq(kube_batch_wait(&batch, &err), 0);
+	cr_assert_eq(kube_batch_wait(&batch, &world.err), 0);
 	cr_assert_str_eq(json_string_at(thing->json, "version"), "1");
 	cr_assert_eq(absent->err.kind, ERR_NOT_FOUND);
 	cr_assert_eq(kube_batch_find(&batch, "/absent"), absent);
@@ -73,9 +60,9 @@ Test(batch, a_silent_call_delays_no_other_and_can_be_given_up)
 	const struct kube_call *silent = kube_batch_get(&batch, xstrdup("/silent"));
 	struct kube_call *thing = kube_batch_get(&batch, xstrdup("/thing"));
 
-	cr_assert_eq(kube_batch_wait_for(&batch, thing, &err), 0);
+	cr_assert_eq(kube_batch_wait_for(&batch, thing, &world.err), 0);
 	cr_assert_eq(batch.left, 1);
-	cr_assert_eq(kube_batch_wait_until(&batch, clock_monotonic_ms(), &err), 0);
+	cr_assert_eq(kube_batch_wait_until(&batch, clock_monotonic_ms(), &world.err), 0);
 	cr_assert_eq(silent->err.kind, ERR_TIMEOUT);
 	cr_assert_not(err_is_set(&thing->err));
 }
@@ -87,15 +74,15 @@ Test(batch, calls_beyond_the_limit_wait_for_their_turn)
 	kube_batch_get(&batch, xstrdup("/thing"));
 	cr_assert_eq(batch.started, KUBE_BATCH_AT_ONCE);
 	kube_batch_give_up(&batch, batch.calls[0]);
-	cr_assert_eq(kube_batch_wait_for(&batch, batch.calls[KUBE_BATCH_AT_ONCE], &err), 0);
+	cr_assert_eq(kube_batch_wait_for(&batch, batch.calls[KUBE_BATCH_AT_ONCE], &world.err), 0);
 	cr_assert_not_null(batch.calls[KUBE_BATCH_AT_ONCE]->json);
 }
 
 Test(batch, a_review_names_the_subresource_apart)
 {
 	kube_batch_review(&batch, &(struct kube_access){ .verb = "get", .resource = "pods/log" });
-	cr_assert_eq(kube_batch_wait(&batch, &err), 0);
-	cr_assert_str_eq(apiserver_request_at(server, 0)->body,
+	cr_assert_eq(kube_batch_wait(&batch, &world.err), 0);
+	cr_assert_str_eq(apiserver_request_at(world.server, 0)->body,
 	                 "{\"apiVersion\":\"authorization.k8s.io/v1\",\"kind\":\"SelfSubjectAccessReview\",\"spec\":{"
 	                 "\"resourceAttributes\":{\"verb\":\"get\",\"resource\":\"pods\",\"subresource\":\"log\"}}}");
 }
@@ -110,8 +97,9 @@ Test(patch, options_go_into_the_query)
 		                          .dry_run = true,
 		                          .deadline_ms = batch.deadline_ms };
 
-	cr_assert_eq(kube_patch(client, &patch, cJSON_CreateObject(), NULL, &err), 0, "%s", err.message);
-	cr_assert_str_eq(apiserver_request_at(server, 0)->query, "fieldManager=me&dryRun=All");
+	cr_assert_eq(kube_patch(world.client, &patch, cJSON_CreateObject(), NULL, &world.err), 0, "%s",
+	             world.err.message);
+	cr_assert_str_eq(apiserver_request_at(world.server, 0)->query, "fieldManager=me&dryRun=All");
 }
 
 static int repeat_version(void *context, const cJSON *object, cJSON **ret_body, struct err *unused)
@@ -127,8 +115,9 @@ Test(patch, after_a_conflict_the_patch_is_made_from_the_newer_object)
 	const struct kube_patch patch = { .path = "/changed", .deadline_ms = batch.deadline_ms };
 	_cleanup_json_ cJSON *object = json_object("version", json_string("1"), NULL);
 
-	cr_assert_eq(kube_update(client, &patch, repeat_version, NULL, &object, &err), 0, "%s", err.message);
-	cr_assert_str_eq(apiserver_find(server, "PATCH", "/changed", 1)->body, "{\"version\":\"2\"}");
+	cr_assert_eq(kube_update(world.client, &patch, repeat_version, NULL, &object, &world.err), 0, "%s",
+	             world.err.message);
+	cr_assert_str_eq(apiserver_find(world.server, "PATCH", "/changed", 1)->body, "{\"version\":\"2\"}");
 	cr_assert_str_eq(json_string_at(object, "version"), "3");
 }
 
@@ -137,9 +126,9 @@ Test(patch, conflicts_without_end_are_an_error)
 	const struct kube_patch patch = { .path = "/restless", .deadline_ms = batch.deadline_ms };
 	_cleanup_json_ cJSON *object = NULL;
 
-	cr_assert_eq(kube_update(client, &patch, repeat_version, NULL, &object, &err), -1);
-	cr_assert_eq(err.kind, ERR_CONFLICT);
-	cr_assert_eq(apiserver_count(server, "PATCH", "/restless"), KUBE_UPDATE_TRIES);
+	cr_assert_eq(kube_update(world.client, &patch, repeat_version, NULL, &object, &world.err), -1);
+	cr_assert_eq(world.err.kind, ERR_CONFLICT);
+	cr_assert_eq(apiserver_count(world.server, "PATCH", "/restless"), KUBE_UPDATE_TRIES);
 }
 
 static void assert_path(char *path, const char *expected)

@@ -14,6 +14,7 @@
 #include "support/apiserver.h"
 #include "support/patience.h"
 #include "kube/rest/multi.h"
+#include "unit/files.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -239,15 +240,6 @@ Test(transport, a_token_is_sent_over_https_only)
 	free_secret(TAKE(config.token));
 	config.token_file = xstrdup("/nowhere");
 	expect_refused("http://127.0.0.1:8001", "refusing to send credentials over plain HTTP");
-}
-
-static void write_file(const char *path, const char *text)
-{
-	FILE *file = fopen(path, "w");
-
-	cr_assert_not_null(file);
-	fputs(text, file);
-	fclose(file);
 }
 
 static void expect_token_error(struct kube_transport *transport, const char *message)
