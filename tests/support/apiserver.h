@@ -165,6 +165,7 @@ enum port_kind {
 	PORT_SILENT,     /* opened, never answers */
 	PORT_UNOPENED,   /* not even the port numbers come */
 	PORT_GARBAGE,    /* answers 64 bytes that are no HTTP */
+	PORT_BYTES,      /* answers `length` bytes of text */
 	PORT_HALF_FRAME, /* answers the first bytes of a frame, then silence */
 	PORT_CLOSE,      /* Close 1000 when the first bytes come */
 	PORT_DROP,       /* the TCP connection ends when the first bytes come */
@@ -175,6 +176,8 @@ struct apiserver_port {
 	uint16_t port;   /* 0: any */
 	enum port_kind kind;
 	const char *text;   /* see port_kind */
+	size_t length;      /* see port_kind */
+	const struct pki_pair *certificate; /* for PORT_HTTPS; NULL: tunnel_certificate */
 	size_t frame_bytes; /* most payload bytes of one frame; 0: 32 KiB */
 	size_t write_bytes; /* most bytes of one TCP write of the whole tunnel; 0: no limit */
 	unsigned times;

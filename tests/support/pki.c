@@ -295,3 +295,20 @@ void pki_pair_release(struct pki_pair *pair)
 	free(pair->key);
 	*pair = (struct pki_pair){ 0 };
 }
+
+char *pki_replace_key(const char *certificate, const char *key)
+{
+	BIO *certificate_bio = BIO_new_mem_buf(certificate, -1), *key_bio = BIO_new_mem_buf(key, -1);
+	X509 *copy = PEM_read_bio_X509(certificate_bio, NULL, NULL, NULL);
+	EVP_PKEY *new_key = PEM_read_bio_PrivateKey(key_bio, NULL, NULL, NULL);
+	char *pem;
+
+	require(copy && new_key && X509_set_pubkey(copy, new_key) && X509_sign(copy, new_key, EVP_sha256()),
+	        "X509_sign");
+	pem = certificate_pem(copy);
+	X509_free(copy);
+	EVP_PKEY_free(new_key);
+	BIO_free(certificate_bio);
+	BIO_free(key_bio);
+	return pem;
+}

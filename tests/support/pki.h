@@ -55,4 +55,7 @@ struct pki_request {
 struct pki_pair pki_issue(const struct pki_pair *by, const struct pki_request *request);
 void pki_pair_release(struct pki_pair *pair);
 
+/* Returns a copy of the certificate that has this key, and is signed with it. All three are PEM; the result is new. */
+char *pki_replace_key(const char *certificate, const char *key);
+
 #endif

@@ -124,7 +124,12 @@ static void open_http(struct port *port)
 		                        .connection = session->connection };
 
 	port->http = http_stream_new(session->reactor, session->script, &client, &sink, port);
-	if (port->kind == PORT_HTTPS) {
+	if (port->kind == PORT_HTTPS && port->row && port->row->certificate) {
+		SSL_CTX *context = tls_context_new(NULL, port->row->certificate, TLS_CLIENT_IGNORED);
+
+		port->tls = tls_stream_new(context);
+		SSL_CTX_free(context);
+	} else if (port->kind == PORT_HTTPS) {
 		assert(session->tunnel_tls);
 		port->tls = tls_stream_new(session->tunnel_tls);
 	}
@@ -176,6 +181,9 @@ static void take(struct port *port, const unsigned char *bytes, size_t length)
 		break;
 	case PORT_GARBAGE:
 		send_frames(port, http_garbage, HTTP_GARBAGE_LENGTH);
+		break;
+	case PORT_BYTES:
+		send_frames(port, port->row->text, port->row->length);
 		break;
 	case PORT_HALF_FRAME:
 		ws_half_frame(ws, (unsigned char)(port->index * 2));

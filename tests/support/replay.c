@@ -1,0 +1,219 @@
+/* See replay.h. */
+#include "replay.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/base64.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define PORTS_MAX 32
+#define BYTES_MAX 32
+#define BOUNDARY  "<boundary>"
+
+struct replay {
+	struct apiserver *api;
+	cJSON *part;
+	cJSON *pems; /* The PEM text for each placeholder. */
+	char *date_header;
+	struct apiserver_route routes[3];
+	struct apiserver_exec execs[2];
+	struct apiserver_port ports[PORTS_MAX + 2];
+	struct {
+		struct pki_pair certificate;
+		char bytes[BYTES_MAX];
+	} port_data[PORTS_MAX];
+	struct strv missing;
+};
+
+/* A recording has no private keys, so all of its certificates are signed again for one new key. */
+static cJSON *make_pems(const cJSON *certificates)
+{
+	struct pki_pair pair = pki_issue(NULL, &(struct pki_request){ .common_name = "replay" });
+	cJSON *pems = json_object("<key>", json_string(pair.key), NULL);
+
+	JSON_FOR_EACH (certificate, certificates) {
+		_cleanup_free_ char *pem = pki_replace_key(certificate->valuestring, pair.key);
+
+		json_set(pems, certificate->string, json_string(pem));
+	}
+	pki_pair_release(&pair);
+	return pems;
+}
+
+static void replace_all(char **text, const char *placeholder, const char *value)
+{
+	for (const char *at; (at = strstr(*text, placeholder));)
+		replace_string(text, xasprintf("%.*s%s%s", (int)(at - *text), *text, value, at + strlen(placeholder)));
+}
+
+/* Replaces the placeholders in all strings, and encodes the values of Secrets. */
+static void expand(cJSON *json, const cJSON *pems)
+{
+	static const char encoded[] = "base64:";
+
+	for (cJSON *child = json->child; child; child = child->next)
+		expand(child, pems);
+	if (!cJSON_IsString(json))
+		return;
+	JSON_FOR_EACH (pem, pems)
+		replace_all(&json->valuestring, pem->string, pem->valuestring);
+	if (str_starts_with(json->valuestring, encoded)) {
+		const char *plain = json->valuestring + strlen(encoded);
+
+		replace_string(&json->valuestring, base64_encode(plain, strlen(plain)));
+	}
+}
+
+static const cJSON *find_answer(struct replay *replay, const char *name)
+{
+	const cJSON *answer = cJSON_GetObjectItemCaseSensitive(json_get(replay->part, "answers"), name);
+
+	if (!answer)
+		strv_add_once(&replay->missing, name);
+	return answer;
+}
+
+/* Copies the text, which may be NULL, into an answer's buffer. */
+static const char *keep(struct buf *scratch, const char *text)
+{
+	scratch->max = BUF_TEXT_MAX;
+	buf_adds(scratch, text ? text : "");
+	return buf_text(scratch);
+}
+
+static char *request_name(const struct apiserver_request *request, bool is_upgrade)
+{
+	_cleanup_free_ char *token = apiserver_request_header(request, "X-Consul-Token");
+	_cleanup_buf_ struct buf name = BUF_TEXT;
+
+	if (request->pod)
+		buf_addf(&name, "%s:%u ", request->pod, request->port);
+	buf_addf(&name, "%s %s", request->method, request->path);
+	if (*request->query && !is_upgrade)
+		buf_addf(&name, "?%s", request->query);
+	if (strstr(request->headers, "PartialObjectMetadata"))
+		buf_adds(&name, " (metadata)");
+	if (token)
+		buf_addf(&name, " with token %s", token);
+	return buf_detach(&name);
+}
+
+static void answer_http(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct replay *replay = context;
+	const bool is_upgrade = str_ends_with(request->path, "/exec") || str_ends_with(request->path, "/portforward");
+	_cleanup_free_ char *name = request_name(request, is_upgrade), *json = NULL;
+	const cJSON *recorded;
+
+	/* An upgrade is recorded only if it was refused. */
+	if (is_upgrade && !json_get(json_get(replay->part, "answers"), name)) {
+		answer->status = HTTP_PASS;
+		return;
+	}
+	recorded = find_answer(replay, name);
+	answer->status = recorded ? (int)json_int_at(recorded, "status", 200) : 404;
+	answer->fault = cJSON_IsNull(recorded) ? FAULT_SILENCE : FAULT_NONE;
+	answer->headers = replay->date_header;
+	json = json_get(recorded, "json") ? json_text(json_get(recorded, "json")) : NULL;
+	answer->body = keep(&answer->scratch, json ? json : json_string_at(recorded, "text"));
+}
+
+static void answer_exec(void *context, const struct exec_request *request, struct exec_answer *answer)
+{
+	const char *boundary = str_starts_with(request->command, "sh -c b=") ? request->argv[3] : NULL;
+	_cleanup_buf_ struct buf name = BUF_TEXT;
+	_cleanup_free_ char *output = NULL;
+	const cJSON *recorded;
+
+	buf_addf(&name, "%s exec", request->pod);
+	for (const char *const *word = request->argv; *word; word++)
+		buf_addf(&name, " %.*s", (int)strcspn(*word, "\n"), *word == boundary ? BOUNDARY : *word);
+	recorded = find_answer(context, buf_text(&name));
+	output = xstrdup_null(json_string_at(recorded, "stdout"));
+	if (output && boundary)
+		replace_all(&output, BOUNDARY, boundary);
+	answer->output = keep(&answer->scratch, output);
+	answer->error_output = json_string_at(recorded, "stderr");
+	answer->text = json_string_at(recorded, "failure");
+	if (answer->text)
+		answer->end = EXEC_STATUS;
+	else if (cJSON_IsNull(recorded))
+		answer->end = EXEC_HANG;
+}
+
+static enum port_kind refuse_port(void *context, const char *pod, uint16_t port)
+{
+	_cleanup_free_ char *name = xasprintf("port %s:%u", pod, port);
+
+	(void)find_answer(context, name);
+	return PORT_ERROR;
+}
+
+static void add_port(struct replay *replay, size_t index, cJSON *port)
+{
+	struct apiserver_port *row = &replay->ports[index];
+	char *colon = strchr(port->string, ':');
+
+	*colon = '\0';
+	*row = (struct apiserver_port){ .pod = port->string, .port = (uint16_t)strtol(colon + 1, NULL, 10) };
+	if (json_get(port, "error")) {
+		row->kind = PORT_ERROR;
+		row->text = json_string_at(port, "error");
+	} else if (json_get(port, "certificate")) {
+		replay->port_data[index].certificate =
+		    (struct pki_pair){ .certificate = cJSON_GetStringValue(json_get(port, "certificate")),
+			               .key = cJSON_GetStringValue(json_get(replay->pems, "<key>")) };
+		row->kind = PORT_HTTPS;
+		row->certificate = &replay->port_data[index].certificate;
+	} else if (json_get(port, "bytes")) {
+		JSON_FOR_EACH (byte, json_get(port, "bytes"))
+			if (row->length < BYTES_MAX)
+				replay->port_data[index].bytes[row->length++] = (char)byte->valueint;
+		row->kind = PORT_BYTES;
+		row->text = replay->port_data[index].bytes;
+	}
+}
+
+struct replay *replay_start(const cJSON *recording, const char *part)
+{
+	struct replay *replay = xcalloc(1, sizeof(*replay));
+	size_t count = 0;
+
+	replay->part = cJSON_Duplicate(json_get(recording, part), true);
+	assert(replay->part);
+	replay->pems = make_pems(json_get(recording, "certificates"));
+	replay->date_header = xasprintf("Date: %s\r\n", json_string_at(replay->part, "date"));
+	expand(replay->part, replay->pems);
+	for (cJSON *port = json_member(replay->part, "ports")->child; port && count < PORTS_MAX; port = port->next)
+		add_port(replay, count++, port);
+	replay->ports[count] = (struct apiserver_port){ .pod = "*", .choose = refuse_port, .context = replay };
+	replay->routes[0] = (struct apiserver_route){ .path = "*", .make = answer_http, .context = replay };
+	replay->routes[1] = (struct apiserver_route){ .pod = "*", .make = answer_http, .context = replay };
+	replay->execs[0] = (struct apiserver_exec){ .pod = "*", .make = answer_exec, .context = replay };
+	replay->api = apiserver_start(
+	    &(struct apiserver_options){ .routes = replay->routes, .execs = replay->execs, .ports = replay->ports });
+	return replay;
+}
+
+struct apiserver *replay_api(struct replay *replay)
+{
+	return replay->api;
+}
+
+char *replay_stop(struct replay *replay)
+{
+	char *missing;
+
+	apiserver_stop(replay->api);
+	missing = strv_join(&replay->missing, "\n", "\n");
+	strv_release(&replay->missing);
+	cJSON_Delete(replay->part);
+	cJSON_Delete(replay->pems);
+	free(replay->date_header);
+	free(replay);
+	return missing;
+}

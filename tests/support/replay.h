@@ -1,0 +1,24 @@
+/*
+ * replay.h - an API server that returns what a real cluster once returned. tests/e2e/states/recording.py writes the
+ * recordings, and describes their format.
+ *
+ * Every response has the recorded Date header. The plugin takes the time from that header, so a recording does not age.
+ */
+#ifndef SUPPORT_REPLAY_H
+#define SUPPORT_REPLAY_H
+
+#include <cjson/cJSON.h>
+
+#include "apiserver.h"
+
+struct replay;
+
+/* Serves one part of the recording, such as "fault". The recording is copied. */
+struct replay *replay_start(const cJSON *recording, const char *part);
+
+struct apiserver *replay_api(struct replay *replay);
+
+/* Frees the replay. Returns the requests that the recording lacks as a new string, one on each line. */
+char *replay_stop(struct replay *replay);
+
+#endif
