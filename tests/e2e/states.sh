@@ -1,69 +1,101 @@
 #!/usr/bin/env bash
-# Faults from public reports: health gives the right verdict, shows the cause within 24 lines, and is quiet after the cure.
-#   states.sh [NAME...]   of states/NAME.sh; all by default, STATES_LANES at the same time (2)
+# Faults from public reports, on the lab: health names the cause, names no wrong cause before that, and is quiet after the cure.
+#   states.sh [NAME...]   of states/NAME.sh, STATES_LANES at the same time (2). The default is $STATES, or else the states
+#                         whose cure follows the plugin's advice. "all" selects every state.
+# With RECORD=1, it also writes the recordings that tests/cli/states.c replays. Only that test checks the wording.
 #
 # A state's file names its report. "Adapted": the report is not about Kubernetes, or shows the symptom without this exact cause.
-# It sets says, the exit code and patterns for the screen as one line (model-labelled), and perhaps options of health. It
-# defines make_state, cure, and undo for what it does outside its namespace.
+# It defines make_state, cure, and undo for what it does outside its namespace. It sets these variables (model-labelled):
+#   cause         the code of the finding that must come first
+#   says          the exit code, and patterns for the screen as one line. The first pattern is about the first finding.
+#                 The pattern that starts with "next " is about that finding's command.
+#   options       of health, if any
+#   also          the codes of other findings that are true in this state, or while it develops
+#   above         the codes of findings that may be printed above the cause, with a comment that says why
+#   known_wrong   a pattern for "CODE COMMAND" of the wrong causes that the plugin is known to name. They are reported, but
+#                 do not fail the test. states/findings.jq defines which findings are wrong.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'faults from public reports'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's nodes and volumes can be broken"; exit 0; }
 
 states=$(dirname "$0")/states
-if [ $# -ne 1 ]; then
-	[ $# -gt 0 ] || set -- "$states"/*-*.sh
+# shellcheck disable=SC2046,SC2086 # names are words
+[ $# -gt 0 ] || set -- ${STATES:-$(grep -lw follow_advice "$states"/*-*.sh)}
+[ "$1" != all ] || set -- "$states"/*-*.sh
+if [ $# -gt 1 ]; then
 	basename -a -s .sh "$@" | xargs -P "${STATES_LANES:-2}" -I NAME bash -c 'said=$(bash "$0" "$1" 2>&1); code=$?; echo "$said"; exit $code' "$0" NAME
 	exit
 fi
 
-says=() options=()
+state=$1 cause='' says=() options=() also='' above='' known_wrong=none
 undo() { :; }
 # shellcheck source=tests/e2e/states/lib.sh
 source "$states/lib.sh"
 # shellcheck source=/dev/null
-source "$states/$1.sh"
+source "$states/$state.sh" || exit
+expected_advice=$(printf '%s\n' "${says[@]}" | sed -n 's/^next /^/p')
 
-# The lines of findings are wrapped: patterns see them joined. Commands stay whole in a pipe.
-shows_it() {
-	local pattern screen
-	plugin health -n "$namespace" "${options[@]}"
-	screen=$(tr -s ' \n' ' ' <<<"$out")
-	[ "$code" = "${says[0]}" ] || return 1
-	for pattern in "${says[@]:1}"; do grep -qE -- "$pattern" <<<"$screen" || return 1; done
+# Runs health through the proxy if a name for the responses is given.
+ask_health() { # [NAME]
+	local words=(health -n "$namespace" -o json "${options[@]}")
+	if [ $# -eq 0 ]; then
+		plugin "${words[@]}"
+	else
+		local real=$KUBECTL_CONSUL
+		KUBECTL_CONSUL=tests/python plugin "$states/proxy.py" "$scratch/$1.json" "$namespace" "$real" "${words[@]}"
+	fi
 }
 
-# Succeeds unless the state expects a command, and health printed a different command first.
-expected_advice_is_first() {
-	local pattern
-	for pattern in "${says[@]:1}"; do
-		[[ $pattern != 'next '* ]] || grep -qE -- "$pattern" <<<"next $(first_advice)" || return 1
-	done
-}
-shows_expected_advice_first() { shows_it && expected_advice_is_first; }
-
-# Runs the command that the state expects. While a pod is starting, a finding about that pod can come first for a moment,
-# so this function waits until the expected command comes first.
-follow_expected_advice() {
-	expected_advice_is_first || until_true 120 shows_expected_advice_first || { show_last && return 1; }
-	follow_advice
+judge() { # FUNCTION: of states/findings.jq, for the last answer
+	jq -jen -L "$states" --arg cause "$cause" --arg advice "$expected_advice" --arg also "$also $above" \
+		--arg above "$above" "include \"findings\"; input | $1" <<<"$out"
 }
 
-# Of what the state has caused, a recent restart stays for a while.
-is_cured() {
-	plugin health -n "$namespace" "${options[@]}"
-	[ "$code" = 0 ] && ! grep -qE '^(warning|fault) CON(119|13[56]|205|313|322|52[68]|530|60[125-9]|61)' <<<"$out"
+shows_it() { # [NAME]
+	ask_health "$@"
+	[ -z "$out" ] || judge wrong_causes >>"$scratch/wrong" || echo 'the output is not valid' >>"$scratch/wrong"
+	[ "$code" = "${says[0]}" ] && judge names_the_cause
 }
+
+is_cured() { ask_health "$@" && [ "$code" = 0 ] && judge is_quiet; } # [NAME]
+
+# Runs the command of the first finding, in the answer that shows_it has accepted.
+follow_advice() {
+	local command
+	command=$(judge first_finding.command) && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command"
+}
+
+has_no_wrong_cause() { prints_nothing sed -E "\#^($known_wrong)#d" "$scratch/wrong"; }
+
+# A recording counts only if its replay passes, which includes having the findings of the live run.
+record() { # NAME...
+	local responses=("${@/#/$scratch/}") versions
+	versions="Consul ${E2E_IMAGE##*:} on Kubernetes $(kubectl get --raw /version | jq -r .gitVersion)"
+	{
+		RECORDED_FROM=$versions tests/python "$states/recording.py" "${responses[@]/%/.json}" >"tests/cli/fixtures/states/$state.yaml" &&
+			REPLAY_STATE=$state "$(dirname "$KUBECTL_CONSUL")/suites/cli" --filter 'states/*'
+	} >"$scratch/replay" 2>&1
+}
+records_fault() { shows_it fault && record fault; }
+records_cure() { is_cured cured && record fault cured; }
 
 until_seen() { # NAME FUNCTION
-	if until_true 360 "$2"; then ok "$1"; else not_ok "$1" && show_last; fi
+	: >"$scratch/replay"
+	until_true 360 "$2" && ok "$state: $1" && return
+	not_ok "$state: $1"
+	show_last
+	sed 's/^/#   /' "$scratch/replay"
 }
 
 new_namespace state
-trap 'undo >/dev/null 2>&1; finish' EXIT
-check "$1: is made" make_state
+at_exit 'undo >/dev/null'
+check "$state: is made" make_state
 [ "$failures" -eq 0 ] || exit 1
-until_seen "$1: health shows it" shows_it
-check "$1: in the first 24 lines" grep -qE '^    (cause|seen|guess)|^[0-9]+ notes?: Some req' <(head -n 24 <<<"$out")
-check "$1: the cure" cure
-until_seen "$1: health is quiet after that" is_cured
+until_seen 'health names the cause first' shows_it
+[ -z "${RECORD:-}" ] || until_seen 'the fault is recorded' records_fault
+check "$state: no wrong cause before that" has_no_wrong_cause
+grep -E "^($known_wrong)" "$scratch/wrong" | sort -u | sed "s/^/# $state: known wrong cause: /"
+check "$state: the cure" cure
+until_seen 'health is quiet after that' is_cured
+[ -z "${RECORD:-}" ] || [ "${says[0]}" != 0 ] || until_seen 'the cure is recorded' records_cure

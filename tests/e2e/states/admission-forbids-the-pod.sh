@@ -4,7 +4,8 @@
 # again.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'cause Kubernetes reports \(FailedCreate.*FSGroup is forbidden' 'describe validatingadmissionpolicies')
+cause=CON101
+says=(3 'cause Kubernetes reports \(FailedCreate.*FSGroup is forbidden' 'next kubectl describe validatingadmissionpolicies')
 
 is_forbidden() {
 	[[ $(kube run trial --image "$E2E_IMAGE" --dry-run=server \

@@ -3,6 +3,7 @@
 # The token that the servers' agents use is deleted. They can no longer update their own nodes.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON136
 says=(0 'CON136' 'cause Consul does not recognize the agent.s own ACL token' 'ACL not found' 'next kubectl consul deploy')
 
 make_state() {
@@ -11,4 +12,4 @@ make_state() {
 			"$(consul_in consul-0 acl token list | awk '/^AccessorID/ { id = $2 } / - kubectl-consul-agent$/ { print id }')"
 }
 
-cure() { follow_expected_advice; }
+cure() { follow_advice; }

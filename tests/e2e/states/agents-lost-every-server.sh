@@ -4,7 +4,11 @@
 # shellcheck disable=SC2154,SC2034
 
 options=(--fail-on=clients)
-says=(3 'HEALTHY' 'clients agents 0/3 ready' 'fault CON606' 'next kubectl rollout restart daemonset/agents')
+cause=CON606
+says=(3 'fault CON606' 'HEALTHY' 'clients agents 0/3 ready' 'next kubectl rollout restart daemonset/agents')
+
+# A fault of the plugin: until the new server's readiness probe first succeeds, health advises editing the StatefulSet.
+known_wrong='CON109 kubectl edit statefulset'
 
 make_state() {
 	apply_single '' '-hcl=leave_on_terminate = true' &&
@@ -15,4 +19,4 @@ make_state() {
 		kube rollout status daemonset/agents --timeout 5m && delete_pods consul-0
 }
 
-cure() { follow_expected_advice && kube rollout status daemonset/agents --timeout 5m; }
+cure() { follow_advice && kube rollout status daemonset/agents --timeout 5m; }

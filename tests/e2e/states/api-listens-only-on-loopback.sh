@@ -4,7 +4,8 @@
 # other pods are refused.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON601' 'only on its loopback address')
+cause=CON601
+says=(0 'CON601' 'only on its loopback address' 'next kubectl edit statefulset consul')
 
 run_web() {
 	run_application web 1 "CONSUL_HTTP_ADDR=consul.$namespace.svc:8500" <<-'END'

@@ -4,7 +4,9 @@
 # server cannot return to raft.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON515 the certificate of consul-. is not valid for server.dc1.consul .* so CON')
+cause=CON515
+says=(3 'CON515 the certificate of consul-. is not valid for server.dc1.consul .* so CON' 'next kubectl consul rotate certs')
+also='CON514 CON526 CON532'
 
 make_state() {
 	local wrong

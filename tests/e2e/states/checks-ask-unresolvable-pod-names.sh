@@ -4,15 +4,8 @@
 # their checks are critical.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON608 .* orders .2 critical' 'lookup orders-')
-
-# The script is on standard input.
-run_application() { # NAME REPLICAS [VARIABLE=VALUE…]
-	kube create deployment "$1" --image "$E2E_IMAGE" --replicas "$2" --dry-run=client -o json -- sh -c "$(cat)" |
-		jq '.spec.template.spec |= (.terminationGracePeriodSeconds = 1 |
-			.containers[0] += {name: "app", env: [$ARGS.positional[] | capture("(?<name>[^=]+)=(?<value>.*)")]})' --args "${@:3}" |
-		kube apply -f -
-}
+cause=CON608
+says=(0 'CON608 .* orders .2 critical' 'lookup orders-' 'next kubectl consul reap --services')
 
 run_orders() {
 	run_application orders 2 "CONSUL_HOST=consul-1.consul.$namespace.svc" <<-'END'

@@ -3,7 +3,8 @@
 # The claims have no StorageClass, and there is no volume for them. No server is scheduled.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON103' 'cause Kubernetes reports .*no storage class is set')
+cause=CON103
+says=(2 'CON103' 'cause Kubernetes reports .*no storage class is set' 'next kubectl describe storageclasses')
 
 make_state() {
 	apply_foreign '.set.spec.volumeClaimTemplates[0].spec.storageClassName = ""' &&

@@ -3,6 +3,7 @@
 # Adapted. A client agent joins through a Service, but has no route to the addresses that the servers advertise.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON322
 says=(0 'CON322 .* runs an agent at the address of the failed member outside' 'guess the network' 'next kubectl logs outside')
 
 make_state() {

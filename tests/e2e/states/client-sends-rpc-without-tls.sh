@@ -4,10 +4,11 @@
 # requests fail. In the report it lacks only verify_outgoing; here all settings of TLS.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON526' 'sent from deployment/client' 'CON606')
+cause=CON526
+says=(0 'CON526' 'sent from deployment/client' 'CON606' 'next kubectl consul logs --errors')
 
-
-last_said() { grep -qE -- "$2" <<<"$(kube logs -l "app=$1" --tail 1)"; } # NAME PATTERN
+# A fault of the plugin: the client's errors are not shown as consequences. They come first, and push the cause off the screen.
+above='CON605 CON606'
 
 apply_client() { # [HCL]
 	kube apply -f - <<END

@@ -3,7 +3,11 @@
 # The servers encrypt gossip, and a client agent has no key. The servers work, and refuse the client again and again.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON313' 'an agent without a gossip key')
+cause=CON313
+says=(0 'CON313' 'an agent without a gossip key' 'next kubectl consul logs --errors')
+
+# A fault of the plugin: the client's errors are not shown as a consequence, and come before the cause.
+above=CON606
 
 run_client() { # [FLAG…]
 	kube run client --image "$E2E_IMAGE" -- agent -retry-join="consul.$namespace.svc" -retry-interval=5s \

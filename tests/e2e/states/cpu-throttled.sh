@@ -3,7 +3,8 @@
 # The servers have a CPU limit of 100m, and clients ask for more than that allows.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON135' 'has reached its CPU limit of 100m in [0-9]+ of the last' '--limits=cpu=1')
+cause=CON135
+says=(0 'CON135' 'has reached its CPU limit of 100m in [0-9]+ of the last' 'next kubectl set resources .*--limits=cpu=1')
 
 options=(--deep)
 

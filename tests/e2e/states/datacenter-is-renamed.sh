@@ -4,7 +4,8 @@
 # refuse each other in gossip.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON316' 'rollout undo')
+cause=CON316
+says=(3 'CON316' 'next kubectl rollout undo')
 
 make_state() {
 	apply_foreign . -datacenter=dc1 && until_true 300 is_settled consul && apply_foreign . -datacenter=frankfurt &&

@@ -3,8 +3,9 @@
 # An application registers through the servers' Service. Its deregistrations mostly reach another server, and fail.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON607
 says=(0 'CON607 requests from deployment/shop .* PUT /v1/agent/service/deregister' 'cause the requests of one client reach several'
-	'[0-9]+ service instances may be dead')
+	'[0-9]+ service instances may be dead' 'next kubectl consul health --from')
 
 make_state() {
 	deploy_ours --no-tls && run_application shop 1 "CONSUL_HTTP_ADDR=consul-client.$namespace.svc:8500" <<-'END'

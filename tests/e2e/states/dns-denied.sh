@@ -3,7 +3,8 @@
 # ACLs deny by default, and the anonymous token may read nothing. Consul's DNS answers NXDOMAIN for every service.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON602' 'NXDOMAIN' 'client dns')
+cause=CON602
+says=(0 'CON602' 'NXDOMAIN' 'next kubectl consul client dns')
 
 options=(--deep)
 

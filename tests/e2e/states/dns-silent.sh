@@ -3,7 +3,9 @@
 # The cluster's DNS does not answer the pods, so new servers never find each other.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON315 none of the host names in retry_join can be resolved' 'failed: no response' 'i/o timeout' ' so CON402')
+cause=CON315
+says=(2 'CON315 none of the host names in retry_join can be resolved' 'failed: no response' 'i/o timeout' ' so CON402'
+	'next kubectl get pods -A')
 
 # The init container holds Consul back until the rules for its pod's address are there.
 has_address() { [ -n "$(address_of "$1")" ] && kube exec "$1" -c gate -- true; }

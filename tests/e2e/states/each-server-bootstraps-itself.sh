@@ -3,7 +3,8 @@
 # Adapted. All three servers start in bootstrap mode (bootstrap-expect 1). They gossip, but each leads a raft of its own.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON403' 'several clusters' 'Two nodes are in bootstrap mode')
+cause=CON403
+says=(2 'CON403' 'several clusters' 'Two nodes are in bootstrap mode' 'next kubectl consul explain leaders-disagree')
 
 leads_itself() { [ "$(leader_of "$1")" = "$1" ]; } # POD
 all_gossip() { [ "$(members_that_are alive)" = "$(first_servers 3)" ]; }

@@ -4,6 +4,7 @@
 # template and replaced the Pending pods, but the pod that runs still has the rule.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON103
 says=(2 'CON103 .* consul-. still has the old rule' 'next kubectl delete pod consul-. -n')
 
 apply_on_one_node() { # FILTER
@@ -13,8 +14,8 @@ apply_on_one_node() { # FILTER
 }
 
 advises_to_remove_the_rule() {
-	plugin health -n "$namespace"
-	grep -q 'next   kubectl patch statefulset consul .*podAntiAffinity.* && kubectl delete pod consul-. -n' <<<"$out"
+	plugin health -n "$namespace" -o 'jsonpath={.findings[0].command}'
+	grep -q '^kubectl patch statefulset consul .*podAntiAffinity.* && kubectl delete pod consul-. -n' <<<"$out"
 }
 
 # With OnDelete, Kubernetes leaves the running pod alone, whichever ordinal it has.
@@ -30,4 +31,4 @@ make_state() {
 
 has_new_revision() { kube get statefulset consul -o json | jq -e '.status.updateRevision != .status.currentRevision'; }
 
-cure() { follow_expected_advice; }
+cure() { follow_advice; }

@@ -3,7 +3,9 @@
 # A firewall drops all packets between one server and the two others. All pods run.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON314 consul-. is cut off: .* ports 8300 and 8301' 'no NetworkPolicy selects these pods' ' so CON30')
+cause=CON314
+says=(3 'CON314 consul-. is cut off: .* ports 8300 and 8301' 'no NetworkPolicy selects these pods' ' so CON30'
+	'next kubectl get pods')
 
 make_state() {
 	local own other rule

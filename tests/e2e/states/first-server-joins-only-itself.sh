@@ -3,7 +3,8 @@
 # All servers join the name of consul-0. When that pod is replaced it joins only itself, and stays outside the cluster.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'guess it sees no other live server' 'consul join')
+cause=CON302
+says=(3 'guess it sees no other live server' 'next kubectl exec .* consul join')
 
 apply_joining() { # NAME
 	apply_bare 'pod.terminationGracePeriodSeconds = 30' -bootstrap-expect=3 -retry-join="$1.$namespace.svc" \

@@ -5,7 +5,8 @@
 # shellcheck disable=SC2154,SC2034
 
 options=(--deep)
-says=(0 'CON609' 'deployment/gateway holds 20. connections')
+cause=CON609
+says=(0 'CON609' 'deployment/gateway holds 20. connections' 'next kubectl consul explain client-at-limit')
 
 run_gateway() {
 	run_application gateway 1 "CONSUL_HTTP_ADDR=consul-0.consul.$namespace.svc:8500" <<-'END'

@@ -3,7 +3,8 @@
 # The gossip key is encoded in base64 a second time, so it has the wrong length. No server starts.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'cause Consul reports: .*key size must be 16, 24 or 32 bytes')
+cause=CON107
+says=(2 'cause Consul reports: .*key size must be 16, 24 or 32 bytes' 'next kubectl describe pod consul-.')
 
 make_state() {
 	key=$(openssl rand -base64 32)

@@ -4,7 +4,8 @@
 # pending. Here the DaemonSet's pods only hold a port, and one that no other test needs.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON103' 'hostPort' 'rollout undo')
+cause=CON103
+says=(3 'CON103' 'hostPort' 'next kubectl rollout undo')
 
 hold_port() {
 	kube apply -f - <<END

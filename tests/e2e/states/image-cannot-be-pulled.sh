@@ -4,6 +4,7 @@
 # no registry, so the name points to the node itself.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON104
 says=(3 'cause Kubernetes reports .*Failed to pull image' 'image .* -> localhost/consul' 'next kubectl rollout undo')
 
 make_state() {

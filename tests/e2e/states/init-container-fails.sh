@@ -3,6 +3,7 @@
 # Adapted. An init container signs the pod's certificate, and cannot read the CA's key, which has a passphrase.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON105
 says=(2 'CON105' 'container tls-init reports: unknown PEM block type' 'next kubectl logs consul-0 .* -c tls-init')
 
 put_authority() { # KEY
@@ -21,7 +22,7 @@ make_state() {
 }
 
 cure() {
-	grep 'unknown PEM' <<<"$(follow_expected_advice)" &&
+	grep 'unknown PEM' <<<"$(follow_advice)" &&
 		openssl ec -in "$scratch/locked.key" -passin pass:example -out "$scratch/open.key" &&
 		put_authority "$scratch/open.key" && replace_pods
 }

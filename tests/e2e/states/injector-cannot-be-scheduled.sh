@@ -5,8 +5,10 @@
 # shellcheck disable=SC2154,SC2034
 
 options=(--fail-on=clients)
-says=(3 'HEALTHY' 'clients injector 0/1 ready' 'fault CON610' 'is Pending' 'nodeSelector pool=missing'
-	'CON612 .* rejects the new pods of deployment/shop')
+cause=CON610
+says=(3 'fault CON610 .* is Pending' 'HEALTHY' 'clients injector 0/1 ready' 'nodeSelector pool=missing'
+	'CON612 .* rejects the new pods of deployment/shop' 'next kubectl describe pod/injector-')
+also=CON612
 
 make_state() {
 	apply_single '' && chart_workload Deployment injector connect-injector 'pod.nodeSelector.pool = "missing"' &&
@@ -21,7 +23,7 @@ make_state() {
 		until_true 120 rejects_shop && run_application shop 1 <<<'exec sleep 86400'
 }
 
-rejects_shop() { ! kube run probe --image "$E2E_IMAGE" --labels app=shop --dry-run=server; }
+rejects_shop() { fails_with 'failed calling webhook' kube run probe --image "$E2E_IMAGE" --labels app=shop --dry-run=server; }
 
 cure() {
 	kube patch deployment injector --type json -p '[{"op": "remove", "path": "/spec/template/spec/nodeSelector"}]' &&

@@ -2,8 +2,6 @@
 # What the states share. Sourced after tests/e2e/lib.sh, which sets $namespace and $scratch.
 # shellcheck disable=SC2154
 
-kube() { kubectl -n "$namespace" "$@"; }
-
 # ------------------------------------------------------------------------- servers that deploy did not make
 
 # Prints three servers that start fast. The jq filter changes them: it has .service, .set, pod and container.
@@ -127,8 +125,9 @@ drop_between_servers() { # PROTOCOL PORT
 }
 
 remove_rules() {
-	local node rule
-	for node in $(kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'); do
+	local nodes node rule
+	nodes=$(kubectl get nodes -o 'jsonpath={.items[*].metadata.name}') || return
+	for node in $nodes; do
 		while read -ra rule; do
 			lab_node "$node" exec iptables -w -t raw -D "${rule[@]:1}" </dev/null
 		done < <(lab_node "$node" exec iptables -w -t raw -S PREROUTING | tr -d '"' | grep -F -- "--comment $namespace ")
@@ -160,8 +159,3 @@ put_certificate() { # PEM
 		kube annotate pod consul-{0,1,2} --overwrite "test/renewed=$EPOCHSECONDS" &&
 		until_true 240 on_all has_certificate "$1"
 }
-
-first_advice() { sed -n 's/^    next   //p' <<<"$out" | head -n 1; }
-
-# Runs the first command that health has printed.
-follow_advice() { PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$(first_advice)"; }

@@ -4,6 +4,7 @@
 # again.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON107
 says=(3 'cause its memory limit is too low' 'limits.memory none ->' 'next kubectl rollout undo')
 
 make_state() {

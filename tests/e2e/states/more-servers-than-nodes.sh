@@ -4,7 +4,8 @@
 # that are pending.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON103 .*anti-affinity.* so CON402')
+cause=CON103
+says=(2 'CON103 .*anti-affinity.* so CON402' 'next kubectl patch statefulset consul')
 
 apply_five() { apply_bare ".set.spec.replicas = 5 | $1" -bootstrap-expect=5 -retry-join="consul.$namespace.svc"; } # FILTER
 

@@ -4,7 +4,9 @@
 # ContainerCreating.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON105
 says=(3 'cause Kubernetes reports \(FailedMount.*consul-gossip" not found' 'next kubectl get secrets,configmaps')
+also=CON530
 
 make_state() {
 	deploy_ours &&

@@ -3,6 +3,7 @@
 # Adapted. A hard stop has left the file node-id of one server empty. That server does not start.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON107
 says=(3 'cause Consul reports: .*node-id is invalid' 'next kubectl consul replace')
 
 make_state() {

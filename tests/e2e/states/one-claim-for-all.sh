@@ -3,7 +3,9 @@
 # Adapted. All servers mount one claim. They share a node, and two wait for the lock on raft's database.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON118 .* PersistentVolumeClaim shared' 'volumeClaimTemplates' ' so CON402' ' so CON201')
+cause=CON118
+says=(2 'CON118 .* PersistentVolumeClaim shared' 'volumeClaimTemplates' ' so CON402' ' so CON201' 'next kubectl describe statefulset consul')
+also=CON103 # until the PVC is bound
 
 make_state() {
 	jq -n '{apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: {name: "shared"},

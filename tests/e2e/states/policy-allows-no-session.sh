@@ -4,7 +4,8 @@
 # a session, so none takes the lock.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON605 requests from deployment/monitor' 'session:write')
+cause=CON605
+says=(0 'CON605 requests from deployment/monitor' 'session:write' 'next kubectl consul health --from')
 
 write_policy() { # create|update RESOURCE
 	consul_in consul-0 acl policy "$1" -name monitor -rules "key_prefix \"monitor/\" { policy = \"write\" }

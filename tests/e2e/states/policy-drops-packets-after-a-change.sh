@@ -4,6 +4,7 @@
 # the lab does not enforce.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON314
 says=(2 'CON314 .* timed out' 'next kubectl describe networkpolicy closed')
 
 make_state() {
@@ -13,4 +14,4 @@ make_state() {
 }
 
 undo() { remove_rules; }
-cure() { follow_expected_advice && kube delete networkpolicy closed && remove_rules; }
+cure() { follow_advice && kube delete networkpolicy closed && remove_rules; }

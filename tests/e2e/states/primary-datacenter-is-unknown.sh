@@ -4,7 +4,8 @@
 # token can be made or resolved.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON204 .* seen .*(No path to datacenter|no path was found).* next kubectl consul explain acl-denied')
+cause=CON204
+says=(3 'CON204 .* seen .*(No path to datacenter|no path was found)' 'next kubectl consul explain acl-denied')
 
 # Without the service mesh: its CA may fail to start in a former secondary, which is another fault.
 apply_with_primary() { # DATACENTER [ACL-SETTINGS]

@@ -3,6 +3,7 @@
 # Adapted. A power failure has damaged raft.db of one server. That server does not start.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON120
 says=(3 'CON120' 'next kubectl consul replace')
 
 make_state() {

@@ -5,7 +5,8 @@
 # changes, too.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON119 .* data-consul-0')
+cause=CON119
+says=(0 'CON119 .* data-consul-0' 'next kubectl describe pvc data-consul-.')
 
 run_shop() {
 	run_application shop 1 "CONSUL_HTTP_ADDR=consul.$namespace.svc:8500" <<-'END'

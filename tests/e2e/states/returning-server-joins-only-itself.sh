@@ -4,7 +4,8 @@
 # reach the others. It joins itself, and stays outside the cluster when the network works again.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON302 consul-2 is running, but has left' 'guess it sees no other live server' 'consul join')
+cause=CON302
+says=(3 'CON302 consul-2 is running, but has left' 'guess it sees no other live server' 'next kubectl exec .* consul join')
 
 has_joined_itself() { pod_is consul-2 '.status.containerStatuses[0].restartCount > 0' && log_has consul-2 'num_agents=1'; }
 

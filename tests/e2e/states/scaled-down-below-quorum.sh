@@ -4,7 +4,9 @@
 # quorum is lost.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON401
 says=(2 'CON401' 'next kubectl scale statefulset/consul --replicas=3')
+also='CON305 CON307' # the removed servers remain members, and other pods can get their addresses
 
 make_state() {
 	apply_foreign . &&

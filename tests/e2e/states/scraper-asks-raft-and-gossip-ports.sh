@@ -4,7 +4,9 @@
 # encryption, but nothing is wrong with the servers.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON137
 says=(0 'notes: Some requests, connections or checks keep failing')
+above=CON516 # warnings come before notes
 
 make_state() {
 	# shellcheck disable=SC2016 # the pod's variables

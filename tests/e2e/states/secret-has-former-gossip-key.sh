@@ -4,7 +4,8 @@
 # the former key, and cannot join.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON312 consul-. has a different gossip key')
+cause=CON312
+says=(3 'CON312 consul-. has a different gossip key' 'next kubectl exec .*keyring')
 
 make_state() {
 	local former id

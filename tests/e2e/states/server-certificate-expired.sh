@@ -3,7 +3,8 @@
 # The servers' certificate has expired. After a restart they refuse each other's connections, and elect no leader.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON513 .* so CON402 .* next kubectl consul rotate certs')
+cause=CON513
+says=(2 'CON513 .* so CON402' 'next kubectl consul rotate certs')
 
 make_state() {
 	local expired

@@ -4,7 +4,8 @@
 # flag.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON311 .* so CON402')
+cause=CON311
+says=(2 'CON311 .* so CON402' 'next kubectl edit statefulset consul')
 
 make_state() {
 	apply_foreign . -node-id="$(</proc/sys/kernel/random/uuid)" &&

@@ -4,7 +4,8 @@
 # find each other.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON310 .* so CON402 .* next kubectl patch service')
+cause=CON310
+says=(2 'CON310 .* so CON402' 'next kubectl patch service')
 
 make_state() {
 	apply_foreign '.service.spec.publishNotReadyAddresses = false' &&

@@ -3,6 +3,7 @@
 # A newer chart writes locality.json, which this Consul does not know. The first server of the rollout does not start.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON107
 says=(3 'cause Consul reports: .*invalid config key locality' 'configmap/[a-z-]+ was changed' 'next kubectl edit configmap/')
 
 make_state() {

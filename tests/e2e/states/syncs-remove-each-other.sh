@@ -5,7 +5,8 @@
 # shellcheck disable=SC2154,SC2034,SC2016
 
 options=(--fail-on=clients)
-says=(3 'HEALTHY' 'clients sync 1/1 ready' 'fault CON614' 'deregistering service' 'syncCatalog.k8sTag')
+cause=CON614
+says=(3 'fault CON614' 'HEALTHY' 'clients sync 1/1 ready' 'deregistering service' 'syncCatalog.k8sTag' 'next kubectl consul exec')
 
 readonly SYNC='while sleep 4; do
 	consul catalog services -tags | grep -q "^billing  *$TAG\$" || continue

@@ -4,7 +4,8 @@
 # "ACL not found".
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON205' 'Consul does not recognize the token in secret/')
+cause=CON205
+says=(0 'CON205' 'Consul does not recognize the token in secret/' 'next kubectl consul deploy')
 
 is_refused() { [[ $(consul_in consul-0 acl token read -self 2>&1) == *'ACL not found'* ]]; }
 

@@ -3,7 +3,9 @@
 # Adapted. A proxy keeps all its certificates in one key. The value has grown beyond 512 KiB, and every write gets 413.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON605 requests from deployment/proxy fail about [0-9]+ times a minute: PUT /v1/kv' 'too large')
+cause=CON605
+says=(0 'CON605 requests from deployment/proxy fail about [0-9]+ times a minute: PUT /v1/kv' 'too large'
+	'next kubectl consul health --from')
 
 # The body follows the head after a pause, so that an early refusal is read before the connection is reset.
 run_proxy() {

@@ -3,7 +3,8 @@
 # Adapted. The mesh's authority is a Vault that does not answer. Raft works, but the leader can sign no certificate.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON528' 'seen .*(CA is uninitialized|Failed to initialize Connect CA)')
+cause=CON528
+says=(0 'CON528' 'seen .*(CA is uninitialized|Failed to initialize Connect CA)' 'next kubectl consul logs --errors')
 
 make_state() {
 	local vault="address = \"http://vault.$namespace.svc:8200\" token = \"none\""

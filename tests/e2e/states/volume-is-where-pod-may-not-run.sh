@@ -4,6 +4,7 @@
 # affinity excludes that node.
 # shellcheck disable=SC2154,SC2034
 
+cause=CON103
 says=(3 'CON103' 'nodeAffinity' 'next kubectl rollout undo')
 
 make_state() {

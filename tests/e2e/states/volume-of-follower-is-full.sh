@@ -4,7 +4,8 @@
 # another file does.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON130 .*no space left on device')
+cause=CON130
+says=(3 'CON130 .*no space left on device' 'next kubectl describe pod consul-.')
 
 write_is_not_stored() {
 	in_pod consul-0 sh -c 'head -c 400000 /dev/urandom | timeout 20 consul kv put big -'

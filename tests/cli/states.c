@@ -1,0 +1,187 @@
+/*
+ * Replays the faults of tests/e2e/states: `health` gets the responses that it once got from a real cluster.
+ * tests/e2e/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
+ */
+#include <glob.h>
+#include <regex.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <criterion/criterion.h>
+#include <criterion/parameterized.h>
+
+#include "cli.h"
+#include "support/replay.h"
+#include "util/file.h"
+#include "util/json.h"
+#include "util/yaml.h"
+
+#define STATES       "tests/e2e/states/"
+#define RECORDINGS   "tests/cli/fixtures/states/"
+#define RECORD_AGAIN "To record the state again, run: make record STATES=%s"
+#define STATES_MAX   200
+#define SCREEN_LINES 24
+
+struct state_name {
+	char text[80];
+};
+
+struct state {
+	const char *name;
+	cJSON *recording;
+	struct strv cause, says, options, above;
+};
+
+static void state_release(struct state *state)
+{
+	cJSON_Delete(state->recording);
+	strv_release(&state->cause);
+	strv_release(&state->says);
+	strv_release(&state->options);
+	strv_release(&state->above);
+}
+
+static void read_state(const char *name, struct state *ret_state)
+{
+	static const char script[] = "source \"$0\" && IFS=$'\\t' && printf '%s\\n' \"$cause\" \"${says[*]}\" "
+	                             "\"${options[*]}\" \"${above// /$IFS}\"";
+	_cleanup_free_ char *file = xasprintf(STATES "%s.sh", name), *path = xasprintf(RECORDINGS "%s.yaml", name);
+	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct strv *const lists[] = { &ret_state->cause, &ret_state->says, &ret_state->options, &ret_state->above };
+	const char *rest;
+
+	*ret_state = (struct state){ .name = name };
+	cr_assert(file_read(path, &text, &err) == 0 &&
+	              yaml_parse_first(buf_text(&text), text.len, &ret_state->recording, &err) == 0,
+	          "%s: %s\n" RECORD_AGAIN, path, err.message, name);
+	run_program(&(struct run_options){ .program = "/usr/bin/env", .argv = RUN_ARGV("bash", "-c", script, file) },
+	            &result);
+	cr_assert_eq(result.exit_code, 0, "%s: %s", file, result.error_output);
+	rest = result.output;
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		_cleanup_free_ char *line = str_next_line(&rest);
+
+		if (!str_is_empty(line))
+			strv_split(lists[i], line, '\t');
+	}
+	cr_assert(ret_state->cause.count == 1 && ret_state->says.count > 1, "%s must set cause and says", file);
+}
+
+/* Runs `health` against one part of the recording. */
+static void run_health(const struct state *state, const char *part, const char *output, struct run_result *ret_result)
+{
+	struct replay *replay = replay_start(state->recording, part);
+	_cleanup_free_ char *kubeconfig =
+	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(replay_api(replay)) });
+	_cleanup_free_ char *missing = NULL;
+	const char *words[16] = { "health", "-n", json_string_at(state->recording, "namespace"), "-o", output };
+
+	for (size_t i = 0; i < state->options.count; i++)
+		words[5 + i] = state->options.items[i];
+	cli_run(kubeconfig, words, ret_result);
+	missing = replay_stop(replay);
+	cr_assert_str_empty(missing, "%s (%s): the recording has no response to:\n%s\n" RECORD_AGAIN, state->name, part,
+	                    missing, state->name);
+}
+
+/* The findings must be the same as on the real cluster, and in the same order. */
+static void assert_findings(const struct state *state, const char *part, int exit_code)
+{
+	const char *recorded = json_string_at(json_get(state->recording, part), "findings");
+	_cleanup_(run_result_release) struct run_result result;
+
+	cr_assert_not_null(recorded, "%s: the recording has no part \"%s\"\n" RECORD_AGAIN, state->name, part,
+	                   state->name);
+	run_health(state, part, "jsonpath={.findings[*].code}", &result);
+	cr_assert_str_eq(result.output, recorded,
+	                 "%s (%s): the findings are \"%s\", not \"%s\". If that is intended, edit " RECORDINGS
+	                 "%s.yaml\n%s",
+	                 state->name, part, result.output, recorded, state->name, result.error_output);
+	cr_assert_eq(result.exit_code, exit_code, "%s (%s): exit code %d", state->name, part, result.exit_code);
+}
+
+static bool matches(const char *text, const char *pattern)
+{
+	regex_t regex;
+	bool found;
+
+	cr_assert_eq(regcomp(&regex, pattern, REG_EXTENDED | REG_NOSUB), 0, "invalid pattern: %s", pattern);
+	found = regexec(&regex, text, 0, NULL, 0) == 0;
+	regfree(&regex);
+	return found;
+}
+
+/*
+ * Returns the first finding, as far as it is within the first SCREEN_LINES lines. The notes count as one finding. The
+ * findings in `above` and their lines are not counted.
+ */
+static char *first_finding(const struct state *state, const char *screen)
+{
+	_cleanup_buf_ struct buf finding = BUF_TEXT;
+	bool is_skipped = false;
+
+	for (size_t count = 0; count < SCREEN_LINES && *screen; count += !is_skipped) {
+		_cleanup_free_ char *line = str_next_line(&screen);
+		char code[8];
+
+		if (line[0] != ' ' && finding.len > 0)
+			break;
+		if (line[0] != ' ')
+			is_skipped = sscanf(line, "%*s %7s", code) == 1 && strv_contains(&state->above, code);
+		if (!is_skipped && (finding.len > 0 || matches(line, "^([a-z]+ CON[0-9]+ |[0-9]+ notes?: )")))
+			buf_addf(&finding, "%s\n", line);
+	}
+	return xstrdup(buf_text(&finding));
+}
+
+static void assert_screen(const struct state *state)
+{
+	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_free_ char *screen = NULL, *first = NULL, *joined = NULL;
+	_cleanup_free_ char *own =
+	    xasprintf("^[a-z]+ %s .*\n    (cause|seen|guess) |^[0-9]+ note", state->cause.items[0]);
+
+	run_health(state, "fault", "table", &result);
+	screen = str_one_line(result.output, result.output_length);
+	for (size_t i = 1; i < state->says.count; i++)
+		cr_assert(matches(screen, state->says.items[i]), "%s: no \"%s\" in:\n%s", state->name,
+		          state->says.items[i], result.output);
+	first = first_finding(state, result.output);
+	joined = str_one_line(first, strlen(first));
+	cr_assert(matches(first, own) && matches(joined, state->says.items[1]),
+	          "%s: the first finding must be %s, and show \"%s\" and its evidence within %d lines:\n%s",
+	          state->name, state->cause.items[0], state->says.items[1], SCREEN_LINES, result.output);
+}
+
+ParameterizedTestParameters(states, health_names_the_cause_first_and_is_quiet_after_the_cure)
+{
+	static struct state_name names[STATES_MAX];
+	_cleanup_free_ char *pattern =
+	    xasprintf(STATES "%s.sh", getenv("REPLAY_STATE") ? getenv("REPLAY_STATE") : "*-*");
+	glob_t files;
+	size_t count;
+
+	if (glob(pattern, GLOB_NOCHECK, NULL, &files) != 0 || files.gl_pathc > STATES_MAX)
+		abort();
+	for (count = 0; count < files.gl_pathc; count++) {
+		const char *name = files.gl_pathv[count] + strlen(STATES);
+
+		snprintf(names[count].text, sizeof(names[count].text), "%.*s", (int)strcspn(name, "."), name);
+	}
+	globfree(&files);
+	return cr_make_param_array(struct state_name, names, count);
+}
+
+ParameterizedTest(const struct state_name *name, states, health_names_the_cause_first_and_is_quiet_after_the_cure)
+{
+	_cleanup_(state_release) struct state state;
+
+	read_state(name->text, &state);
+	assert_findings(&state, "fault", (int)strtol(state.says.items[0], NULL, 10));
+	assert_screen(&state);
+	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after the cure. */
+	if (str_equal(state.says.items[0], "0"))
+		assert_findings(&state, "cured", 0);
+}
