@@ -13,8 +13,8 @@ TEST_LIBS     := -lcriterion $(LIBS) -lssl -lcrypto -lpthread
 # Test cases run once, so optimizing them takes longer than it saves. The simulation and the scripted servers compute more.
 $(foreach kind,unit cli kubectl,$(BUILD)/tests/$(kind)/%.o): OPTIMIZE += $(TEST_OPTIMIZE)
 
-# Each test starts its suite again, and a sanitized program would spend most of that on relocations.
-ifeq ($(VARIANT)$(BREW),asan)
+# Each test starts its suite again, and a position-independent program would spend much of that on relocations.
+ifneq ($(filter asan debug,$(VARIANT)$(BREW)),)
 LINK          += -no-pie
 endif
 
