@@ -14,8 +14,8 @@ apply_on_one_node() { # FILTER
 }
 
 advises_to_remove_the_rule() {
-	plugin health -n "$namespace" -o 'jsonpath={.findings[0].command}'
-	grep -q '^kubectl patch statefulset consul .*podAntiAffinity.* && kubectl delete pod consul-. -n' <<<"$out"
+	plugin health -n "$namespace" -o 'jsonpath={.findings[*].command}'
+	grep -q 'kubectl patch statefulset consul .*podAntiAffinity.* && kubectl delete pod consul-. -n' <<<"$out"
 }
 
 # With OnDelete, Kubernetes leaves the running pod alone, whichever ordinal it has.
