@@ -26,9 +26,10 @@ if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	plugin scale 5 -n "$namespace" --yes --kubeconfig "$(tests/lab/lab kubeconfig --as-user exec-only)"
 	expect 'a user who may only look is told what is missing' 1 'Forbidden' 'a Role must allow'
 fi
+check 'none of that changed anything' diff <(echo "$before") <(what_is_there)
 plugin scale 3 -n "$namespace" --yes
 expect 'scale to the size that it has' 0
-check 'none of that changed anything' diff <(echo "$before") <(what_is_there)
+check 'it still has 3 voters' exactly 3
 
 measure_start
 "$KUBECTL_CONSUL" scale 5 -n "$namespace" --yes --timeout 6m >"$scratch/first" 2>&1 &
