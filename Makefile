@@ -40,6 +40,7 @@ Test
   make asan         tests with AddressSanitizer and UBSan
   make sim          plans against random faults; SEEDS=3000, or one: SEED=7
   make screens      regenerate the manual's output and the README's picture
+  make record       record fault states on a cluster again; STATES=dns-silent
   make bench        measure speed and memory; needs an idle machine
   make test-NAME    one group of long tests; see tests/groups.txt
   make test-all     every group, before a release; RESUME=1 after a failure

@@ -53,6 +53,11 @@ screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/screens.sh tests/e2e/top.sh'
 	$(Q)tests/quotations --update
 
+# Creates fault states on the lab, and records what the cluster returns to `health`. STATES: names of tests/e2e/states, or all.
+.PHONY: record
+record: $(BUILD)/suites/cli
+	$(Q)RECORD=1 STATES='$(or $(STATES),all)' $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES=tests/e2e/states.sh
+
 # What people paste: every command that the program prints.
 .PHONY: printed
 printed: $(BINARY)
