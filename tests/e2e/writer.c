@@ -44,11 +44,13 @@ enum {
 	WRITE_MS = 50,
 	ASK_MS = 100,
 	TRY_MS = 500,
-	REST_MS = 1000,      /* for which a server that did not answer is asked only if no other one is there */
-	WINDOW_MS = 300,     /* without a leader, from which on it is one: three asks */
-	TOLD_MS = 1000,      /* gaps of that length get a line */
-	READ_MS = 60000,     /* for all of the reading back */
-	READ_TRY_MS = 10000, /* for one try of it */
+	FRESH_EVERY = 10,
+	CONNECTIONS_MAX = 64, /* with libcurl's default, most requests would need a TLS handshake */
+	REST_MS = 1000,       /* for which a server that did not answer is asked only if no other one is there */
+	WINDOW_MS = 300,      /* without a leader, from which on it is one: three asks */
+	TOLD_MS = 1000,       /* gaps of that length get a line */
+	READ_MS = 60000,      /* for all of the reading back */
+	READ_TRY_MS = 10000,  /* for one try of it */
 	SERVERS_MAX = 16,
 	WRITES_MAX = 1000000,
 };
@@ -353,6 +355,11 @@ static void dispatch(struct request *request)
 	if (request->purpose == PURPOSE_WRITE) {
 		set_target(request, easy, key);
 		curl->easy_setopt(easy, CURLOPT_CUSTOMREQUEST, "PUT");
+		/* Some writes connect again, so that they verify the certificate that the server has now. */
+		if (request->number % FRESH_EVERY == 0) {
+			curl->easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+			curl->easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+		}
 		curl->easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, key + strlen("kv/e2e/"));
 	} else {
 		set_target(request, easy, reads ? "kv/e2e/?recurse&consistent" : "status/leader");
@@ -541,6 +548,7 @@ static void start(struct writer *writer)
 	writer->signals = signalfd(-1, &signals, SFD_CLOEXEC);
 	writer->loop = loop_new();
 	writer->multi = kube_multi_new(writer->loop);
+	curl->multi_setopt(kube_multi_handle(writer->multi), CURLMOPT_MAXCONNECTS, (long)CONNECTIONS_MAX);
 	writer->write_timer = loop_timer_new(writer->loop, on_write_timer, writer);
 	writer->ask_timer = loop_timer_new(writer->loop, on_ask_timer, writer);
 	writer->started_at = writer->write_at = writer->ask_at = clock_monotonic_ms();
