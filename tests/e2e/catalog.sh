@@ -114,7 +114,9 @@ set_up >"$scratch/set-up" 2>&1 # not in a condition, where set -e does not count
 check 'an agent has failed' until_true 300 has_failed
 kept=$(entries keep-) && gone=$(entries gone-) || exit 1
 
-plugin health -n "$namespace" --deep
+# While a pod of another test has no address yet, one of the five is not proven to be dead.
+counts_five() { plugin health -n "$namespace" --deep && [[ $out == *'5 of 5 dead'* ]]; }
+until_true 1200 counts_five
 expect 'health --deep warns' 0 'CON603 lookups still return 5 of 5 dead' 'reap --services'
 reap --yes
 expect 'plain reap names the options' 0 'add --services, --agents or --tokens'

@@ -36,3 +36,9 @@ is_published() {
 	local ca
 	ca=$(kube get configmap consul-ca -o 'jsonpath={.data.ca\.crt}') && [ "$ca" = "$(secret_of consul-issued-tls 'ca\.crt')" ]
 }
+
+# Runs the first command that health has printed.
+follow_advice() {
+	local command
+	command=$(sed -n 's/^    next   //p' <<<"$out" | grep -m 1 .) && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command"
+}
