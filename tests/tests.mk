@@ -189,10 +189,10 @@ tour: $(BINARY)
 cluster:
 	$(Q)tests/run cluster
 
-# Only builds what asan runs.
+# Only builds what asan runs. Like lint, it runs beside the tests on a cluster in CI, and must leave the processors to them.
 .PHONY: asan-programs suites
 asan-programs: deps-test
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan all suites
+	$(Q)nice $(MAKE) $(JOBS) VARIANT=asan all suites
 
 suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
 
@@ -309,7 +309,7 @@ release-check:
 # -------------------------------------------------------------------------------------------- lint
 
 lint: deps-lint
-	$(Q)tests/lint
+	$(Q)nice tests/lint
 
 compdb:
 	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/compdb > compile_commands.json
