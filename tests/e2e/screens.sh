@@ -82,7 +82,7 @@ damaged_volume() {
 	crash consul-1
 	check 'autopilot has removed consul-1' until_true 600 is_removed consul-1
 	check 'health has found the cause' until_true 300 has_found_cause
-	check 'the picture' tests/python tests/e2e/screens/screen.py .github/health.svg 3 'health -n consul'
+	check 'the picture' shows_picture_between_restarts
 	screen volumes 'replace consul-1 -n consul'
 }
 
@@ -100,6 +100,10 @@ has_found_cause() {
 	plugin health -n "$namespace"
 	[[ $out == *CrashLoopBackOff*'permission denied'* ]]
 }
+
+# The kubelet can start the container again at any moment, and health then describes that attempt.
+shows_picture() { has_found_cause && tests/python tests/e2e/screens/screen.py .github/health.svg 3 'health -n consul'; }
+shows_picture_between_restarts() { until_true 300 shows_picture || shows_picture; }
 
 lost_quorum() {
 	check 'consul-1 has the whole log' until_true 120 same_log consul-1 "$(answer_of leader)"
