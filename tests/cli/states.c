@@ -181,7 +181,7 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	read_state(name->text, &state);
 	assert_findings(&state, "fault", (int)strtol(state.says.items[0], NULL, 10));
 	assert_screen(&state);
-	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after the cure. */
+	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
 	if (str_equal(state.says.items[0], "0"))
 		assert_findings(&state, "cured", 0);
 }
