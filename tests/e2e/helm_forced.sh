@@ -36,10 +36,11 @@ delete_pods "${newer[0]}" # it leaves: two voters remain
 check 'the quorum is lost' until_true 300 now_says 'CON401 .*cannot read' health
 expect 'health says to replace the pod' 2 "CON112 .* next +kubectl delete pod $old -n"
 
-# Each time the old server starts, it votes before it crashes, so there is briefly a leader. `restart` refuses at such a moment.
+# Each time the old server starts, it votes before it crashes, so there is briefly a leader. `restart` refuses at such a moment,
+# because the servers disagree, or because one of them has not heard from that leader.
 restart_between_elections() {
 	kc restart --force --yes --timeout 15m
-	[[ $code != 4 || $err != *'that all servers agree on'* ]]
+	[ "$code" != 4 ] || ! says 'that all servers agree on|has no contact with a leader'
 }
 until_true 300 restart_between_elections
 expect 'restart does that without a leader' 0 "replace $old: it is not running" 'all servers are updated and voting'
