@@ -147,8 +147,8 @@ e2e-programs: deps-test
 
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
-CHECK_QUICK   := all cli printed unit quotations-check
-CHECK_REST    := kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
+CHECK_QUICK   := all cli unit quotations-check
+CHECK_REST    := printed kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
@@ -179,7 +179,7 @@ $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
 e2e: $(BINARY) $(E2E_TOOLS)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e $(FILES)
 
-# The main commands, one after the other on one cluster. Unlike `make test`, it compiles Kubernetes if it must.
+# The main commands on a cluster. Unlike `make test`, it compiles Kubernetes if it must.
 .PHONY: tour cluster
 tour: export LAB_COMPILE := $(or $(LAB_COMPILE),missing)
 tour: $(BINARY)
