@@ -3,8 +3,9 @@
 # These warnings are about how the test's servers are configured, and are true before any fault.
 def is_configuration: .code | test("CON(115|412|50[1347]|516)");
 
-# These findings report that a server is starting, stopping or out of contact, which can happen on the way to any fault.
-def is_symptom: .code | test("CON(10[15789]|110|201|207|30[1-4]|40[124-9]|41[013]|512)");
+# These findings report that a server is starting, stopping, out of contact or logging errors, which can happen on the way to
+# any fault.
+def is_symptom: .code | test("CON(10[15789]|110|136|201|207|30[1-4]|40[124-9]|41[013]|512)");
 
 # These commands change nothing.
 def only_investigates: .command // "" | test("^$|^kubectl (get|describe|logs|consul (explain|health|logs)) [^&]*$");
