@@ -450,6 +450,7 @@ check_time() { # NAME COMMAND…
 
 # What tests say: from here on, what follows is (not) to be counted, and what it came to.
 measure_start() { # [OPTION…]: the writer's
+	[ -n "${E2E_TIMED:-}" ] || set -- -l "$@"
 	if [ -n "${E2E_KUBECONFIG:-}" ]; then
 		echo "# skipped: nothing writes, because only the lab's pods are reached by their addresses"
 	elif ! writer_start "$@"; then

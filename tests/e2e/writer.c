@@ -1,7 +1,7 @@
 /*
  * The client whose writes no change of the servers may lose, and who measures for how long nobody could write:
  *
- *     kubectl get endpoints NAME -w -o jsonpath=ADDRESSES | writer [-c FILE] [-t FILE] [-e]
+ *     kubectl get endpoints NAME -w -o jsonpath=ADDRESSES | writer [-c FILE] [-t FILE] [-e] [-l]
  *
  * Standard input has lines, each the whole list of the servers' addresses by now. Every 50 ms it writes e2e/N = N
  * through the next server that answers (one try of half a second for each N), and every 100 ms it asks all servers who
@@ -12,6 +12,8 @@
  *     -t FILE   with the ACL token in FILE, read for each request; without one while there is no such file
  *     -e        either way, for a cluster whose TLS or ACLs are turned on meanwhile: what fails (not by a timeout) is
  *               tried again, as the same write: by plain HTTP where no HTTPS is, without the token where it is refused
+ *     -l        a light load, for tests that check no times: it writes every 250 ms, and neither asks who leads nor
+ *               prints the numbers about leaders
  *
  * Signals:
  *
@@ -42,6 +44,7 @@
 
 enum {
 	WRITE_MS = 50,
+	LIGHT_WRITE_MS = 250,
 	ASK_MS = 100,
 	TRY_MS = 500,
 	FRESH_EVERY = 10,
@@ -73,7 +76,7 @@ struct numbers {
 
 struct writer {
 	const char *ca_file, *token_file; /* NULL: plain HTTP; no token */
-	bool either;
+	bool either, light;
 	struct loop *loop;
 	struct kube_multi *multi;
 	struct loop_timer *write_timer, *ask_timer;
@@ -158,9 +161,12 @@ static void end_phase(struct writer *writer, int64_t now)
 	total->windows += phase->windows;
 	total->gap_ms = larger(total->gap_ms, phase->gap_ms);
 	total->leaderless_ms = larger(total->leaderless_ms, phase->leaderless_ms);
-	printf("phase until %.3f s: tried %" PRId64 ", failed %" PRId64 ", longest-gap-ms %" PRId64
-	       ", longest-leaderless-ms %" PRId64 ", leaderless-windows %" PRId64 "\n",
-	       seconds(writer, now), phase->tried, phase->failed, phase->gap_ms, phase->leaderless_ms, phase->windows);
+	printf("phase until %.3f s: tried %" PRId64 ", failed %" PRId64 ", longest-gap-ms %" PRId64,
+	       seconds(writer, now), phase->tried, phase->failed, phase->gap_ms);
+	if (!writer->light)
+		printf(", longest-leaderless-ms %" PRId64 ", leaderless-windows %" PRId64, phase->leaderless_ms,
+		       phase->windows);
+	putchar('\n');
 	*phase = (struct numbers){ 0 };
 }
 
@@ -400,7 +406,7 @@ static void on_write_timer(void *context)
 	struct writer *writer = context;
 	struct server *server;
 
-	again(writer->write_timer, &writer->write_at, WRITE_MS);
+	again(writer->write_timer, &writer->write_at, writer->light ? LIGHT_WRITE_MS : WRITE_MS);
 	server = next_server(writer);
 	if (writer->ends || writer->last + 1 >= WRITES_MAX || (!server && !writer->acknowledged_at))
 		return;
@@ -531,8 +537,10 @@ static int finish(struct writer *writer)
 	lost = count_lost(writer);
 	printf("tried %" PRId64 "\nacknowledged %" PRId64 "\nfailed %" PRId64 "\nlost %" PRId64 "\n", total->tried,
 	       total->acknowledged, total->failed, lost);
-	printf("longest-gap-ms %" PRId64 "\nlongest-leaderless-ms %" PRId64 "\nleaderless-windows %" PRId64 "\n",
-	       total->gap_ms, total->leaderless_ms, total->windows);
+	printf("longest-gap-ms %" PRId64 "\n", total->gap_ms);
+	if (!writer->light)
+		printf("longest-leaderless-ms %" PRId64 "\nleaderless-windows %" PRId64 "\n", total->leaderless_ms,
+		       total->windows);
 	return lost == 0 && total->acknowledged > 0 ? 0 : 1;
 }
 
@@ -556,20 +564,23 @@ static void start(struct writer *writer)
 	loop_watch(writer->loop, writer->signals, LOOP_READ, on_signal, writer);
 	loop_watch(writer->loop, STDIN_FILENO, LOOP_READ, on_input, writer);
 	loop_timer_set(writer->write_timer, writer->write_at);
-	loop_timer_set(writer->ask_timer, writer->ask_at);
+	if (!writer->light)
+		loop_timer_set(writer->ask_timer, writer->ask_at);
 }
 
 static int read_options(struct writer *writer, int argc, char **argv)
 {
 	int option;
 
-	while ((option = getopt(argc, argv, "c:t:e")) != -1) {
+	while ((option = getopt(argc, argv, "c:t:el")) != -1) {
 		if (option == 'c')
 			writer->ca_file = optarg;
 		else if (option == 't')
 			writer->token_file = optarg;
 		else if (option == 'e')
 			writer->either = true;
+		else if (option == 'l')
+			writer->light = true;
 		else
 			return -1;
 	}
@@ -584,7 +595,7 @@ int main(int argc, char **argv)
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (read_options(&writer, argc, argv) < 0) {
-		fputs("usage: writer [-c FILE] [-t FILE] [-e] < ADDRESSES\n", stderr);
+		fputs("usage: writer [-c FILE] [-t FILE] [-e] [-l] < ADDRESSES\n", stderr);
 		return 1;
 	}
 	if (libcurl_load(&err) < 0) {
