@@ -46,11 +46,14 @@ run() {
 # Succeeds if each request in the namespace that the API server refused matches the pattern $withheld.
 refused_only_withheld() { ! grep -E "/namespaces/${namespace}[/? ]" <<<"$refused" | grep -vE "${withheld:-^$}" | grep .; }
 
+# The progress lines quote events. A kubelet is refused a new pod's objects until the node authorizer has seen that pod.
+kubelet_was_refused='failed to fetch PVC from API server: [^:]*forbidden|forbidden: User "system:n'
+
 # Succeeds if the last command missed only permissions that the page mentions. $announced has the patterns of those notes.
 misses_only_announced() {
 	local text pattern
 	text=$(sed -z 's/\n  */ /g' <<<"$out"$'\n'"$err") # unwraps the findings of health
-	for pattern in "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
+	for pattern in "$kubelet_was_refused" "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
 	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested|unknown whether the snapshot|lack that permission|could not be checked or repaired|might not be enforced).{0,120}' <<<"$text" &&
 		refused_only_withheld
 }
