@@ -224,6 +224,7 @@ members_that_are() { # STATUS: node names, on one line
 }
 
 crash() { in_pod "$1" kill -QUIT 1; }
+restarts_of() { kube get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; } # POD
 # From its second end on, the kubelet waits before it starts a container again. It may say CrashLoopBackOff only much later.
 is_backing_off() { # POD
 	kube get pod "$1" -o json |

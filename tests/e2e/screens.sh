@@ -83,6 +83,7 @@ damaged_volume() {
 	check 'autopilot has removed consul-1' until_true 600 is_removed consul-1
 	check 'health has found the cause' until_true 300 has_found_cause
 	check 'the picture' shows_picture_between_restarts
+	check 'the kubelet begins a long back-off' until_true 600 has_crashed_again "$(restarts_of consul-1)"
 	screen volumes 'replace consul-1 -n consul'
 }
 
@@ -104,6 +105,12 @@ has_found_cause() {
 # The kubelet can start the container again at any moment, and health then describes that attempt.
 shows_picture() { has_found_cause && tests/python tests/e2e/screens/screen.py .github/health.svg 3 'health -n consul'; }
 shows_picture_between_restarts() { until_true 300 shows_picture || shows_picture; }
+
+# `replace` describes a running container differently. After the third restart, the kubelet waits at least 40 s.
+has_crashed_again() { # RESTARTS so far
+	local restarts
+	restarts=$(restarts_of consul-1) && ((restarts > $1 && restarts >= 3)) && is_backing_off consul-1
+}
 
 lost_quorum() {
 	check 'consul-1 has the whole log' until_true 120 same_log consul-1 "$(answer_of leader)"

@@ -3,7 +3,6 @@
 # shellcheck source=tests/tour/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-restarts_of() { kube get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; }
 has_restarted() { [ "$(restarts_of "$1")" -gt 0 ]; }
 
 all_list() { # NUMBER: each of the three servers lists the first NUMBER, and no others
