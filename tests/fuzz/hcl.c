@@ -10,6 +10,14 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* cJSON_Compare would take twice as long for each level of nested objects. */
+static bool prints_alike(const cJSON *a, const cJSON *b)
+{
+	_cleanup_free_ char *left = json_text(a), *right = json_text(b);
+
+	return strcmp(left, right) == 0;
+}
+
 /* Without its comments, it says the same. */
 static void check_bare(const uint8_t *data, size_t size)
 {
@@ -19,7 +27,7 @@ static void check_bare(const uint8_t *data, size_t size)
 
 	if (hcl_parse_bare((const char *)data, size, &json, &bare, &err) < 0)
 		abort();
-	if (bare && (hcl_parse(bare, strlen(bare), &again, &err) < 0 || !cJSON_Compare(json, again, true)))
+	if (bare && (hcl_parse(bare, strlen(bare), &again, &err) < 0 || !prints_alike(json, again)))
 		abort();
 }
 
