@@ -143,8 +143,7 @@ Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "skipped (the pod exists): 150 service instances and 150 login tokens");
-	cli_assert_says(&result, "skipped (the Kubernetes node exists): 10 virtual nodes");
+	run(routes, RUN_ARGV(REAP), 0, "since the plan): 150 service instances, 10 virtual nodes and 150 login tokens");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
 }
 
@@ -180,7 +179,7 @@ Test(reap_catalog, a_node_that_has_got_a_service_stays)
 	};
 	const char *body;
 
-	run(routes, RUN_ARGV(REAP), 0, "skipped (the node has service instances): 1 virtual node");
+	run(routes, RUN_ARGV(REAP), 0, "since the plan): 1 virtual node");
 	body = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 5)->body;
 	cr_expect(strstr(body, "n1-virtual") && !strstr(body, "n0-virtual"), "%s", body);
 }
@@ -325,21 +324,6 @@ Test(reap_catalog, keeps_a_bare_address_if_a_namespace_has_unlisted_pods)
 	run(routes, RUN_ARGV(REAP_RANGE), 0,
 	    "namespace kube-system has a pod that is missing from the list of all pods");
 	cr_expect_eq(count_writes(), 0);
-}
-
-Test(reap_catalog, a_pod_that_is_newer_than_the_list_is_no_sign_of_a_filter)
-{
-	static const struct apiserver_route routes[] = {
-		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
-		{ .path = "/api/v1/namespaces/kube-system/pods",
-		  .answer = { .headers = "Date: Thu, 01 Jan 2026 00:00:00 GMT\r\n",
-		              .body =
-		                  "{\"items\":[{\"metadata\":{\"creationTimestamp\":\"2026-01-01T00:00:00Z\"}}]}" } },
-		{ 0 },
-	};
-
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "removed: 1 service instance");
-	cr_expect_eq(count_writes(), 1);
 }
 
 Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)

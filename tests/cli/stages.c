@@ -11,9 +11,6 @@
 
 #define RECORD CORE "configmaps/consul-record"
 #define IMAGE  "hashicorp/consul:"
-#define CLAIM(ordinal, size)                                                                                           \
-	"{\"metadata\":{\"name\":\"data-consul-" ordinal                                                               \
-	"\"},\"spec\":{\"resources\":{\"requests\":{\"storage\":\"" size "\"}}}}"
 
 static struct kept kept;
 static struct cluster *cluster;
@@ -173,33 +170,6 @@ Test(stages, the_command_to_resume_repeats_the_values_of_the_options)
 	    "to resume: kubectl consul deploy --tls=false --metrics --acl-default-policy allow --yes -n consul");
 }
 
-/* Only a dry run succeeds, so the run ends in its first stage. */
-static void answer_with_warning(void *context, const struct apiserver_request *request, struct http_answer *answer)
-{
-	if (strstr(request->query, "dryRun"))
-		kept_answer(context, request, answer);
-	else
-		answer->status = 403;
-	answer->headers = "Warning: 299 - \"a doubtful value\"\r\n";
-}
-
-Test(stages, a_warning_of_the_api_server_precedes_the_first_stage)
-{
-	static const struct apiserver_route routes[] = {
-		{ .method = "PATCH", .path = SET_PATH, .make = answer_with_warning, .context = &kept },
-		{ 0 },
-	};
-	_cleanup_result_ struct run_result result = { 0 };
-	const char *warning;
-
-	begin("{}");
-	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
-	cli_run(kubeconfig, RUN_ARGV("deploy", "--tls=false", "--yes"), &result);
-	warning = strstr(result.error_output, "a doubtful value");
-	cr_assert(warning && strstr(warning, "Stage 1 of"), "%s", result.error_output);
-	cr_expect_null(strstr(warning + 1, "a doubtful value"));
-}
-
 Test(stages, a_dry_run_with_acls_shows_the_steps_of_its_only_rollout)
 {
 	begin("acls: true");
@@ -215,19 +185,4 @@ Test(stages, each_occurrence_of_a_statefulset_in_files_is_checked)
 	older = output_of(RUN_ARGV("deploy", "--image", "1.12.9", "-o", "yaml"), NULL, 0, "StatefulSet");
 	both = xasprintf("%s%s", strstr(present, "---\n"), strstr(older, "---\n"));
 	expect_no_write(RUN_ARGV("diff", "-f", "-"), both, 4, "cannot be downgraded");
-}
-
-Test(stages, diff_warns_of_a_pvc_that_an_interrupted_change_has_left)
-{
-	static const struct apiserver_route routes[] = {
-		{ .method = "GET",
-		  .path = CORE "persistentvolumeclaims",
-		  .answer.body = "{\"items\":[" CLAIM("0", "2Gi") "," CLAIM("1", "1Gi") "," CLAIM("2", "3Gi") "," CLAIM(
-		      "3", "1Gi") "]}" },
-		{ 0 },
-	};
-
-	begin("storageSize: 2Gi");
-	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
-	expect_no_write(RUN_ARGV("diff"), NULL, 0, "specifies 2Gi, but data-consul-1 does not match");
 }

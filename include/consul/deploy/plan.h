@@ -38,8 +38,7 @@ enum deploy_stage_kind {
 	STAGE_DELETE_SET,
 	/*
 	 * Volumes are replaced before the rollouts, while all servers still have the same settings. Earlier stages have
-	 * already put the new PVC template in place. After a failed rollout, one STAGE_OBJECTS precedes all volume
-	 * stages, so that the servers get a pod template that works.
+	 * already put the new PVC template in place.
 	 */
 	STAGE_VOLUMES,
 	/*
@@ -55,9 +54,8 @@ enum deploy_stage_kind {
 	 */
 	STAGE_TOKEN_FILE,
 	/*
-	 * This stage creates the servers' ACL tokens. It directly follows the rollout that enables ACLs, because a server
-	 * cannot publish its services while Consul does not know its token. The tokens must also exist before a rollout
-	 * sets the default ACL policy to deny.
+	 * This stage creates the servers' ACL tokens. They must exist before a rollout sets the default ACL policy to
+	 * deny.
 	 */
 	STAGE_TOKENS,
 	/*

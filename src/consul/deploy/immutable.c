@@ -65,10 +65,9 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
-int deploy_refuse_without_acls(const struct deploy_request *request, struct err *err)
+static int refuse_open(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
-	        request->rollback ? "a rollback" : "deploy");
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and deploy cannot disable them", request->name);
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }
@@ -92,7 +91,7 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 	err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 	return printed_hint(err, deploy_target(request),
 	                    "omit --datacenter to keep the current datacenter name\nif you do not need the data: "
-	                    "kubectl consul uninstall --delete-data --delete-keys --keep-backups {set}");
+	                    "kubectl consul uninstall --delete-data --delete-keys {set}");
 }
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)
@@ -307,7 +306,7 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
 	if (request->given.acls == TRISTATE_NO && has_acls)
-		return deploy_refuse_without_acls(request, err);
+		return refuse_open(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG,
 		        "--values: the file is empty, so applying it would remove all values that were previously set "

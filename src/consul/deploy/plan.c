@@ -246,10 +246,8 @@ static void plan_schedule(struct stage_planner *planner)
 		if (deploy_object_changes(object))
 			strv_add(&stage->writes, object->resource);
 	if (wanted->removes_schedule) {
-		_cleanup_free_ char *name = schedule_cron_job_name(planner->request->name);
-
 		stage->needs = NEED_UNSCHEDULE;
-		strv_addf(&stage->writes, "cronjob.batch/%s", name);
+		stage_writes(planner, stage, "cronjob.batch", "-snapshot");
 		if (wanted->settings.acls)
 			stage_writes(planner, stage, "secret", "-snapshot");
 	}
@@ -352,10 +350,7 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	if (plan_recreation(&planner, err) < 0)
 		return -1;
 	plan_snapshot(&planner);
-	plan_volume_warning(&planner);
-	planner.defers_volumes = volumes_await_repair(&planner);
-	if (!planner.defers_volumes)
-		plan_volume_stages(&planner);
+	plan_volume_stages(&planner);
 	plan_certificate(&planner);
 	if (plan_object_stages(&planner, err) < 0)
 		return -1;

@@ -310,25 +310,6 @@ static void list_restarts(struct stage_planner *planner, struct deploy_stage *st
 	planner->has_restarted = true;
 }
 
-/* Returns whether STAGE_TOKENS must precede the rollout to `next`. */
-static bool needs_tokens(const struct stage_planner *planner, const struct deploy_step *next)
-{
-	const struct deploy_wanted *wanted = planner->wanted;
-
-	if (planner->step.acls != MANIFEST_ACLS_ALLOW || planner->request->rollback ||
-	    deploy_has_started(planner->history, STAGE_TOKENS) || deploy_find_stage(planner->plan, STAGE_TOKENS))
-		return false;
-	if (next->acls == MANIFEST_ACLS_DENY)
-		return true;
-	if (!wanted->sets_up_acls || planner->request->reset_acls)
-		return false;
-	/* New tokens are created as soon as a rollout has given them to the servers. */
-	if (wanted->settings.secrets.tokens)
-		return manifest_acls_of(planner->existing->config) == MANIFEST_ACLS_OFF;
-	/* An interrupted run may have enabled ACLs together with the previous TLS mode. */
-	return next->tls != planner->step.tls || (planner->history->has_new_tokens && !is_unsettled(planner));
-}
-
 static void plan_step(struct stage_planner *planner, struct deploy_step next, bool is_final, bool replaces_pods)
 {
 	const struct deploy_step from = planner->step;
@@ -337,7 +318,8 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 	_cleanup_free_ char *purpose = replaces_pods ? purpose_of(planner, &from, &next) : NULL;
 	struct deploy_stage *stage;
 
-	if (replaces_pods && needs_tokens(planner, &next))
+	if (replaces_pods && from.acls == MANIFEST_ACLS_ALLOW && next.acls == MANIFEST_ACLS_DENY &&
+	    !planner->request->rollback && !deploy_has_started(planner->history, STAGE_TOKENS))
 		stage_add(planner, STAGE_TOKENS, "create the ACL tokens")->is_routine =
 		    is_first && !deploy_has_started(planner->history, STAGE_OBJECTS);
 	planner->step = next;
@@ -389,7 +371,7 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		return -1;
 	for (size_t i = 0;; i++) {
 		struct deploy_step next = planner->step;
-		bool is_final, has_sequel;
+		bool is_final;
 
 		/*
 		 * If a rollout was interrupted, the first step finishes it without changing the TLS mode or the ACL
@@ -402,12 +384,12 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		keeps_modes = false;
 		next.image = planner->request->via_versions && i + 1 < images->count ? images->items[i] : last.image;
 		is_final = next.tls == last.tls && next.acls == last.acls && next.image == last.image;
-		has_sequel = i == 0 && (planner->wanted->changeover.needs_cleanup || planner->defers_volumes);
-		plan_step(planner, next, is_final && !has_sequel, true);
-		if (i == 0 && planner->defers_volumes)
-			plan_volume_stages(planner);
-		if (is_final && has_sequel)
+		if (is_final && i == 0 && planner->wanted->changeover.needs_cleanup) {
+			plan_step(planner, next, false, true);
 			plan_step(planner, last, true, false);
+			return 0;
+		}
+		plan_step(planner, next, is_final, true);
 		if (is_final)
 			return 0;
 	}

@@ -132,20 +132,6 @@ Test(deploy_plan, tls_acls_and_the_image_share_rollouts_and_scaling_follows)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_plan, tokens_are_created_directly_after_the_rollout_that_enables_acls)
-{
-	const struct deploy_request request =
-	    request_for((struct cluster_settings){ .tls = TRISTATE_YES, .acls = TRISTATE_YES });
-	struct fixture fixture;
-
-	start(&fixture);
-	cr_expect_eq(plan_for(&fixture, &request)->stages[1].kind, STAGE_TOKENS);
-	fixture_deploy(&fixture, &request);
-	encode_secrets(&fixture);
-	cr_expect_eq(plan_for(&fixture, &request)->stages[0].kind, STAGE_TOKENS, "a resumed run begins with them");
-	fixture_stop(&fixture);
-}
-
 /* Applies the first stage, and checks that it writes exactly the announced objects, in their order. */
 static void apply_as_announced(struct fixture *fixture, const char *announced)
 {
@@ -258,7 +244,6 @@ Test(deploy_plan, a_rollback_is_one_rollout)
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &everything);
 	fixture_keep_revisions(&fixture, earlier);
-	manifest_set_rolling(fixture_kept(&fixture, SET_PATH), false);
 	request.rollback = true;
 	plan = plan_for(&fixture, &request);
 	cr_expect(plan->differs);
