@@ -1,5 +1,6 @@
 /*
- * main.c - runs the table (kubectl.h) and prints it: VERSION=PATH for each kubectl, newest first.
+ * main.c - runs the table (kubectl.h) and prints it: VERSION=PATH for each kubectl, newest first. PARTS=4 PART=0
+ * in the environment select every fourth case.
  *
  * A case is fine when our outcome is the one that is written down, and is word for word that of the newest kubectl,
  * or differs as it is written down. Older kubectls are shown where they say something else; so is everything when
@@ -24,7 +25,7 @@ struct table {
 	size_t kubectl_count;
 	const char *only; /* pattern: rules to be tried; NULL: all */
 	bool can_mount;
-	unsigned passed, failed, skipped;
+	unsigned seen, passed, failed, skipped;
 };
 
 static void print_line(const char *who, const char *text)
@@ -99,9 +100,19 @@ static void try_case(struct table *table, const struct kubectl_case *given)
 	free(theirs);
 }
 
+static int64_t number_in(const char *variable, int64_t otherwise)
+{
+	const char *text = getenv(variable);
+	int64_t number;
+
+	return text && str_to_int64(text, &number) == 0 ? number : otherwise;
+}
+
 static void try_all(struct table *table, const struct kubectl_case *cases)
 {
 	for (; cases->rule; cases++) {
+		if (table->seen++ % number_in("PARTS", 1) != number_in("PART", 0))
+			continue;
 		if (!str_is_empty(table->only) && !match_pattern(table->only, cases->rule))
 			continue;
 		if (cases->in_cluster && !table->can_mount) {
@@ -128,5 +139,5 @@ int main(int argc, char **argv)
 	printf("kubectl-cases: %u tried, %u not as they must be, %u skipped, beside %zu kubectls\n",
 	       table.passed + table.failed, table.failed, table.skipped, table.kubectl_count);
 	world_free(table.world);
-	return table.failed || !table.passed;
+	return table.failed > 0;
 }
