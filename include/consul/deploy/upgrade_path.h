@@ -18,10 +18,13 @@
  * An upgrade from the newest line in the table to an even newer line is allowed, with a warning.
  *
  * The patch releases in the table were looked up in December 2026. For 1.8 to 1.20, they are the newest Community
- * Edition tags in the release data of endoflife.date. 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul that
+ * Edition tags in the release data of endoflife.date. 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul that
  * are used in public files. For Enterprise, 1.18.12, 1.19.10 and 1.20.8 are listed on releases.hashicorp.com, 1.21.7 is
  * in the documentation, and 1.15.11, 1.16.7 and 1.17.4 are tags in Consul's source. For the other lines, Enterprise is
  * assumed to have the same number, because both editions were released together.
+ *
+ * The table has 1.21.4 instead of the newer 1.21.5, which restricts the characters in KV keys (Consul's pull request
+ * 22682). 1.22.0 removed that restriction.
  */
 #ifndef CONSUL_DEPLOY_UPGRADE_PATH_H
 #define CONSUL_DEPLOY_UPGRADE_PATH_H

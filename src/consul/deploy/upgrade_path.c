@@ -35,7 +35,7 @@ static const struct {
 	{ { 1, 14 }, 11, 11, { 1, 16 }, { 0 } },    { { 1, 15 }, 10, 11, { 1, 17 }, { 1, 18 } },
 	{ { 1, 16 }, 6, 7, { 1, 18 }, { 0 } },      { { 1, 17 }, 3, 4, { 1, 19 }, { 0 } },
 	{ { 1, 18 }, 2, 12, { 1, 20 }, { 1, 21 } }, { { 1, 19 }, 2, 10, { 1, 21 }, { 0 } },
-	{ { 1, 20 }, 6, 8, { 1, 22 }, { 0 } },      { { 1, 21 }, 5, 7, { 2, 0 }, { 0 } },
+	{ { 1, 20 }, 6, 8, { 1, 22 }, { 0 } },      { { 1, 21 }, 4, 7, { 2, 0 }, { 0 } },
 	{ { 1, 22 }, 7, 7, { 2, 0 }, { 0 } },       { { 2, 0 }, 4, 4, { 2, 1 }, { 0 } },
 	{ { 2, 1 }, 0, 0, { 0 }, { 0 } },
 };
@@ -77,6 +77,12 @@ static const struct {
 	  "1.16.0 and 1.16.1 can fail to restore a snapshot if the service mesh is in use; 1.16.6 does not" },
 	{ { 1, 16 }, 5, 5, false, "1.16.5 can break terminating gateways; 1.16.6 does not" },
 	{ { 1, 17 }, 2, 2, false, "1.17.2 can break terminating gateways; 1.17.3 does not" },
+	{ { 1, 21 },
+	  5,
+	  5,
+	  false,
+	  "1.21.5 rejects KV keys that contain characters such as \":\", \"@\", \"%\" or a space; 1.21.4 and 1.22.7 "
+	  "accept them" },
 	{ { 1, 22 },
 	  4,
 	  4,

@@ -172,19 +172,19 @@ Test(upgrade, proxies_agents_and_the_license)
 		bool has_proxy;
 		const char *agent, *way, *before, *note;
 	} rows[] = {
-		{ "1.19.2", "1.21.5", false, NULL, "1.21.5", NULL, NULL },
-		{ "1.19.2", "1.21.5", true, NULL, "1.20.6 1.21.5", "for the servers' current version, Consul 1.19.2",
+		{ "1.19.2", "1.21.4", false, NULL, "1.21.4", NULL, NULL },
+		{ "1.19.2", "1.21.4", true, NULL, "1.20.6 1.21.4", "for the servers' current version, Consul 1.19.2",
 		  NULL },
-		{ "1.20.5", "1.22.7", true, NULL, "1.21.5 1.22.7", "web-proxy", NULL },
+		{ "1.20.5", "1.22.7", true, NULL, "1.21.4 1.22.7", "web-proxy", NULL },
 		{ "1.21.1", "2.0.4", true, NULL, "1.22.7 2.0.4", "did not check", NULL },
-		{ "1.21.1", "1.21.5", true, "1.21.1", "1.21.5", NULL, NULL },
+		{ "1.21.1", "1.21.4", true, "1.21.1", "1.21.4", NULL, NULL },
 		{ "2.0.4", "2.1.0", true, NULL, "2.1.0", "web-proxy", "api-gateway-upstream-routing" },
 		{ "2.0.4", "2.1.0", false, NULL, "2.1.0", NULL, NULL },
 		{ "1.20.8-ent", "2.0.4-ent", false, NULL, "1.21.7+ent 2.0.4+ent", NULL, "IBM" },
 		{ "1.21.7-ent", "2.0.4-ent", false, NULL, "2.0.4+ent", "IBM", NULL },
-		{ "1.19.2", "1.21.5", false, "1.19.2", "1.21.5", NULL, "upgrade them after the servers" },
-		{ "1.19.2", "1.21.5", false, "1.17.3", "1.21.5", NULL,
-		  "1.17.3, and at least one agent cannot be upgraded to 1.21.5 in one step" },
+		{ "1.19.2", "1.21.4", false, "1.19.2", "1.21.4", NULL, "upgrade them after the servers" },
+		{ "1.19.2", "1.21.4", false, "1.17.3", "1.21.4", NULL,
+		  "1.17.3, and at least one agent cannot be upgraded to 1.21.4 in one step" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

@@ -67,7 +67,7 @@ Test(upgrade_path, ways)
 		{ "1.9.1", "1.11.11", "too far: 1.10.12 1.11.11" },
 		{ "1.8.7", "1.14.11", "too far: 1.10.12 1.12.9 1.14.11" },
 		{ "1.8.7", "2.1.0", "too far: 1.10.12 1.12.9 1.14.11 1.16.6 1.18.2 1.20.6 1.22.7 2.0.4 2.1.0" },
-		{ "1.11.2", "2.1.0", "too far: 1.13.9 1.15.10 1.17.3 1.19.2 1.21.5 2.0.4 2.1.0" },
+		{ "1.11.2", "2.1.0", "too far: 1.13.9 1.15.10 1.17.3 1.19.2 1.21.4 2.0.4 2.1.0" },
 		{ "1.20.6", "2.0.4", "too far: 1.22.7 2.0.4" },
 		{ "1.21.0", "2.0.4", "allowed: 2.0.4" },
 		{ "1.21.0", "2.1.0", "too far: 2.0.4 2.1.0" },
@@ -289,4 +289,13 @@ Test(upgrade_path, the_default_image_tells_its_version)
 
 	cr_assert(upgrade_image_version(MANIFEST_IMAGE, &told));
 	cr_assert_eq(upgrade_version_compare(&told, &newest), 0);
+}
+
+Test(upgrade_path, warns_of_the_release_that_rejects_kv_keys)
+{
+	const struct upgrade_version from = { 1, 19, 2, false };
+	const char *warning = upgrade_warning(&from, &(struct upgrade_version){ 1, 21, 5, false });
+
+	cr_expect(warning && strstr(warning, "KV keys"));
+	cr_expect_null(upgrade_warning(&from, &(struct upgrade_version){ 1, 21, 4, false }));
 }
