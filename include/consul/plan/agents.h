@@ -30,7 +30,7 @@ struct agent_step {
 struct agents_plan {
 	int64_t created_before; /* only pods created before this time are restarted */
 	struct strv nodes;      /* the nodes to restart (for `foreign` DaemonSets: pod names); empty for all nodes */
-	struct strv foreign;    /* the DaemonSets that appear to serve another cluster, as "namespace/daemonset/name" */
+	struct strv foreign;    /* the DaemonSets that may serve another cluster, as "namespace/daemonset/name" */
 	struct agent_step *steps;
 	size_t count;
 	struct strv notes; /* notes about agents that are skipped, or that could not be checked */

@@ -2,6 +2,7 @@
 
 #include "consul/plan/applications.h"
 #include "util/format.h"
+#include "util/json.h"
 
 /* HashiCorp's image, the Helm chart and `client agent` all use this data directory. */
 #define USUAL_DATA_DIR "/consul/data"
@@ -49,22 +50,56 @@ static bool is_chosen(const struct agents_plan *plan, const struct inventory_pod
 
 /* ---------------------------------------------------------------------------- agents of other clusters */
 
-/*
- * Returns true if the DaemonSet appears to serve another Consul cluster. The inventory contains every DaemonSet of
- * agents in the servers' namespace, even if its agents join external servers.
- */
-static bool appears_foreign(const struct cluster_state *state, const struct inventory_workload *workload)
+/* Returns whether the member also matches an agent of another workload, because both can use the node's address. */
+static bool is_ambiguous(const struct inventory *inventory, const struct inventory_workload *workload,
+                         const struct member *member)
 {
-	bool has_ready_pod = false;
-
-	if (workload->servers == ADDRESS_HERE)
-		return false;
-	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
-		if (alive_member(state, pod))
-			return false;
-		has_ready_pod |= pod->ready;
+	ARRAY_FOR_EACH (other, inventory->workloads, inventory->count) {
+		if (other == workload || other->component != COMPONENT_AGENT)
+			continue;
+		ARRAY_FOR_EACH (pod, other->pods, other->pod_count)
+			if (inventory_pod_is_member(pod, member))
+				return true;
 	}
-	return has_ready_pod || workload->servers == ADDRESS_ELSEWHERE;
+	return false;
+}
+
+/* Returns whether the member certainly runs in the pod. Several agents can use a node's address, with different ports.
+ */
+static bool runs_in(const struct inventory *inventory, const struct inventory_workload *workload,
+                    const struct inventory_pod *pod, const struct member *member)
+{
+	if (!str_equal(member->address, pod->host_ip))
+		return true;
+	JSON_FOR_EACH (port, json_get(pod_agent_container(workload->template), "ports"))
+		if (json_int_at(port, "hostPort", -1) == member->port)
+			return true;
+	/* A pod in the node's network does not have to declare its ports. */
+	return str_equal(pod->ip, pod->host_ip) && inventory_pod_has_name(pod, member) &&
+	       workload->servers != ADDRESS_ELSEWHERE && !is_ambiguous(inventory, workload, member);
+}
+
+/* Returns whether `client agent` or the servers' Helm release has created the workload for these servers. */
+static bool was_installed_for(const struct cluster_state *state, const struct inventory_workload *workload)
+{
+	if (!str_equal(workload->namespace_name, state->namespace_name) || workload->servers == ADDRESS_ELSEWHERE)
+		return false;
+	return workload->is_ours || (workload->release && str_equal(workload->release, state->inventory.release));
+}
+
+/*
+ * Returns true if there is proof that the DaemonSet serves this cluster. Being in the inventory is no proof, because
+ * the inventory contains every DaemonSet of agents in the servers' namespace, even if its agents join external servers.
+ */
+static bool is_proven(const struct cluster_state *state, const struct inventory_workload *workload)
+{
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		const struct member *member = alive_member(state, pod);
+
+		if (member && runs_in(&state->inventory, workload, pod, member))
+			return true;
+	}
+	return workload->joins_only_here || was_installed_for(state, workload);
 }
 
 static char *key_of(const struct inventory_workload *workload)
@@ -73,7 +108,7 @@ static char *key_of(const struct inventory_workload *workload)
 }
 
 /*
- * Returns whether the DaemonSet appeared to serve another cluster when the plan was made. appears_foreign is not called
+ * Returns whether the DaemonSet lacked that proof when the plan was made. is_proven is not called
  * again, because this cluster's own agents drop out of gossip while they restart, and could then look foreign too.
  */
 static bool is_foreign(const struct agents_plan *plan, const struct inventory_workload *workload)
@@ -103,8 +138,8 @@ static void note_foreign(const struct cluster_state *state, const struct invento
 		          name);
 	else
 		strv_addf(&plan->notes,
-		          "%s is skipped, because none of its pods is a member of this cluster and its spec does not "
-		          "refer to these servers; to restart its pods anyway, pass their names",
+		          "%s is skipped, because neither the member list nor its spec proves that it belongs to this "
+		          "cluster; to restart its pods anyway, pass their names",
 		          name);
 }
 
@@ -220,7 +255,7 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 		return err_label(err, "refused");
 	}
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
-		if (agents_are_in(workload) && appears_foreign(state, workload))
+		if (agents_are_in(workload) && !is_proven(state, workload))
 			strv_take(&ret_plan->foreign, key_of(workload));
 	for (size_t i = 0; i < names->count; i++)
 		if (choose_node(state, names->items[i], ret_plan, err) < 0)

@@ -49,6 +49,13 @@ enum address_match client_addresses_match(const struct strv *addresses, const ch
 					  const struct strv *services, const char *home);
 
 /*
+ * Returns whether the agent in the container has join flags, and each of them names one of the given Services. Unlike
+ * client_addresses_match, this function rejects a DNS domain other than cluster.local, because such a domain can belong
+ * to another Kubernetes cluster. container may be NULL.
+ */
+bool client_joins_only(const cJSON *container, const char *pod_namespace, const struct strv *services, const char *home);
+
+/*
  * Returns the Consul node name of the agent in a pod as a new string. The name is the value of -node, or else the host
  * name. Returns NULL if the name depends on a variable whose value is not in the pod object.
  */

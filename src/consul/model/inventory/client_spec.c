@@ -74,9 +74,18 @@ void client_server_addresses(const cJSON *spec, struct strv *addresses)
 	}
 }
 
+/* Returns whether the label ends in an ordinal, as the host name of a StatefulSet's pod does. */
+static bool is_pod_label(const char *label)
+{
+	const char *dash = strrchr(label, '-');
+	int64_t ordinal;
+
+	return dash && (strchr(dash, '$') || str_to_int64(dash + 1, &ordinal) == 0);
+}
+
 /*
  * Returns true if `host` refers to one of the Services, which are in the namespace `home`. The host has the form
- * SERVICE.NAMESPACE, and may be preceded by a pod name. SERVICE alone matches only if the client is in the same
+ * [POD.]SERVICE[.NAMESPACE[.svc[.DOMAIN]]]. A host without a namespace matches only if the client is in the same
  * namespace (`is_at_home`).
  */
 static bool names_service(const char *host, bool is_at_home, const struct strv *services, const char *home)
@@ -84,11 +93,25 @@ static bool names_service(const char *host, bool is_at_home, const struct strv *
 	_cleanup_strv_ struct strv labels = STRV_INIT;
 
 	strv_split(&labels, host, '.');
-	for (size_t i = 0; i < labels.count && i < 2; i++)
-		if (strv_contains(services, labels.items[i]) &&
-		    (i + 1 < labels.count ? str_equal(labels.items[i + 1], home) : is_at_home))
+	for (size_t i = 0; i < labels.count && i < 2; i++) {
+		const size_t following = labels.count - i - 1;
+
+		if (!strv_contains(services, labels.items[i]))
+			continue;
+		/* Otherwise, the two labels are another Service and its namespace. */
+		if (following == 0)
+			return is_at_home && (i == 0 || is_pod_label(labels.items[0]));
+		if (str_equal(labels.items[i + 1], home) && (following == 1 || str_equal(labels.items[i + 2], "svc")))
 			return true;
+	}
 	return false;
+}
+
+static char *host_of(const char *address)
+{
+	const char *scheme = strstr(address, "://"), *start = scheme ? scheme + strlen("://") : address;
+
+	return xstrndup(start, strcspn(start, ":/"));
 }
 
 enum address_match client_addresses_match(const struct strv *addresses, const char *pod_namespace,
@@ -97,14 +120,30 @@ enum address_match client_addresses_match(const struct strv *addresses, const ch
 	bool has_unknown = addresses->count == 0;
 
 	ARRAY_FOR_EACH (address, addresses->items, addresses->count) {
-		const char *scheme = strstr(*address, "://"), *start = scheme ? scheme + strlen("://") : *address;
-		_cleanup_free_ char *host = xstrndup(start, strcspn(start, ":/"));
+		_cleanup_free_ char *host = host_of(*address);
 
 		if (names_service(host, str_equal(pod_namespace, home), services, home))
 			return ADDRESS_HERE;
 		has_unknown |= strpbrk(host, "$=[{") || parse_is_ip(host) || str_equal(host, "localhost");
 	}
 	return has_unknown ? ADDRESS_UNKNOWN : ADDRESS_ELSEWHERE;
+}
+
+bool client_joins_only(const cJSON *container, const char *pod_namespace, const struct strv *services, const char *home)
+{
+	static const char *const local[] = { ".svc.cluster.local", ".svc.cluster.local.", NULL };
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+
+	client_flag_values(container, (const char *const[]){ "retry-join", "join", NULL }, &addresses);
+	ARRAY_FOR_EACH (address, addresses.items, addresses.count) {
+		_cleanup_free_ char *host = host_of(*address);
+		const char *domain = strstr(host, ".svc.");
+
+		if (!names_service(host, str_equal(pod_namespace, home), services, home) ||
+		    (domain && !str_is_one_of(domain, local)))
+			return false;
+	}
+	return addresses.count > 0;
 }
 
 /* ------------------------------------------------------------------------------------------- node name */

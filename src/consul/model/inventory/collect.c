@@ -192,6 +192,8 @@ static struct inventory_workload *add_workload(struct collector *collector, cons
 		.release = chart_component(pod) ? xstrdup_null(json_string_at(pod, LABEL("release"))) : NULL,
 		.is_ours = is_own_agent(pod),
 		.servers = match_addresses(collector, pod, namespace_name, &collector->services),
+		.joins_only_here = client_joins_only(pod_agent_container(pod), namespace_name, &collector->services,
+		                                     collector->state->namespace_name),
 		.template = component < COMPONENT_MESH ? template_of(pod) : NULL,
 		.credentials = credentials_read(json_get(pod, "spec"), namespace_name, &collector->known),
 	};

@@ -18,6 +18,11 @@ Test(inventory, matches_addresses_by_service_and_namespace)
 		{ "consul", "web", ADDRESS_ELSEWHERE },
 		{ "https://consul.home.svc.cluster.local:8501", "web", ADDRESS_HERE },
 		{ "consul-0.consul.home.svc:8301", "web", ADDRESS_HERE },
+		{ "consul.home", "web", ADDRESS_HERE },
+		{ "consul-0.consul", "home", ADDRESS_HERE },
+		{ "other.consul", "home", ADDRESS_ELSEWHERE },
+		{ "consul.home.example.com", "web", ADDRESS_ELSEWHERE },
+		{ "consul-0.consul.home.example.com:8301", "home", ADDRESS_ELSEWHERE },
 		{ "consul.homeland.svc", "home", ADDRESS_ELSEWHERE },
 		{ "${NAME}-server-0.${NAME}-server.${NAMESPACE}.svc", "home", ADDRESS_UNKNOWN },
 		{ "provider=k8s", "home", ADDRESS_UNKNOWN },
@@ -32,6 +37,28 @@ Test(inventory, matches_addresses_by_service_and_namespace)
 		strv_add(&addresses, rows[i].address);
 		cr_expect_eq(client_addresses_match(&addresses, rows[i].pod_namespace, &services, "home"),
 		             rows[i].match, "%s", rows[i].address);
+	}
+}
+
+Test(inventory, only_unambiguous_join_flags_prove_the_servers)
+{
+	static const struct {
+		const char *flags;
+		bool is_proof;
+	} rows[] = {
+		{ "-retry-join=consul.home.svc", true },
+		{ "-join consul-0.consul.home.svc.cluster.local:8301 -retry-join=consul.home", true },
+		{ "-retry-join=consul.home.svc.east.example.com", false },
+		{ "-retry-join=consul.home.svc -retry-join=10.0.0.1", false },
+		{ "-config-dir=/consul/config", false },
+	};
+	_cleanup_strv_ struct strv services = STRV_INIT;
+
+	strv_add(&services, "consul");
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_json_ cJSON *container = json_object("args", json_array(json_string(row->flags)), NULL);
+
+		cr_expect_eq(client_joins_only(container, "web", &services, "home"), row->is_proof, "%s", row->flags);
 	}
 }
 

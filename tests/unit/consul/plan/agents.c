@@ -155,7 +155,7 @@ Test(agents_plan, the_agents_of_another_cluster_are_skipped_and_not_awaited)
 
 	cr_assert_eq(make(), 0);
 	cr_expect_eq(plan.count, 3);
-	cr_expect(strstr(plan.notes.items[0], "is skipped, because none of its pods is a member"));
+	cr_expect(strstr(plan.notes.items[0], "daemonset/other in namespace mesh is skipped"));
 	cr_expect_not(agents_plan_covers(&plan, other));
 	expect_wait(agents_obstacle(&state, &plan), NULL);
 	agents_plan_release(&plan);
@@ -179,9 +179,38 @@ Test(agents_plan, an_agent_of_another_cluster_restarts_if_its_pod_is_named)
 
 Test(agents_plan, agents_that_name_these_servers_restart_even_if_none_is_a_member)
 {
-	add_outsider(ADDRESS_HERE);
+	add_outsider(ADDRESS_HERE)->joins_only_here = true;
 	cr_assert_eq(make(), 0);
 	cr_expect_eq(plan.count, 4);
+}
+
+Test(agents_plan, broken_agents_with_unknown_servers_are_skipped)
+{
+	add_outsider(ADDRESS_UNKNOWN)->pods[0].ready = false;
+	cr_assert_eq(make(), 0);
+	cr_expect_eq(plan.count, 3);
+}
+
+Test(agents_plan, broken_agents_of_the_servers_release_restart)
+{
+	struct inventory_workload *other = add_outsider(ADDRESS_UNKNOWN);
+
+	replace_string(&other->namespace_name, xstrdup(state.namespace_name));
+	other->release = xstrdup("hashi");
+	state.inventory.release = xstrdup("hashi");
+	cr_assert_eq(make(), 0);
+	cr_expect_eq(plan.count, 4);
+}
+
+Test(agents_plan, sharing_a_nodes_address_with_a_member_proves_nothing)
+{
+	struct inventory_pod *outsider = add_outsider(ADDRESS_UNKNOWN)->pods;
+
+	outsider->has_node_address = true;
+	outsider->host_ip = xstrdup("192.168.0.1");
+	sample_add_member(&state, "on-the-node", outsider->host_ip, MEMBER_ALIVE, false);
+	cr_assert_eq(make(), 0);
+	cr_expect_eq(plan.count, 3);
 }
 
 Test(agents_plan, the_wait_ends_when_the_node_is_removed)
