@@ -170,6 +170,33 @@ Test(stages, the_command_to_resume_repeats_the_values_of_the_options)
 	    "to resume: kubectl consul deploy --tls=false --metrics --acl-default-policy allow --yes -n consul");
 }
 
+/* Only a dry run succeeds, so the run ends in its first stage. */
+static void answer_with_warning(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	if (strstr(request->query, "dryRun"))
+		kept_answer(context, request, answer);
+	else
+		answer->status = 403;
+	answer->headers = "Warning: 299 - \"a doubtful value\"\r\n";
+}
+
+Test(stages, a_warning_of_the_api_server_precedes_the_first_stage)
+{
+	static const struct apiserver_route routes[] = {
+		{ .method = "PATCH", .path = SET_PATH, .make = answer_with_warning, .context = &kept },
+		{ 0 },
+	};
+	_cleanup_result_ struct run_result result = { 0 };
+	const char *warning;
+
+	begin("{}");
+	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
+	cli_run(kubeconfig, RUN_ARGV("deploy", "--tls=false", "--yes"), &result);
+	warning = strstr(result.error_output, "a doubtful value");
+	cr_assert(warning && strstr(warning, "Stage 1 of"), "%s", result.error_output);
+	cr_expect_null(strstr(warning + 1, "a doubtful value"));
+}
+
 Test(stages, a_dry_run_with_acls_shows_the_steps_of_its_only_rollout)
 {
 	begin("acls: true");

@@ -40,9 +40,12 @@ void connect_notify_found(const struct cmd_context *context, const struct cluste
 int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
 		 struct term_live *live, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Prints the API server's warnings on context->messages, except for the warnings that were already printed. */
+void connect_print_warnings(const struct cmd_context *context, struct connection *connection);
+
 /*
- * The code that runs a command uses these functions to create and free context->connection. connect_free prints the API
- * server's warnings on context->messages.
+ * The code that runs a command uses these functions to create and free context->connection. connect_free calls
+ * connect_print_warnings.
  */
 struct connection *connect_new(void);
 void connect_free(const struct cmd_context *context, struct connection *connection);

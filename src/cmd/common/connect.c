@@ -25,6 +25,7 @@ struct connection {
 	struct consul_cluster **clusters;
 	size_t cluster_count;
 	bool has_told; /* True after connect_notify_found has run. */
+	size_t printed_warnings;
 };
 
 /* ------------------------------------------------------------------------------------------ the token */
@@ -244,16 +245,21 @@ struct connection *connect_new(void)
 	return xcalloc(1, sizeof(struct connection));
 }
 
-void connect_free(const struct cmd_context *context, struct connection *connection)
+void connect_print_warnings(const struct cmd_context *context, struct connection *connection)
 {
 	const struct strv *warnings = connection->client ? kube_client_warnings(connection->client) : NULL;
 
+	while (warnings && connection->printed_warnings < warnings->count)
+		cmd_notify(context, "Warning: %s", warnings->items[connection->printed_warnings++]);
+}
+
+void connect_free(const struct cmd_context *context, struct connection *connection)
+{
 	for (size_t i = 0; i < connection->cluster_count; i++) {
 		cluster_release(connection->clusters[i]);
 		free(connection->clusters[i]);
 	}
-	for (size_t i = 0; warnings && i < warnings->count; i++)
-		cmd_notify(context, "Warning: %s", warnings->items[i]);
+	connect_print_warnings(context, connection);
 	kube_client_free(connection->client);
 	loop_free(connection->loop);
 	kube_config_release(&connection->config);

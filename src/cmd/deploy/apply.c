@@ -174,9 +174,10 @@ int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct 
 	struct apply_options options = deploy_apply_options(run, objects, modes[run->options->dry_run]);
 	struct kube_client *client = run->cluster->client;
 
-	if ((options.mode == APPLY_FOR_REAL &&
-	     apply_try_new(client, &objects->applied, options.deadline_ms, err) < 0) ||
-	    delete_removed(run, &objects->removed, err) < 0)
+	if (options.mode == APPLY_FOR_REAL && apply_try_new(client, &objects->applied, options.deadline_ms, err) < 0)
+		return -1;
+	connect_print_warnings(run->context, run->context->connection);
+	if (delete_removed(run, &objects->removed, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
 		if (run->cluster->idle_ms > 0)

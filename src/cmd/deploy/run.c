@@ -54,6 +54,7 @@ int deploy_confirm(struct deploy_run *run, const struct strv *questions, const s
 	const int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 	const size_t count = run->agreed.count;
 
+	connect_print_warnings(run->context, run->context->connection);
 	strv_add_except(&run->agreed, questions, &run->agreed);
 	/*
 	 * A non-interactive run only prints the upgrade's prerequisites as warnings, and does not require a

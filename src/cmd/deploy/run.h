@@ -69,8 +69,8 @@ int deploy_observe(const struct deploy_run *run, const char *set_name, struct cl
 int64_t deploy_deadline_ms(const struct deploy_run *run);
 
 /*
- * Asks the user for confirmation, unless --yes is set or the user has already confirmed all questions. Fails as
- * described in cmd/common/confirm.h.
+ * Prints the API server's warnings about the dry runs. Then asks the user for confirmation, unless --yes is set or the
+ * user has already confirmed all questions. Fails as described in cmd/common/confirm.h.
  */
 int deploy_confirm(struct deploy_run *run, const struct strv *questions, const struct upgrade *upgrade, bool *ret_has_asked,
 		   struct err *err) __attribute__((warn_unused_result));

@@ -11,6 +11,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
+#include "kube/objects/quota.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -18,6 +19,8 @@
 
 /* One error lists at most this many problems. */
 #define PROBLEMS_SHOWN ((size_t)8)
+
+#define MEBIBYTE 0x1p20
 
 #define PORT_NAME_MAX ((size_t)15)
 
@@ -78,9 +81,33 @@ static bool is_quantity(const char *text)
 	return whole + fraction > 0 && str_is_one_of(text + whole + fraction, units);
 }
 
+static bool counts_bytes(const char *key)
+{
+	static const char *const keys[] = { "memory", "ephemeral-storage", "sizeLimit", NULL };
+
+	return key && (str_is_one_of(key, keys) || str_starts_with(key, "hugepages-"));
+}
+
+/*
+ * Rejects a size that Kubernetes accepts, but with which no pod can work: the unit "m" means a thousandth of a byte,
+ * and a small number without a unit means bytes. Zero is valid, and means that there is no request or limit.
+ */
+static void check_bytes(const char *text, const char *path, struct problems *problems)
+{
+	const int digits = (int)strspn(text, "0123456789.");
+	const double bytes = kube_quantity(text);
+
+	if (bytes > 0 && bytes < MEBIBYTE && (text[digits] == 'm' || !text[digits]))
+		add_problem(problems, path,
+		            "\"%s\" is %s, which means %.7g bytes: use a unit such as Mi or Gi, for example %.*sMi",
+		            path, text, bytes, digits, text);
+}
+
 /* Validates a quantity. A number is converted to a string, because Kubernetes stores quantities as strings. */
 static void check_quantity(cJSON **value, const char *path, struct problems *problems)
 {
+	const char *key = (*value)->string;
+
 	if (cJSON_IsNumber(*value)) {
 		_cleanup_free_ char *text = json_text(*value);
 		cJSON *string = json_string(text);
@@ -89,7 +116,10 @@ static void check_quantity(cJSON **value, const char *path, struct problems *pro
 		*value = string;
 	}
 	if (!cJSON_IsString(*value) || !is_quantity((*value)->valuestring))
-		add_problem(problems, path, "\"%s\" must be a quantity, such as 500m or 1Gi", path);
+		add_problem(problems, path, "\"%s\" must be a quantity, such as %s", path,
+		            str_equal(key, "cpu") ? "500m or 2" : "512Mi or 1Gi");
+	else if (counts_bytes(key))
+		check_bytes((*value)->valuestring, path, problems);
 }
 
 /* Returns true if name is a valid IANA_SVC_NAME, as defined by Kubernetes. */
