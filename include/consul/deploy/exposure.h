@@ -11,13 +11,13 @@
 /*
  * Adds a warning if the settings expose the servers through a node port, an Ingress or service.type, and the servers
  * accept requests without a token. Also adds a warning if the cluster's own NetworkPolicy would block the connections
- * through the node port or the Ingress.
+ * through the node port or the Ingress, or if tokens pass through an Ingress without TLS.
  */
 void exposure_warn(const struct manifest_settings *settings, const struct deploy_existing *existing, struct strv *warnings);
 
 /*
  * Returns whether the key "ui" of the values file adds a node port or an Ingress to servers that accept requests
- * without a token.
+ * without a token, or whether servers that are exposed in this way begin to accept such requests.
  */
 bool exposure_opens_access(const struct manifest_settings *settings, const struct deploy_existing *existing);
 

@@ -129,15 +129,24 @@ void exposure_warn(const struct manifest_settings *settings, const struct deploy
 	list = strv_join(&keys, ", ", " or ");
 	if (keys.count > 0 && accepts_anonymous(settings, existing))
 		warn_of_acls(settings, list, warnings);
+	if (settings->acls && json_at(settings->values, INGRESS) && !json_at(settings->values, INGRESS ".tls"))
+		strv_add(warnings,
+		         INGRESS " has no TLS, so ACL tokens reach the Ingress controller in cleartext, unless TLS is "
+		                 "set up elsewhere. To encrypt them, set " INGRESS ".tls.secretName.");
 	warn_of_policies(settings, warnings);
 }
 
 bool exposure_opens_access(const struct manifest_settings *settings, const struct deploy_existing *existing)
 {
-	const bool adds_port = json_at(settings->values, NODE_PORT) && !json_at(existing->values, NODE_PORT);
-	const bool adds_ingress = json_at(settings->values, INGRESS) && !json_at(existing->values, INGRESS);
+	const bool has_port = json_at(settings->values, NODE_PORT), has_ingress = json_at(settings->values, INGRESS);
+	const bool adds_port = has_port && !json_at(existing->values, NODE_PORT);
+	const bool adds_ingress = has_ingress && !json_at(existing->values, INGRESS);
 
-	return (adds_port || adds_ingress) && accepts_anonymous(settings, existing);
+	if (!accepts_anonymous(settings, existing))
+		return false;
+	if (manifest_acls_of(existing->config) == MANIFEST_ACLS_DENY)
+		return has_port || has_ingress;
+	return adds_port || adds_ingress;
 }
 
 /* ----------------------------------------------------------------------------------------------- addresses */

@@ -34,6 +34,8 @@ Test(exposure, warns_while_exposed_servers_accept_requests_without_a_token)
 		{ "service: {type: LoadBalancer}", MANIFEST_ACLS_OFF, DEPLOY_NEW, "service.type" },
 		{ PORT, MANIFEST_ACLS_DENY, DEPLOY_LIVE, "without a token until they restart" },
 		{ PORT, MANIFEST_ACLS_DENY, DEPLOY_NEW, NULL },
+		{ INGRESS, MANIFEST_ACLS_DENY, DEPLOY_NEW, "in cleartext" },
+		{ "ui: {ingress: {host: a.example, tls: {secretName: a}}}", MANIFEST_ACLS_DENY, DEPLOY_NEW, NULL },
 		{ "service: {type: ClusterIP}", MANIFEST_ACLS_OFF, DEPLOY_NEW, NULL },
 	};
 
@@ -42,6 +44,18 @@ Test(exposure, warns_while_exposed_servers_accept_requests_without_a_token)
 
 		cr_expect(row->warning ? strstr(text, row->warning) != NULL : !*text, "%s: %s", row->values, text);
 	}
+}
+
+Test(exposure, allowing_requests_without_a_token_opens_an_existing_ingress)
+{
+	_cleanup_json_ cJSON *values = parsed_yaml(INGRESS);
+	_cleanup_json_ cJSON *config = parsed_yaml("acl: {enabled: true, default_policy: deny}");
+	const struct deploy_existing existing = { .state = DEPLOY_LIVE, .values = values, .config = config };
+	struct manifest_settings settings = { .values = values, .acls = MANIFEST_ACLS_DENY };
+
+	cr_expect_not(exposure_opens_access(&settings, &existing));
+	settings.acls = MANIFEST_ACLS_ALLOW;
+	cr_expect(exposure_opens_access(&settings, &existing));
 }
 
 Test(exposure, warns_only_if_no_policy_rule_can_match)
