@@ -208,6 +208,7 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
 	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
 	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", set_name);
+	_cleanup_free_ char *cron_job_name = schedule_cron_job_name(set_name);
 	_cleanup_free_ char *machines_name = xasprintf("%s" MACHINES_SUFFIX, set_name);
 	bool is_of_machines = kind->resource == KUBE_CONFIGMAPS && str_equal(name, machines_name);
 	bool stays_with_data = is_record || is_of_machines ||
@@ -218,7 +219,7 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 		uninstall->set = cJSON_Duplicate(item, true);
 		uninstall->owns_claims = claim_retention_is_at_risk(item);
 	}
-	if (kind->resource == KUBE_CRONJOBS && str_equal(name, schedule_name))
+	if (kind->resource == KUBE_CRONJOBS && str_equal(name, cron_job_name))
 		uninstall->schedule = cJSON_Duplicate(item, true);
 	if (is_of_machines)
 		machines_decode(item, &uninstall->machines);

@@ -1,5 +1,6 @@
 /* `snapshot schedule` on servers that deploy did not make: what it writes. tests/e2e/backup*.sh run its jobs. */
 #include "cli.h"
+#include "consul/model/labels.h"
 #include "kept.h"
 
 #include "consul/manifest/cronjob.h"
@@ -177,4 +178,15 @@ Test(schedule, tells_how_to_update_the_scripts_of_an_earlier_release)
 	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "use scripts from an earlier release");
 	run(RUN_ARGV(SCHEDULE), 0, "protect snapshots for at most 4 suspected data losses");
 	cr_expect(live().max_holds == SCHEDULE_MAX_HOLDS && live().keep == 3);
+}
+
+Test(schedule, only_a_name_that_is_too_long_is_shortened)
+{
+	_cleanup_free_ char *fits = schedule_cron_job_name("payments-platform-service-discovery-staging");
+	_cleanup_free_ char *first = schedule_cron_job_name("payments-platform-service-discovery-staging1");
+	_cleanup_free_ char *second = schedule_cron_job_name("payments-platform-service-discovery-staging2");
+
+	cr_expect_str_eq(fits, "payments-platform-service-discovery-staging-snapshot");
+	cr_expect_eq(strlen(first), 52);
+	cr_expect_str_neq(first, second);
 }

@@ -32,8 +32,10 @@ struct schedule_request {
 	bool is_of_file; /* The request comes from a values file, so it is repeated on every deploy. */
 };
 
-/* Returns the API path of the object whose name is the cluster's name plus `suffix`. The caller frees the result. */
-char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
+/* Return the name and the API path of the schedule's CronJob, Secret, ConfigMap or PVC. The caller frees the result. */
+char *schedule_object_name(const struct consul_cluster *cluster, enum kube_resource resource)
+	__attribute__((warn_unused_result));
+char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource)
 	__attribute__((warn_unused_result));
 
 /* Reads an object. If the object does not exist, succeeds and sets *ret_json to NULL. */

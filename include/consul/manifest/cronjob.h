@@ -3,7 +3,7 @@
  *
  *   Secret                 NAME-snapshot    with ACLs: a token that can read snapshots, which requires acl = "write"
  *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/backup/stored.h); optional with remote storage
- *   CronJob                NAME-snapshot    for its pods, see consul/manifest/snapshot_pod.h
+ *   CronJob                NAME-snapshot    see schedule_cron_job_name and consul/manifest/snapshot_pod.h
  *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (consul/backup/schedule.h)
  *
  * CronJobs are available in batch/v1 since Kubernetes 1.21.

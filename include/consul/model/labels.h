@@ -124,10 +124,16 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
 /*
- * This is the command that resumes the snapshot CronJob. Use it as a format string for printed_text, with the cluster's
+ * Returns the name of a cluster's snapshot CronJob as a new string. The name is CLUSTER-snapshot. If that is too long
+ * for a CronJob, the end of the cluster's name is replaced by a hash.
+ */
+char *schedule_cron_job_name(const char *cluster) __attribute__((warn_unused_result));
+
+/*
+ * This is the command that resumes the snapshot CronJob. Use it as a format string for printed_text, with the CronJob's
  * name as the argument.
  */
-#define SCHEDULE_RESUME_COMMAND "kubectl patch cronjob %s-snapshot {namespace} -p '{\"spec\":{\"suspend\":false}}'"
+#define SCHEDULE_RESUME_COMMAND "kubectl patch cronjob %s {namespace} -p '{\"spec\":{\"suspend\":false}}'"
 
 /*
  * Returns the remote storage to which the snapshot jobs with this pod template copy their files, or NULL. The result is

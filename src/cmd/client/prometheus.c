@@ -114,12 +114,14 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 {
 	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name };
 	_cleanup_free_ char *health = printed_command(plain, "health");
+	_cleanup_free_ char *cron_job = schedule_cron_job_name(run->state.set.name);
 	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
 	struct acl_right right = { "agent", "", "read", false };
 	bool changed = false;
 
 	json_set(run->values, "job", json_stringf("%s/%s", run->state.namespace_name, run->state.set.name));
 	json_set(run->values, "set", json_string(run->state.set.name));
+	json_set(run->values, "cronjob", json_string(cron_job));
 	json_set(run->values, "health", json_string(health));
 	json_set(run->values, "tolerant", cluster_state_size(&run->state) >= TOLERANT_SIZE ? json_bool(true) : NULL);
 	json_set(run->values, "days", cJSON_CreateNumber(warning_days(&run->caller.server->view.certificate)));

@@ -102,7 +102,7 @@ static int adopt_state(const struct deploy_run *run, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ char *set = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, run->request.name);
-	_cleanup_free_ char *job = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *job = schedule_object_path(cluster, KUBE_CRONJOBS);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (state_annotations_adopt(cluster->client, set, deploy_deadline_ms(run), &failure) == 0 &&

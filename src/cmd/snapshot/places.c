@@ -24,7 +24,8 @@ bool places_assigns_ids(const struct consul_cluster *cluster)
 static int read_object(const struct places *places, enum kube_resource resource, const char *suffix, cJSON **ret_json,
                        struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(places->cluster, resource, suffix);
+	_cleanup_free_ char *name = xasprintf("%s%s", cluster_name(places->cluster), suffix);
+	_cleanup_free_ char *path = kube_object_path(resource, places->cluster->namespace_name, name);
 
 	return kube_get_optional(places->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_json,
 	                         err);
@@ -174,7 +175,7 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 	ret->settings = snapshot_pod_settings(ret->template);
 	if (!ret->settings.has_claim && !ret->settings.remote.path)
 		return err_set(err, ERR_INVALID,
-		               "cronjob.batch/%s-snapshot has neither a PVC nor remote storage for its snapshots",
+		               "the CronJob of cluster \"%s\" has neither a PVC nor remote storage for its snapshots",
 		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);

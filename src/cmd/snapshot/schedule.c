@@ -147,7 +147,8 @@ static int find_other_way(struct schedule_run *run, struct schedule_settings *se
  */
 static int find_way(struct schedule_run *run, struct schedule_settings *servers, struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(run->cluster, KUBE_SERVICES, "-client");
+	_cleanup_free_ char *name = xasprintf("%s-client", cluster_name(run->cluster));
+	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, run->cluster->namespace_name, name);
 	_cleanup_json_ cJSON *service = NULL;
 
 	if (cluster_read_workload(run->cluster, &run->state, run->deadline_ms, &run->set, err) < 0 ||
@@ -359,10 +360,9 @@ static bool has_changed(const struct apply_list *list)
 
 void schedule_notify_no_backup(const struct cmd_context *context, const struct consul_cluster *cluster)
 {
-	const char *name = cluster_name(cluster);
-	_cleanup_free_ char *command =
-	    printed_text(cluster_target(cluster),
-	                 "kubectl create job %s-snapshot-first --from cronjob/%s-snapshot {namespace}", name, name);
+	_cleanup_free_ char *name = schedule_object_name(cluster, KUBE_CRONJOBS);
+	_cleanup_free_ char *command = printed_text(
+	    cluster_target(cluster), "kubectl create job %s-first --from cronjob/%s {namespace}", name, name);
 
 	fflush(context->output);
 	cmd_notify(context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");

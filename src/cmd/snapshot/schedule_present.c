@@ -95,7 +95,9 @@ static void warn_if_off(const struct cmd_context *context, const struct consul_c
 		           "recreate it: %s",
 		           command);
 	} else if (json_bool_at(last, "spec.suspend", false)) {
-		command = printed_text(cluster_target(cluster), SCHEDULE_RESUME_COMMAND, cluster_name(cluster));
+		_cleanup_free_ char *name = schedule_object_name(cluster, KUBE_CRONJOBS);
+
+		command = printed_text(cluster_target(cluster), SCHEDULE_RESUME_COMMAND, name);
 		cmd_notify(context,
 		           "Warning: no snapshots are being saved, because the schedule is suspended. To resume it: %s",
 		           command);
@@ -201,7 +203,8 @@ int schedule_show(const struct cmd_context *context, struct consul_cluster *clus
 int schedule_delete_object(const struct cmd_context *context, const struct consul_cluster *cluster,
                            enum kube_resource resource, const char *shown, bool is_real, struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(cluster, resource, "-snapshot");
+	_cleanup_free_ char *path = schedule_object_path(cluster, resource);
+	_cleanup_free_ char *name = schedule_object_name(cluster, resource);
 	_cleanup_json_secret_ cJSON *live = NULL;
 	bool deleted = false;
 
@@ -211,9 +214,8 @@ int schedule_delete_object(const struct cmd_context *context, const struct consu
 		return 0;
 	if (is_real && kube_delete_as_seen(cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
 	                                   deadline_of(context), &deleted, err) < 0)
-		return err_wrap(err, "cannot delete %s/%s-snapshot", shown, cluster_name(cluster));
-	fprintf(context->output, "%s/%s-snapshot deleted%s\n", shown, cluster_name(cluster),
-	        is_real ? "" : " (dry run)");
+		return err_wrap(err, "cannot delete %s/%s", shown, name);
+	fprintf(context->output, "%s/%s deleted%s\n", shown, name, is_real ? "" : " (dry run)");
 	return 0;
 }
 
@@ -253,7 +255,7 @@ int schedule_remove(const struct cmd_context *context, struct consul_cluster *cl
 
 	if (schedule_find(context, cluster, &last, err) < 0)
 		return -1;
-	path = schedule_object_path(cluster, KUBE_SECRETS, "-snapshot");
+	path = schedule_object_path(cluster, KUBE_SECRETS);
 	settings = snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE));
 	if (kube_get_optional(cluster->client, path, deadline_of(context), &secret, err) < 0)
 		return -1;
@@ -346,6 +348,7 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 {
 	_cleanup_(places_release) struct places places = { 0 };
 	_cleanup_free_ struct stored_snapshot *held = NULL;
+	_cleanup_free_ char *name = NULL;
 	struct snapshot_info present = { 0 };
 	size_t count = 0;
 	int64_t until_s;
@@ -384,6 +387,7 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 	if ((!options->yes && confirm(context, clock_monotonic_ms() + QUESTION_MS, err) < 0) ||
 	    schedule_release_until(places.cluster, until_s, is_known ? &present : NULL, deadline_of(context), err) < 0)
 		return -1;
-	fprintf(context->output, "cronjob.batch/%s-snapshot configured\n", cluster_name(places.cluster));
+	name = schedule_object_name(places.cluster, KUBE_CRONJOBS);
+	fprintf(context->output, "cronjob.batch/%s configured\n", name);
 	return 0;
 }

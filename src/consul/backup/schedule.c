@@ -18,9 +18,16 @@
 
 #define COPY_KEY "cronjob"
 
-char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
+char *schedule_object_name(const struct consul_cluster *cluster, enum kube_resource resource)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", cluster_name(cluster), suffix);
+	if (resource == KUBE_CRONJOBS)
+		return schedule_cron_job_name(cluster_name(cluster));
+	return xasprintf("%s-%s", cluster_name(cluster), resource == KUBE_CLAIMS ? "snapshots" : "snapshot");
+}
+
+char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource)
+{
+	_cleanup_free_ char *name = schedule_object_name(cluster, resource);
 
 	return kube_object_path(resource, cluster->namespace_name, name);
 }
@@ -39,8 +46,8 @@ int schedule_read_object(const struct consul_cluster *cluster, const char *path,
 
 int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
-	_cleanup_free_ char *path_of_copy = schedule_object_path(cluster, KUBE_CONFIGMAPS, "-snapshot");
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS);
+	_cleanup_free_ char *path_of_copy = schedule_object_path(cluster, KUBE_CONFIGMAPS);
 	_cleanup_json_ cJSON *copy = NULL;
 	const char *text;
 
@@ -67,7 +74,7 @@ bool schedule_is_removed(const cJSON *last)
 int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms,
                        struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CONFIGMAPS, "-snapshot");
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CONFIGMAPS);
 	_cleanup_free_ char *text =
 	    json_text_take(json_object("spec", cJSON_Duplicate(json_get(cron_job, "spec"), true), "status",
 	                               cJSON_Duplicate(json_get(cron_job, "status"), true), NULL));
@@ -149,7 +156,7 @@ int64_t schedule_released_until(const cJSON *template)
 int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
                            int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS);
 	_cleanup_free_ char *text = release_text(time_s, present);
 	const struct kube_patch patch = { .path = path, .manager = MANIFEST_STATE_MANAGER, .deadline_ms = deadline_ms };
 
@@ -187,7 +194,7 @@ int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *s
 static int read_present(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_job, cJSON **ret_claim,
                         struct schedule_settings *ret, struct err *err)
 {
-	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CLAIMS, "-snapshots");
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CLAIMS);
 
 	if (schedule_read_last(cluster, deadline_ms, ret_job, err) < 0)
 		return -1;

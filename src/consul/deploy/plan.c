@@ -246,8 +246,10 @@ static void plan_schedule(struct stage_planner *planner)
 		if (deploy_object_changes(object))
 			strv_add(&stage->writes, object->resource);
 	if (wanted->removes_schedule) {
+		_cleanup_free_ char *name = schedule_cron_job_name(planner->request->name);
+
 		stage->needs = NEED_UNSCHEDULE;
-		stage_writes(planner, stage, "cronjob.batch", "-snapshot");
+		strv_addf(&stage->writes, "cronjob.batch/%s", name);
 		if (wanted->settings.acls)
 			stage_writes(planner, stage, "secret", "-snapshot");
 	}

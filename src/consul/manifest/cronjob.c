@@ -16,9 +16,9 @@ enum { START_SECONDS = 3600 };
 /* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
-static cJSON *metadata(const struct schedule_settings *settings, const char *suffix)
+static cJSON *metadata(const struct schedule_settings *settings, const char *name, const char *suffix)
 {
-	return json_object("name", json_stringf("%s%s", settings->name, suffix),
+	return json_object("name", json_stringf("%s%s", name, suffix),
 			   "namespace", json_string(settings->namespace_name),
 			   "labels", snapshot_pod_labels(settings),
 			   NULL);
@@ -30,7 +30,7 @@ static cJSON *token_secret(const struct schedule_settings *settings)
 		return NULL;
 	return json_object("apiVersion", json_string("v1"),
 			   "kind", json_string("Secret"),
-			   "metadata", metadata(settings, "-snapshot"),
+			   "metadata", metadata(settings, settings->name, "-snapshot"),
 			   "type", json_string("Opaque"),
 			   "stringData", json_object(MANIFEST_KEY_TOKEN, json_string(settings->token), NULL),
 			   NULL);
@@ -43,10 +43,12 @@ static cJSON *token_secret(const struct schedule_settings *settings)
  */
 static cJSON *cron_job(const struct schedule_settings *settings)
 {
+	_cleanup_free_ char *name = schedule_cron_job_name(settings->name);
+
 	return json_object(
 		"apiVersion", json_string("batch/v1"),
 		"kind", json_string("CronJob"),
-		"metadata", metadata(settings, "-snapshot"),
+		"metadata", metadata(settings, name, ""),
 		"spec", json_object(
 			"schedule", json_string(settings->cron),
 			"concurrencyPolicy", json_string("Replace"),
@@ -70,7 +72,7 @@ cJSON *schedule_render(const struct schedule_settings *settings)
 	_cleanup_json_ cJSON *values = values_of(settings->set);
 	cJSON *object, *objects = json_array(
 		token_secret(settings),
-		settings->has_claim ? pod_claim(metadata(settings, "-snapshots"), settings->storage_class, settings->storage_size) : NULL,
+		settings->has_claim ? pod_claim(metadata(settings, settings->name, "-snapshots"), settings->storage_class, settings->storage_size) : NULL,
 		cron_job(settings));
 
 	cJSON_ArrayForEach (object, objects)

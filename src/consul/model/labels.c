@@ -1,7 +1,14 @@
 #include "consul/model/labels.h"
 
+#include <string.h>
+#include <zlib.h>
+
 #include "util/json.h"
+#include "util/mem.h"
 #include "util/str.h"
+
+/* Kubernetes appends 11 characters to the name of a CronJob, and uses the result as the value of a label. */
+#define CRON_JOB_NAME_MAX ((size_t)52)
 
 bool manifest_is_ours(const cJSON *object)
 {
@@ -45,4 +52,14 @@ int64_t manifest_max_holds_of(const cJSON *template)
 			return limit;
 	}
 	return SCHEDULE_HOLDS_UNLIMITED;
+}
+
+char *schedule_cron_job_name(const char *cluster)
+{
+	const size_t length = strlen(cluster);
+	const int kept = (int)(CRON_JOB_NAME_MAX - strlen("-01234567-snapshot"));
+
+	if (length + strlen("-snapshot") <= CRON_JOB_NAME_MAX)
+		return xasprintf("%s-snapshot", cluster);
+	return xasprintf("%.*s-%08lx-snapshot", kept, cluster, crc32(0, (const Bytef *)cluster, (uInt)length));
 }

@@ -206,7 +206,7 @@ static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods,
 
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state)
 {
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
+	_cleanup_free_ char *name = schedule_cron_job_name(state->set.name);
 
 	JSON_FOR_EACH (item, json_get(cron_jobs, "items")) {
 		const int64_t max_holds = manifest_max_holds_of(json_at(item, SCHEDULE_TEMPLATE));

@@ -4,6 +4,7 @@
  */
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/values.h"
+#include "consul/model/labels.h"
 #include "consul/model/traffic.h"
 #include "consul/startcheck/network.h"
 #include "input.h"
@@ -43,7 +44,7 @@ static int port_of_jobs(const cJSON *pod)
 static void find_denied(const struct preflight_input *input, const cJSON *policies, const struct apply_object *set,
                         struct denied_traffic *denied)
 {
-	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", input->request->name);
+	_cleanup_free_ char *schedule_name = schedule_cron_job_name(input->request->name);
 	const struct apply_object *schedule = find(input->request->objects, "CronJob", schedule_name);
 	_cleanup_json_ cJSON *values = values_of(set->json);
 	const struct host_ports ports = host_ports_of(values);

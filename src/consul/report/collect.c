@@ -6,6 +6,7 @@
 #include "consul/agent/cli.h"
 #include "consul/agent/http.h"
 #include "consul/model/errors/exec_error.h"
+#include "consul/model/labels.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 
@@ -135,7 +136,7 @@ static bool is_network_policy(const struct collect_run *run, const cJSON *object
 
 static bool is_schedule(const struct collect_run *run, const cJSON *object)
 {
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", run->name);
+	_cleanup_free_ char *name = schedule_cron_job_name(run->name);
 
 	return str_equal(json_string_at(object, "metadata.name"), name);
 }

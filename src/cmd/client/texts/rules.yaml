@@ -70,10 +70,10 @@ groups:
       kubectl_consul_finding{namespace="@namespace@",statefulset="@set@",
       name="snapshots-overdue"}
       or max(kube_cronjob_status_last_successful_time{namespace="@namespace@",
-      cronjob="@set@-snapshot"} or on () kube_cronjob_created{
-      namespace="@namespace@",cronjob="@set@-snapshot"})
+      cronjob="@cronjob@"} or on () kube_cronjob_created{
+      namespace="@namespace@",cronjob="@cronjob@"})
       < max(kube_cronjob_status_last_schedule_time{namespace="@namespace@",
-      cronjob="@set@-snapshot"}) < time() - 3600)
+      cronjob="@cronjob@"}) < time() - 3600)
     for: 1h
     labels: {severity: warning, job: "@job@"}
     annotations:

@@ -60,11 +60,14 @@ static void check_schedule(struct diagnosis *diagnosis)
 	int64_t since = last > 0 ? last : schedule->created_at;
 	_cleanup_free_ char *age = clock_format_age(diagnosis->state->taken_at - since);
 	_cleanup_free_ char *message = schedule_message(schedule, age);
+	_cleanup_free_ char *name = NULL, *word = NULL;
 	const bool is_overdue = since < due_twice_since(diagnosis), has_words = schedule->job && schedule->job_words;
 	struct finding *finding;
 
 	if (!schedule->exists)
 		return;
+	name = schedule_cron_job_name(diagnosis->state->set.name);
+	word = shell_quote(name);
 	if (has_words && !(is_overdue && schedule->job_fails))
 		quote_job(schedule,
 		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last snapshot job %s; %s",
@@ -72,7 +75,7 @@ static void check_schedule(struct diagnosis *diagnosis)
 	if (schedule->suspended && !is_overdue)
 		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
 		                                  "the snapshot schedule is suspended; %s", message),
-		                    SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
+		                    SCHEDULE_RESUME_COMMAND, word);
 	if ((has_words || schedule->suspended) && !is_overdue)
 		return;
 	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
@@ -85,13 +88,12 @@ static void check_schedule(struct diagnosis *diagnosis)
 	                                        : "its jobs fail, do not start, or do not finish (schedule \"%s\")",
 	                  schedule->cron);
 	if (schedule->suspended)
-		finding_set_command(finding, SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
+		finding_set_command(finding, SCHEDULE_RESUME_COMMAND, word);
 	else if (has_words && schedule->job_fails)
 		quote_job(schedule, finding);
 	else
-		finding_set_command(finding,
-		                    "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
-		                    diagnosis->set_word);
+		finding_set_command(finding, "kubectl get events {namespace} --field-selector involvedObject.name=%s",
+		                    word);
 }
 
 static void check_removed(struct diagnosis *diagnosis)
