@@ -326,6 +326,21 @@ Test(reap_catalog, keeps_a_bare_address_if_a_namespace_has_unlisted_pods)
 	cr_expect_eq(count_writes(), 0);
 }
 
+Test(reap_catalog, a_pod_that_is_newer_than_the_list_is_no_sign_of_a_filter)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods",
+		  .answer = { .headers = "Date: Thu, 01 Jan 2026 00:00:00 GMT\r\n",
+		              .body =
+		                  "{\"items\":[{\"metadata\":{\"creationTimestamp\":\"2026-01-01T00:00:00Z\"}}]}" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "removed: 1 service instance");
+	cr_expect_eq(count_writes(), 1);
+}
+
 Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)
 {
 	static const struct apiserver_route routes[] = {

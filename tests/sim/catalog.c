@@ -59,6 +59,9 @@ enum mark { MARK_META, MARK_NODE_CHECK, MARK_PROBE, MARKS };
 /* A critical check of the node SERVER. */
 enum server_check { SERVER_FINE, SERVER_IN_MAINTENANCE, SERVER_DISK_FULL, SERVER_CHECKS };
 
+/* What keeps the addresses of running pods out of their status for a long time. */
+enum delay { DELAY_NONE, DELAY_HOOK, DELAY_SECOND_IMAGE, DELAY_LOST_NODE };
+
 /* A pod or a machine. */
 struct owner {
 	enum place place;
@@ -82,6 +85,7 @@ struct world {
 	int hidden_name, hidden_host; /* a proxy hides these pods and this node; -1: none */
 	enum mix mix;
 	enum mark mark;
+	enum delay delay;
 	enum server_check server_check;
 	bool host_exists[2][HOSTS];
 	struct owner owners[OWNERS_MAX];
@@ -526,6 +530,23 @@ static void read_ingresses(struct pod_index *index)
 	index->has_all_ingresses = true;
 }
 
+static cJSON *pod_spec(const struct owner *owner, enum delay delay)
+{
+	cJSON *first = cJSON_Parse(delay == DELAY_HOOK ? "{\"lifecycle\":{\"postStart\":{}}}" : "{}");
+
+	return json_object("nodeName", json_stringf("host%d", owner->host), "containers",
+	                   json_array(first, delay == DELAY_SECOND_IMAGE ? cJSON_CreateObject() : NULL), NULL);
+}
+
+static cJSON *node_status(int host, enum delay delay)
+{
+	cJSON *ready = json_object("type", json_string("Ready"), "status",
+	                           json_string(delay == DELAY_LOST_NODE ? "Unknown" : "True"), NULL);
+
+	return json_object("addresses", json_array(json_object("address", host_address(HERE, host), NULL)),
+	                   "conditions", json_array(ready), NULL);
+}
+
 /* The last host of here has no pods, and the name of the first of east. */
 static void read_kubernetes(struct world *world, struct pod_index *index)
 {
@@ -538,7 +559,7 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 		                json_object("namespace", json_stringf("s%d", owner->space), "name",
 		                            json_stringf("p%d", owner->name), "uid", json_stringf("u%d", i),
 		                            "creationTimestamp", timestamp(owner->created_at), NULL),
-		                "spec", json_object("nodeName", json_stringf("host%d", owner->host), NULL), "status",
+		                "spec", pod_spec(owner, world->delay), "status",
 		                json_object("phase", json_string(owner->lives ? "Running" : "Failed"), "podIP",
 		                            owner->has_reported ? address_of(owner) : NULL, "hostIP",
 		                            host_address(HERE, owner->host), NULL),
@@ -549,10 +570,9 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 			pod_index_add_pod(index, pod);
 	}
 	for (int host = 0; world->lists_nodes && host <= HOSTS; host++) {
-		_cleanup_json_ cJSON *node = json_object(
-		    "metadata", json_object("name", json_stringf("host%d", host), NULL), "status",
-		    json_object("addresses", json_array(json_object("address", host_address(HERE, host), NULL)), NULL),
-		    NULL);
+		_cleanup_json_ cJSON *node =
+		    json_object("metadata", json_object("name", json_stringf("host%d", host), NULL), "status",
+		                node_status(host, world->delay), NULL);
 
 		if (host == HOSTS || (world->host_exists[HERE][host] && host != world->hidden_host))
 			pod_index_add_node(index, node);
@@ -566,6 +586,17 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 	count_pods(world, index);
 }
 
+/* Lists the pods again after POD_REPORT_MS. */
+static void outwait_starting_pods(struct world *world, struct pod_index *index)
+{
+	_cleanup_(pod_index_release) struct pod_index earlier = *index;
+
+	for (int i = 0; i < world->owner_count; i++)
+		world->owners[i].has_reported |= world->delay == DELAY_NONE;
+	read_kubernetes(world, index);
+	pod_index_rule_out_starting(index, &earlier);
+}
+
 static void survey(struct world *world, struct catalog *catalog)
 {
 	_cleanup_(pod_index_release) struct pod_index index = { 0 };
@@ -573,6 +604,8 @@ static void survey(struct world *world, struct catalog *catalog)
 	read_consul(world, catalog);
 	run_events(world, 8);
 	read_kubernetes(world, &index);
+	if (index.starting && index.has_all_pods)
+		outwait_starting_pods(world, &index);
 	catalog_judge(catalog, &index, &world->word, NULL);
 	/* Like the plugin, look for a filter only if a result depends on it. In this world, a filter can be detected
 	 * unless only tokens depend on it and the count of the pods reveals it. */
@@ -680,6 +713,7 @@ static void choose_clocks_and_proxy(struct world *world)
 	world->former_lag_s = random_int(&random, 0, 1) ? 55 : 0;
 	world->hides_from_count = world->lists_all_pods && random_int(&random, 0, 1);
 	world->agent_has_successor = random_int(&random, 0, 7) == 0;
+	world->delay = (enum delay)random_int(&random, DELAY_NONE, DELAY_LOST_NODE);
 }
 
 static void begin(struct world *world)

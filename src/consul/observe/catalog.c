@@ -5,6 +5,7 @@
 #include "kube/rest/resource.h"
 #include "kube/rest/pages.h"
 #include "util/cidr.h"
+#include "util/clock.h"
 #include "util/json_stream.h"
 
 /* ---------------------------------------------------------------------------------------------- Consul */
@@ -187,6 +188,7 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 {
 	_cleanup_strv_ struct strv namespaces = STRV_INIT;
 
+	index->listed_ms = clock_monotonic_ms();
 	index->has_all_pods = read_pages(request, KUBE_PODS, NULL, index, err) == 0;
 	if (index->has_all_pods)
 		return 0;
@@ -269,21 +271,30 @@ static char *find_agent_pod(const struct cluster_state *state, const struct pod_
 
 /* ------------------------------------------------------------------------------------------------ both */
 
+static bool waits_for_pod(const struct catalog *catalog)
+{
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->reason == REASON_POD_STARTS)
+			return true;
+	return false;
+}
+
 static void complete(const struct cluster_state *state, const struct pod_index *index, struct catalog *catalog)
 {
 	const struct catalog_node *last = NULL;
-	bool waits_for_pod = false;
 
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
-		waits_for_pod |= entry->reason == REASON_POD_STARTS;
 		if (entry->kind != ENTRY_INSTANCE || entry_verdict(entry) != ENTRY_DEAD ||
 		    !entry->node->has_live_agent || entry->node == last)
 			continue;
 		entry->node->agent_pod = find_agent_pod(state, index, entry->node);
 		last = entry->node;
 	}
-	if (waits_for_pod)
-		strv_addf(&catalog->unchecked, "the address of pod %s: the pod has no IP address yet", index->starting);
+	if (waits_for_pod(catalog))
+		strv_addf(&catalog->unchecked,
+		          "the address of pod %s: its status has no IP address yet, but one of its containers may "
+		          "already be running",
+		          index->starting);
 }
 
 /*
@@ -311,6 +322,25 @@ static int judge_entries(const struct catalog_request *request, struct catalog *
 	return 0;
 }
 
+/*
+ * On a busy cluster, some pod is always starting. This function gives those pods time to report their addresses, and
+ * replaces the index. Consul is not read again, so the entries are older than every pod that has appeared since.
+ */
+static int outwait_starting_pods(const struct catalog_request *request, struct catalog *catalog,
+                                 struct pod_index *index, struct err *err)
+{
+	_cleanup_(pod_index_release) struct pod_index earlier = *index;
+
+	*index = (struct pod_index){ 0 };
+	if (loop_sleep(kube_client_loop(request->client), POD_REPORT_MS, err) < 0 ||
+	    read_kubernetes(request, catalog, index, err) < 0)
+		return -1;
+	pod_index_rule_out_starting(index, &earlier);
+	if (request->unused)
+		strv_release(request->unused);
+	return judge_entries(request, catalog, index, err);
+}
+
 int catalog_read(const struct catalog_request *request, struct catalog *ret_catalog, struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(request->state);
@@ -326,6 +356,9 @@ int catalog_read(const struct catalog_request *request, struct catalog *ret_cata
 	    (request->with_tokens && read_tokens(request, leader, ret_catalog, err) < 0) ||
 	    (ret_catalog->count > 0 && read_kubernetes(request, ret_catalog, &index, err) < 0) ||
 	    judge_entries(request, ret_catalog, &index, err) < 0)
+		return -1;
+	if (waits_for_pod(ret_catalog) && clock_monotonic_ms() + POD_REPORT_MS < request->deadline_ms &&
+	    outwait_starting_pods(request, ret_catalog, &index, err) < 0)
 		return -1;
 	complete(request->state, &index, ret_catalog);
 	return 0;

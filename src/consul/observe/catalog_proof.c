@@ -2,6 +2,7 @@
 
 #include "kube/rest/batch.h"
 #include "kube/rest/status.h"
+#include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -277,13 +278,31 @@ static void find_empty_namespaces(const struct pod_index *index, const cJSON *li
 			strv_add(ret_names, all.items[i]);
 }
 
+/*
+ * Returns whether the response has a pod that the list of all pods should have contained. That is not true of a pod
+ * that was created after the list. Both times are in whole seconds of the API server's clock.
+ */
+static bool shows_hidden_pod(const struct kube_call *call, const struct pod_index *index)
+{
+	const int64_t listed_at = call->answered_at - (clock_monotonic_ms() - index->listed_ms) / 1000 - 1;
+
+	JSON_FOR_EACH (pod, json_get(call->json, "items")) {
+		const char *created = json_string_at(pod, "metadata.creationTimestamp");
+		int64_t created_at;
+
+		if (call->answered_at == 0 || clock_parse_rfc3339(created, &created_at) < 0 || created_at < listed_at)
+			return true;
+	}
+	return !str_is_empty(json_string_at(call->json, "metadata.continue"));
+}
+
 static int search_namespaces(const struct catalog_request *request, const struct strv *names, struct catalog *catalog,
                              struct pod_index *index, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
 
 	for (size_t i = 0; i < names->count; i++)
-		kube_batch_add(&batch, kube_list_path(KUBE_PODS, names->items[i], "limit=1"),
+		kube_batch_add(&batch, kube_list_path(KUBE_PODS, names->items[i], "limit=50"),
 		               (struct kube_call){ .wants_metadata = true });
 	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
 		return -1;
@@ -294,7 +313,7 @@ static int search_namespaces(const struct catalog_request *request, const struct
 			mark_filtered(
 			    catalog, index,
 			    xasprintf("the request to list the pods in namespace %s was refused", names->items[i]));
-		else if (json_first(json_get(call->json, "items")))
+		else if (shows_hidden_pod(call, index))
 			mark_filtered(catalog, index,
 			              xasprintf("namespace %s has a pod that is missing from the list of all pods",
 			                        names->items[i]));

@@ -12,6 +12,9 @@
 
 #include "util/str.h"
 
+/* A working kubelet needs less time than this to report a pod's address, unless a container delays the report. */
+#define POD_REPORT_MS ((int64_t)10 * 1000)
+
 struct indexed_pod {
 	char *key; /* "NAMESPACE/NAME" */
 	char *uid;
@@ -19,6 +22,8 @@ struct indexed_pod {
 	char *ip, *host_ip;
 	int64_t created_at; /* 0 if it is not known */
 	bool has_ended;
+	bool is_starting;      /* The pod is live and scheduled, but its status has no address yet. */
+	bool reports_promptly; /* The kubelet reports the pod's address as soon as the first container runs. */
 };
 
 /* This struct summarizes the listed pods of one namespace. */
@@ -35,6 +40,7 @@ struct pod_index {
 	bool has_all_nodes;
 	bool has_all_ingresses;
 	bool is_filtered; /* there is evidence that a list omits objects */
+	int64_t listed_ms; /* When the listing of the pods began, by the monotonic clock. */
 
 	/*
 	 * These lists contain the objects for which a GET request returned NotFound. Only these objects are proven to
@@ -59,7 +65,8 @@ struct pod_index {
 	struct strv nodes;     /* "NAME", "IP" and "NAME IP" for each node, including nodes known only from a live pod. */
 	struct strv ingresses; /* The load balancer addresses of all Ingresses. */
 	struct strv networks;  /* The /16 or /48 ranges in which live pods have addresses. */
-	char *starting;        /* "NAMESPACE/NAME" of a live pod that is scheduled but has no address yet, or NULL. */
+	struct strv ready_nodes;
+	char *starting;        /* "NAMESPACE/NAME" of a starting pod that may have registered an entry, or NULL. */
 };
 
 void pod_index_add_pod(struct pod_index *index, const cJSON *json);
@@ -68,6 +75,12 @@ void pod_index_add_ingress(struct pod_index *index, const cJSON *json);
 
 /* Prepares the index for lookups. Call it after adding the last object and before the first lookup. */
 void pod_index_sort(struct pod_index *index);
+
+/*
+ * Limits index->starting to the pods that may have been running when `earlier` was listed. The other pods cannot own an
+ * entry that was read before that time. `index` must have been listed at least POD_REPORT_MS after `earlier`.
+ */
+void pod_index_rule_out_starting(struct pod_index *index, const struct pod_index *earlier);
 
 /* Returns the pod with this name, or NULL if the index does not contain it. */
 const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name);

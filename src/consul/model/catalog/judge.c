@@ -25,8 +25,8 @@ static const char *kubernetes_address(const struct catalog_node *node)
 /* ------------------------------------------------------------------------------------------ by address */
 
 /*
- * Judges an entry by its address alone. The verdict is postponed while any pod is starting, because a pod can run and
- * register for several seconds before its status shows its address.
+ * Judges an entry by its address alone. The verdict is postponed while a starting pod may own the entry, because a pod
+ * can run and register before its status shows its address.
  */
 static enum entry_reason judge_address(const struct judge *judge, const char *address, bool was_pod_here)
 {

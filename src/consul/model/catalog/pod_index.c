@@ -57,6 +57,19 @@ static void add_agent(struct pod_index *index, const cJSON *json, const char *po
 		strv_take(&index->agents, name);
 }
 
+/*
+ * The kubelet updates a pod's status only after a whole pass over the pod. The first pass starts the first init
+ * container, or else all containers. While the pass waits for a postStart hook or for the image of a second container,
+ * a container can therefore run for minutes in a pod that shows no address.
+ */
+static bool reports_promptly(const cJSON *pod)
+{
+	const cJSON *init = json_first(json_at(pod, "spec.initContainers"));
+	const cJSON *first = init ? init : json_first(json_at(pod, "spec.containers"));
+
+	return first && (init || !first->next) && !json_at(first, "lifecycle.postStart");
+}
+
 void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 {
 	const char *namespace_name = json_string_at(json, "metadata.namespace"),
@@ -88,7 +101,9 @@ void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 			add_address(index, json_string_at(item, "ip"), name);
 	if (!str_equal(pod->ip, pod->host_ip))
 		add_network(index, pod->ip);
-	if (!pod->ip)
+	pod->is_starting = !pod->ip;
+	pod->reports_promptly = pod->is_starting && reports_promptly(json);
+	if (pod->is_starting)
 		replace_string(&index->starting, xstrdup(pod->key));
 }
 
@@ -101,6 +116,10 @@ void pod_index_add_node(struct pod_index *index, const cJSON *json)
 	add_node(index, name, NULL);
 	JSON_FOR_EACH (item, json_at(json, "status.addresses"))
 		add_node(index, name, json_string_at(item, "address"));
+	JSON_FOR_EACH (item, json_at(json, "status.conditions"))
+		if (str_equal(json_string_at(item, "type"), "Ready") &&
+		    str_equal(json_string_at(item, "status"), "True"))
+			strv_add(&index->ready_nodes, name);
 }
 
 void pod_index_add_ingress(struct pod_index *index, const cJSON *json)
@@ -165,18 +184,34 @@ void pod_index_sort(struct pod_index *index)
 	strv_sort(&index->namespaces);
 	strv_sort(&index->addresses);
 	strv_sort(&index->nodes);
+	strv_sort(&index->ready_nodes);
 	strv_sort(&index->ingresses);
 	strv_sort(&index->gone_pods);
 	strv_sort(&index->gone_nodes);
 }
 
+static const struct indexed_pod *find_namesake(const struct pod_index *index, const struct indexed_pod *pod)
+{
+	return index->count > 0 ? bsearch(pod, index->pods, index->count, sizeof(*index->pods), compare_pods) : NULL;
+}
+
 const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name)
 {
 	_cleanup_free_ char *key = xasprintf("%s/%s", namespace_name, name);
-	const struct indexed_pod wanted = { .key = key };
 
-	return index->count > 0 ? bsearch(&wanted, index->pods, index->count, sizeof(*index->pods), compare_pods)
-	                        : NULL;
+	return find_namesake(index, &(struct indexed_pod){ .key = key });
+}
+
+void pod_index_rule_out_starting(struct pod_index *index, const struct pod_index *earlier)
+{
+	replace_string(&index->starting, NULL);
+	ARRAY_FOR_EACH (pod, index->pods, index->count) {
+		const struct indexed_pod *before = pod->is_starting ? find_namesake(earlier, pod) : NULL;
+		const bool was_scheduled = before && before->node && str_equal(before->uid, pod->uid);
+
+		if (was_scheduled && !(pod->reports_promptly && strv_search(&index->ready_nodes, pod->node)))
+			replace_string(&index->starting, xstrdup(pod->key));
+	}
 }
 
 bool pod_index_is_gone(const struct pod_index *index, const char *namespace_name, const char *name)
@@ -210,6 +245,7 @@ void pod_index_release(struct pod_index *index)
 	strv_release(&index->namespaces);
 	strv_release(&index->addresses);
 	strv_release(&index->nodes);
+	strv_release(&index->ready_nodes);
 	strv_release(&index->ingresses);
 	strv_release(&index->networks);
 	strv_release(&index->gone_pods);
