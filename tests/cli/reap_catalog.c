@@ -143,7 +143,8 @@ Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "since the plan): 150 service instances, 10 virtual nodes and 150 login tokens");
+	run(routes, RUN_ARGV(REAP), 0, "skipped (the pod exists): 150 service instances and 150 login tokens");
+	cli_assert_says(&result, "skipped (the Kubernetes node exists): 10 virtual nodes");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
 }
 
@@ -179,7 +180,7 @@ Test(reap_catalog, a_node_that_has_got_a_service_stays)
 	};
 	const char *body;
 
-	run(routes, RUN_ARGV(REAP), 0, "since the plan): 1 virtual node");
+	run(routes, RUN_ARGV(REAP), 0, "skipped (the node has service instances): 1 virtual node");
 	body = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 5)->body;
 	cr_expect(strstr(body, "n1-virtual") && !strstr(body, "n0-virtual"), "%s", body);
 }

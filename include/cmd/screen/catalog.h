@@ -28,6 +28,9 @@ char *catalog_screen_counts(const struct entry_list *list, enum entry_outcome ou
  */
 void catalog_screen_plan(const struct entry_list *list, bool is_wide, const struct term *term, struct buf *out);
 
+/* Adds a line for each outcome of the removal, and for each reason why entries were skipped. */
+void catalog_screen_result(const struct entry_list *list, const struct term *term, struct buf *out);
+
 /* Returns the entry as a JSON object for -o json. The caller frees the object. */
 cJSON *catalog_screen_json(const struct catalog_entry *entry) __attribute__((warn_unused_result));
 

@@ -235,6 +235,16 @@ static void print_json(const struct reap_run *run, const struct strv *notes)
 
 /* -------------------------------------------------------------------------------------------- removing */
 
+/* Returns why a planned entry must be skipped, or NULL. `now` is the entry in the latest read, or NULL. */
+static const char *change_of(const struct catalog_entry *planned, const struct catalog_entry *now)
+{
+	if (!now)
+		return ENTRY_MISSING;
+	if (!catalog_is_still_dead(planned, now))
+		return planned->index != now->index ? ENTRY_MODIFIED : entry_reason(now->reason)->text;
+	return is_out_of_reach(now) ? "the pod of the node's agent was not found" : NULL;
+}
+
 /*
  * Fills `todo` with the planned entries that are still dead, and returns their number. `todo` must be large enough for
  * all planned entries. Proxies come first, because some proxies can be recognized as dead only while their service
@@ -247,15 +257,17 @@ static size_t choose(struct reap_run *run, const struct survey *now, struct cata
 	for (int is_proxy = 1; is_proxy >= 0; is_proxy--)
 		for (size_t i = 0; i < run->plan.wanted.count; i++) {
 			struct catalog_entry *planned = run->plan.wanted.items[i], *entry;
+			const char *change;
 
 			if (planned->outcome != OUTCOME_PLANNED || (planned->destination != NULL) != is_proxy)
 				continue;
 			entry = find(&now->wanted, planned);
-			if (entry && catalog_is_still_dead(planned, entry) && !is_out_of_reach(entry)) {
+			change = change_of(planned, entry);
+			if (!change) {
 				entry->outcome = OUTCOME_PLANNED;
 				todo[count++] = entry;
 			} else {
-				planned->outcome = OUTCOME_CHANGED;
+				entry_skip(planned, change);
 				run->done++;
 			}
 		}
@@ -302,8 +314,10 @@ static int remove_round(struct reap_run *run, struct err *err)
 		for (size_t i = first; i < first + taken; i++) {
 			struct catalog_entry *planned = find(&run->plan.wanted, todo[i]);
 
-			if (planned)
-				planned->outcome = todo[i]->outcome;
+			if (!planned)
+				continue;
+			planned->outcome = todo[i]->outcome;
+			planned->change = todo[i]->change;
 		}
 		run->done += taken;
 		if (status == 0)
@@ -312,14 +326,13 @@ static int remove_round(struct reap_run *run, struct err *err)
 	return status;
 }
 
-static void print_outcome(const struct reap_run *run, enum entry_outcome outcome, const char *label)
+static void print_result(const struct reap_run *run)
 {
 	const struct cmd_context *context = run->base.context;
-	_cleanup_free_ char *counts = catalog_screen_counts(&run->plan.wanted, outcome);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	if (*counts && run->options->output != REAP_OUTPUT_JSON)
-		change_screen_linef(&out, &context->output_term, "%s: %s", label, counts);
+	if (run->options->output != REAP_OUTPUT_JSON)
+		catalog_screen_result(&run->plan.wanted, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);
 	fflush(context->output);
 }
@@ -342,10 +355,7 @@ static int carry_out(struct reap_run *run, struct err *err)
 	while (status == 0 && run->done < run->planned);
 	term_live_clear(&base->live);
 	cmd_end_line(context, err);
-	print_outcome(run, OUTCOME_REMOVED, "removed");
-	print_outcome(run, OUTCOME_CHANGED, "skipped (already removed, or changed since the plan)");
-	print_outcome(run, OUTCOME_FAILED, "failed");
-	print_outcome(run, OUTCOME_PLANNED, "removal not confirmed");
+	print_result(run);
 	if (status == 0 && err_move(err, &run->refusal) == 0)
 		return 0;
 	if (status == 0)

@@ -203,6 +203,41 @@ void catalog_screen_plan(const struct entry_list *list, bool is_wide, const stru
 	add_reasons(list, term, out);
 }
 
+static void add_outcome(const struct entry_list *list, enum entry_outcome outcome, const char *label,
+                        const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *counts = catalog_screen_counts(list, outcome);
+
+	if (*counts)
+		change_screen_linef(out, term, "%s: %s", label, counts);
+}
+
+static void add_skipped(const struct entry_list *list, const char *change, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t counts[ENTRY_KINDS] = { 0 };
+
+	for (size_t i = 0; i < list->count; i++)
+		if (list->items[i]->outcome == OUTCOME_CHANGED && str_equal(list->items[i]->change, change))
+			counts[list->items[i]->kind]++;
+	text = counts_text(counts);
+	change_screen_linef(out, term, "skipped (%s): %s", change, text);
+}
+
+void catalog_screen_result(const struct entry_list *list, const struct term *term, struct buf *out)
+{
+	_cleanup_strv_ struct strv changes = STRV_INIT;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (list->items[i]->outcome == OUTCOME_CHANGED)
+			strv_add_once(&changes, list->items[i]->change);
+	add_outcome(list, OUTCOME_REMOVED, "removed", term, out);
+	ARRAY_FOR_EACH (change, changes.items, changes.count)
+		add_skipped(list, *change, term, out);
+	add_outcome(list, OUTCOME_FAILED, "failed", term, out);
+	add_outcome(list, OUTCOME_PLANNED, "removal not confirmed", term, out);
+}
+
 cJSON *catalog_screen_json(const struct catalog_entry *entry)
 {
 	static const char *const outcomes[OUTCOMES] = { "kept", "planned", "removed", "changed", "failed" };
@@ -220,6 +255,7 @@ cJSON *catalog_screen_json(const struct catalog_entry *entry)
 			   "state", json_string(entry_verdict_name(entry_verdict(entry))),
 			   "reason", json_string(entry_reason(entry->reason)->name),
 			   "outcome", json_string(outcomes[entry->outcome]),
+			   "change", entry->outcome == OUTCOME_CHANGED ? json_string(entry->change) : NULL,
 			   NULL);
 	/* clang-format on */
 }

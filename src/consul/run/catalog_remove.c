@@ -72,8 +72,12 @@ static int call_each(struct batch *batch, const struct server *server, enum kube
 
 		if (!call->path || (call->http_status == 200 && method == KUBE_GET))
 			continue;
-		if (call->http_status == 200 || call->http_status == 404) {
-			batch->entries[i]->outcome = call->http_status == 200 ? OUTCOME_REMOVED : OUTCOME_CHANGED;
+		if (call->http_status == 200) {
+			batch->entries[i]->outcome = OUTCOME_REMOVED;
+			continue;
+		}
+		if (call->http_status == 404) {
+			entry_skip(batch->entries[i], ENTRY_MISSING);
 			continue;
 		}
 		if (call->http_status / 100 == 3)
@@ -135,7 +139,7 @@ static bool take_errors(const struct batch *batch, const struct agent_call *call
 		has_any = true;
 		err_set(&reason, ERR_FAILED, "%.*s", AGENT_SHOWN_BYTES, what);
 		if (strstr(what, "index is stale"))
-			sent[index]->outcome = OUTCOME_CHANGED;
+			entry_skip(sent[index], ENTRY_MODIFIED);
 		else
 			fail_entry(batch, sent[index], &reason);
 	}
@@ -187,9 +191,14 @@ static int remove_nodes(struct batch *batch, struct err *err)
 		struct catalog_entry *entry = batch->entries[i];
 
 		entry->index = json_int_at(node, "Node.ModifyIndex", 0);
-		if (is_open(entry) &&
-		    (entry->index == 0 || batch->calls[i].is_filtered || json_first(json_get(node, "Services"))))
-			entry->outcome = OUTCOME_CHANGED;
+		if (!is_open(entry))
+			continue;
+		if (batch->calls[i].is_filtered)
+			entry_skip(entry, entry_reason(REASON_HIDDEN)->text);
+		else if (entry->index == 0)
+			entry_skip(entry, ENTRY_MISSING);
+		else if (json_first(json_get(node, "Services")))
+			entry_skip(entry, "the node has service instances");
 	}
 	return delete_unchanged(batch, err);
 }
@@ -237,7 +246,7 @@ static int deregister(struct batch *batch, const struct server *agent, struct er
 		is_missing[i] =
 		    batch->calls[i].http_status == 404 && strstr(buf_text(&batch->calls[i].answer), "unknown service");
 		if (is_open(batch->entries[i]) && !is_same_instance(batch->entries[i], service))
-			batch->entries[i]->outcome = OUTCOME_CHANGED;
+			entry_skip(batch->entries[i], ENTRY_MODIFIED);
 	}
 	if (call_each(batch, agent, KUBE_PUT, "/v1/agent/service/deregister/", WRITES, err) < 0)
 		return -1;
@@ -277,7 +286,7 @@ static int prune_agent(const struct batch *batch, struct err *err)
 	else if (failure.kind == ERR_INTERRUPTED || err_is_transient(&failure))
 		return err_move(err, &failure);
 	else if (failure.kind == ERR_NOT_FOUND)
-		entry->outcome = OUTCOME_CHANGED;
+		entry_skip(entry, ENTRY_MISSING);
 	else
 		fail_entry(batch, entry, &failure);
 	return 0;

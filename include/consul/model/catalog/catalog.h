@@ -129,6 +129,7 @@ struct catalog_entry {
 
 	enum entry_reason reason;
 	enum entry_outcome outcome;
+	const char *change; /* For OUTCOME_CHANGED, why the entry was skipped (a static string). */
 };
 
 /* A sign is a fact that a health check reveals about an instance or a node. One check can have several signs. */
@@ -178,6 +179,13 @@ struct instance_counts {
 const struct reason_row *entry_reason(enum entry_reason reason);
 enum entry_verdict entry_verdict(const struct catalog_entry *entry);
 const char *entry_verdict_name(enum entry_verdict verdict); /* "dead" */
+
+/* These are common reasons to skip a planned entry. */
+#define ENTRY_MISSING  "no longer found in Consul"
+#define ENTRY_MODIFIED "modified since the plan"
+
+/* Gives the entry OUTCOME_CHANGED. `change` must be a static string. */
+void entry_skip(struct catalog_entry *entry, const char *change);
 
 /* Compares two entries by kind, node and ID. Returns 0 for the same entry in two different reads of the catalog. */
 int entry_compare(const struct catalog_entry *a, const struct catalog_entry *b);

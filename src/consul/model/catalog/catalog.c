@@ -57,6 +57,12 @@ const struct reason_row *entry_reason(enum entry_reason reason)
 	return &reasons[reason];
 }
 
+void entry_skip(struct catalog_entry *entry, const char *change)
+{
+	entry->outcome = OUTCOME_CHANGED;
+	entry->change = change;
+}
+
 enum entry_verdict entry_verdict(const struct catalog_entry *entry)
 {
 	return reasons[entry->reason].verdict;
