@@ -9,8 +9,8 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/keep_claims.h"
 #include "cmd/common/snapshot_first.h"
+#include "cmd/screen/uninstall.h"
 #include "consul/backup/schedule.h"
-#include "consul/deploy/claim_retention.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/labels.h"
@@ -26,53 +26,21 @@
 #define TIMEOUT_MS  ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS ((int64_t)500)
 
-/* Groups the objects by when they are deleted: always, with --delete-data, or with --delete-keys. */
-enum part { PART_CLUSTER, PART_DATA, PART_KEYS };
-
-enum how {
-	BY_LABEL,    /* Found by the plugin's managed-by label. */
-	OF_SERVERS,  /* Created by the StatefulSet without that label. Found by the servers' labels and by name. */
-	IF_SERVED,   /* Like BY_LABEL, but some Kubernetes versions do not serve this API version. */
-	IF_POSSIBLE, /* Like IF_SERVED, but also skipped if RBAC forbids listing the kind, as an old role may. */
-};
-
-/*
- * Lists the kinds in the order of deletion. The servers come first, so that they can leave the cluster while their
- * Service still exists.
- */
-static const struct kind {
-	enum kube_resource resource;
-	const char *shown; /* The kind as kubectl prints it. */
-	enum part part;
-	enum how how;
-} kinds[] = {
-	{ KUBE_STATEFULSETS, "statefulset.apps", PART_CLUSTER, BY_LABEL },
-	{ KUBE_CRONJOBS, "cronjob.batch", PART_CLUSTER, IF_POSSIBLE },
-	{ KUBE_BUDGETS, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
-	{ KUBE_BUDGETS_BETA, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
-	{ KUBE_NETWORK_POLICIES, "networkpolicy.networking.k8s.io", PART_CLUSTER, IF_POSSIBLE },
-	{ KUBE_INGRESSES, "ingress.networking.k8s.io", PART_CLUSTER, IF_POSSIBLE },
-	{ KUBE_SERVICES, "service", PART_CLUSTER, BY_LABEL },
-	{ KUBE_CONFIGMAPS, "configmap", PART_CLUSTER, BY_LABEL },
-	{ KUBE_SERVICE_ACCOUNTS, "serviceaccount", PART_CLUSTER, BY_LABEL },
-	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, OF_SERVERS },
-	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, BY_LABEL },
-	{ KUBE_CERTIFICATES, "certificate.cert-manager.io", PART_KEYS, IF_POSSIBLE },
-	{ KUBE_SECRETS, "secret", PART_KEYS, BY_LABEL },
-};
-
 struct uninstall_options {
 	bool yes;
 	bool data;
 	bool keys;
+	bool keeps_backups;
 	const char *snapshot_path;
 	enum change_dry_run dry_run;
 };
 
 static const struct option uninstall_option_table[] = {
 	OPTION(struct uninstall_options, data, OPTION_FLAG, "delete-data",
-	       .help = "Also delete the servers' data (PersistentVolumeClaims) and the ConfigMap that records their "
-	               "settings."),
+	       .help = "Also delete the PersistentVolumeClaims with the servers' data and the scheduled backups, and "
+	               "the ConfigMap that records the servers' settings."),
+	OPTION(struct uninstall_options, keeps_backups, OPTION_FLAG, "keep-backups",
+	       .help = "With --delete-data, keep the scheduled backups and the settings of their schedule."),
 	OPTION(struct uninstall_options, keys, OPTION_FLAG, "delete-keys",
 	       .help = "Also delete the Secrets with the gossip key, certificates and ACL tokens. If you keep the "
 	               "data, you need these Secrets to use it again."),
@@ -86,175 +54,17 @@ static const struct option uninstall_option_table[] = {
 	{ 0 },
 };
 
-/* Describes one Kubernetes object that belongs to the cluster. */
-struct found {
-	const struct kind *kind;
-	enum part part; /* Usually the kind's part; see take_item for the exceptions. */
-	char *name;
-	char *uid;
-	char *volume; /* The PersistentVolume of a PVC, or NULL. */
-};
-
 struct uninstall {
 	struct change_run base;
 	const struct uninstall_options *options;
-	struct found *objects;
-	size_t object_count;
-	cJSON *set, *record; /* The StatefulSet and the ConfigMap that records its settings, or NULL. */
-	cJSON *schedule;     /* The CronJob for snapshots, or NULL. */
-	struct machines machines;
-	bool is_recorded;     /* Whether the record ConfigMap is known to have the StatefulSet's latest settings. */
-	bool owns_claims;     /* Whether deleting the StatefulSet would also delete PVCs. */
-	struct strv doomed;   /* Server PVCs that Kubernetes deletes with their pods, regardless of the options. */
-	struct strv retained; /* PersistentVolumes that remain after their PVCs are deleted. */
-	bool volumes_unread;  /* Whether the reclaim policy of a volume could not be read. */
+	struct uninstall_plan plan;
+	bool is_recorded; /* Whether the record ConfigMap is known to have the StatefulSet's latest settings. */
 };
-
-static void forget_objects(struct uninstall *uninstall)
-{
-	for (size_t i = 0; i < uninstall->object_count; i++) {
-		free(uninstall->objects[i].name);
-		free(uninstall->objects[i].uid);
-		free(uninstall->objects[i].volume);
-	}
-	free(uninstall->objects);
-	cJSON_Delete(uninstall->set);
-	cJSON_Delete(uninstall->record);
-	cJSON_Delete(uninstall->schedule);
-	machines_release(&uninstall->machines);
-	strv_release(&uninstall->doomed);
-	strv_release(&uninstall->retained);
-	*uninstall = (struct uninstall){ .base = uninstall->base, .options = uninstall->options };
-}
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static char *list_path(const struct uninstall *uninstall, const struct kind *kind)
-{
-	const char *labels = kind->how == OF_SERVERS
-	                         ? "app.kubernetes.io/name=consul,app.kubernetes.io/component=server"
-	                         : "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY;
-	_cleanup_free_ char *selector =
-	    xasprintf("%s,app.kubernetes.io/instance=%s", labels, uninstall->base.cluster->name);
-
-	return kube_selector_path(kind->resource, uninstall->base.cluster->namespace_name, selector);
-}
-
-/*
- * Returns true if `name` is the name of a server pod (CLUSTER-N) or of its PVC (data-CLUSTER-N). Matching labels are
- * not enough, because Helm charts put the same labels on their own pods and PVCs.
- */
-static bool is_of_servers(const struct uninstall *uninstall, const struct kind *kind, const char *name)
-{
-	_cleanup_free_ char *base =
-	    xasprintf("%s%s", kind->part == PART_DATA ? "data-" : "", uninstall->base.cluster->name);
-
-	return kube_ordinal(base, name) >= 0;
-}
-
-/*
- * Returns true if the object was already found. Kubernetes 1.21 to 1.24 list a PodDisruptionBudget under both API
- * versions.
- */
-static bool is_known(const struct uninstall *uninstall, const char *uid)
-{
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (str_equal(uninstall->objects[i].uid, uid))
-			return true;
-	return false;
-}
-
-/*
- * Returns true if the StatefulSet owns the PVC. Kubernetes sets this owner if
- * persistentVolumeClaimRetentionPolicy.whenDeleted is Delete.
- */
-static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *claim)
-{
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(claim, "metadata.ownerReferences"))
-		if (uninstall->set &&
-		    str_equal(json_string_at(owner, "uid"), json_string_at(uninstall->set, "metadata.uid")))
-			return true;
-	return false;
-}
-
-/*
- * Returns true if Kubernetes will delete the object even if `uninstall` does not. This happens if a pod owns the
- * object, as with the PVC retention policy whenScaled: Delete. It also happens if the object is already marked for
- * deletion, and only waits for a pod to terminate.
- */
-static bool goes_anyway(const cJSON *item)
-{
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(item, "metadata.ownerReferences"))
-		if (str_equal(json_string_at(owner, "kind"), "Pod"))
-			return true;
-	return json_at(item, "metadata.deletionTimestamp") != NULL;
-}
-
-static bool is_scaled_away(const struct uninstall *uninstall, const char *claim)
-{
-	_cleanup_free_ char *base = xasprintf("data-%s", uninstall->base.cluster->name);
-
-	return uninstall->set && kube_ordinal(base, claim) >= json_int_at(uninstall->set, "spec.ordinals.start", 0) +
-	                                                          json_int_at(uninstall->set, "spec.replicas", 1);
-}
-
-static void take_item(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, const char *name)
-{
-	const char *set_name = uninstall->base.cluster->name;
-	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
-	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
-	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", set_name);
-	_cleanup_free_ char *cron_job_name = schedule_cron_job_name(set_name);
-	_cleanup_free_ char *machines_name = xasprintf("%s" MACHINES_SUFFIX, set_name);
-	bool is_of_machines = kind->resource == KUBE_CONFIGMAPS && str_equal(name, machines_name);
-	bool stays_with_data = is_record || is_of_machines ||
-	                       ((kind->resource == KUBE_CONFIGMAPS || kind->resource == KUBE_NETWORK_POLICIES) &&
-	                        str_equal(name, schedule_name));
-
-	if (kind == &kinds[0] && str_equal(name, set_name)) {
-		uninstall->set = cJSON_Duplicate(item, true);
-		uninstall->owns_claims = claim_retention_is_at_risk(item);
-	}
-	if (kind->resource == KUBE_CRONJOBS && str_equal(name, cron_job_name))
-		uninstall->schedule = cJSON_Duplicate(item, true);
-	if (is_of_machines)
-		machines_decode(item, &uninstall->machines);
-	if (is_record)
-		uninstall->record = cJSON_Duplicate(item, true);
-	uninstall->owns_claims |= kind->part == PART_DATA && is_owned_by_set(uninstall, item);
-	if (kind->how == OF_SERVERS && goes_anyway(item) && !is_scaled_away(uninstall, name))
-		strv_add(&uninstall->doomed, name);
-	*ARRAY_PUSH(uninstall->objects, uninstall->object_count) = (struct found){
-		.kind = kind,
-		.part = goes_anyway(item) ? PART_CLUSTER
-		        : stays_with_data ? PART_DATA
-		                          : kind->part,
-		.name = xstrdup(name),
-		.uid = xstrdup(json_string_at(item, "metadata.uid")),
-		.volume = xstrdup_null(json_string_at(item, "spec.volumeName")),
-	};
-}
-
-static void take_list(struct uninstall *uninstall, const struct kind *kind, const cJSON *list)
-{
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(list, "items")) {
-		const char *name = json_string_at(item, "metadata.name"), *uid = json_string_at(item, "metadata.uid");
-
-		if (!name || !uid || is_known(uninstall, uid) ||
-		    (kind->how == OF_SERVERS && !is_of_servers(uninstall, kind, name)))
-			continue;
-		take_item(uninstall, kind, item, name);
-	}
-}
-
 /* Returns true if the error from listing this kind can be treated as an empty list. */
-static bool may_fail(const struct kind *kind, const struct err *err)
+static bool may_fail(const struct uninstall_kind *kind, const struct err *err)
 {
 	return (err->kind == ERR_NOT_FOUND && kind->how >= IF_SERVED) ||
 	       (err->kind == ERR_FORBIDDEN && kind->how == IF_POSSIBLE);
@@ -266,30 +76,17 @@ static int find_objects(struct uninstall *uninstall, struct err *err)
 	_cleanup_batch_ struct kube_batch batch =
 	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
 
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		kube_batch_add(&batch, list_path(uninstall, &kinds[i]),
-		               (struct kube_call){ .wants_metadata = kinds[i].part == PART_KEYS });
+	for (size_t i = 0; i < uninstall_kind_count; i++)
+		kube_batch_add(&batch, uninstall_list_path(&uninstall->plan.request, &uninstall_kinds[i]),
+		               (struct kube_call){ .wants_metadata = uninstall_kinds[i].part == PART_KEYS });
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-		if (!may_fail(&kinds[i], &batch.calls[i]->err) && err_move(err, &batch.calls[i]->err) < 0)
+	for (size_t i = 0; i < uninstall_kind_count; i++) {
+		if (!may_fail(&uninstall_kinds[i], &batch.calls[i]->err) && err_move(err, &batch.calls[i]->err) < 0)
 			return -1;
-		take_list(uninstall, &kinds[i], batch.calls[i]->json);
+		uninstall_plan_add(&uninstall->plan, &uninstall_kinds[i], batch.calls[i]->json);
 	}
 	return 0;
-}
-
-static bool goes(const struct uninstall *uninstall, const struct found *object)
-{
-	switch (object->part) {
-	case PART_CLUSTER:
-		return true;
-	case PART_DATA:
-		return uninstall->options->data;
-	case PART_KEYS:
-		return uninstall->options->keys;
-	}
-	return false;
 }
 
 /*
@@ -301,134 +98,20 @@ static int read_volumes(struct uninstall *uninstall, struct err *err)
 	_cleanup_batch_ struct kube_batch batch =
 	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
 
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (uninstall->objects[i].volume && goes(uninstall, &uninstall->objects[i]))
-			kube_batch_get(&batch, kube_object_path(KUBE_VOLUMES, NULL, uninstall->objects[i].volume));
+	for (size_t i = 0; i < uninstall->plan.count; i++)
+		if (uninstall->plan.objects[i].volume && uninstall->plan.objects[i].is_deleted)
+			kube_batch_get(&batch, kube_object_path(KUBE_VOLUMES, NULL, uninstall->plan.objects[i].volume));
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
 	for (size_t i = 0; i < batch.count; i++) {
 		const char *name = json_string_at(batch.calls[i]->json, "metadata.name");
 
-		uninstall->volumes_unread |= !name;
+		uninstall->plan.volumes_unread |= !name;
 		if (name &&
 		    str_equal(json_string_at(batch.calls[i]->json, "spec.persistentVolumeReclaimPolicy"), "Retain"))
-			strv_add(&uninstall->retained, name);
+			strv_add(&uninstall->plan.retained, name);
 	}
 	return 0;
-}
-
-static bool has_claims(const struct uninstall *uninstall)
-{
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (uninstall->objects[i].kind->part == PART_DATA)
-			return true;
-	return false;
-}
-
-static bool has_anything_to_do(const struct uninstall *uninstall)
-{
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (goes(uninstall, &uninstall->objects[i]))
-			return true;
-	return false;
-}
-
-/* -------------------------------------------------------------------------------------- what is shown */
-
-static void print_objects(const struct uninstall *uninstall, bool going, const char *heading)
-{
-	FILE *output = uninstall->base.context->output;
-	bool is_first = true;
-
-	for (size_t i = 0; i < uninstall->object_count; i++) {
-		const struct found *object = &uninstall->objects[i];
-
-		if (goes(uninstall, object) != going)
-			continue;
-		if (is_first)
-			fprintf(output, "%s\n", heading);
-		is_first = false;
-		fprintf(output, "  %s/%s\n", object->kind->shown, object->name);
-	}
-}
-
-static void print_fate_of_data(const struct uninstall *uninstall)
-{
-	const struct cmd_context *context = uninstall->base.context;
-	const struct strv *retained = &uninstall->retained;
-	_cleanup_free_ char *names = strv_join(retained, ", ", " and "), *line = NULL;
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-
-	if (retained->count > 0)
-		line = xasprintf("The data remains on PersistentVolume%s %s (reclaim policy Retain) until you delete "
-		                 "it. The next deploy will not use this data.",
-		                 PLURAL(retained->count), names);
-	else if (uninstall->options->data && !uninstall->options->snapshot_path && has_claims(uninstall))
-		line = xasprintf("The data will be lost%s. To save a copy first, add --snapshot FILE.",
-		                 uninstall->volumes_unread
-		                     ? ", unless its volumes have the reclaim policy Retain (not checked)"
-		                     : "");
-	if (line)
-		cmd_add_line(&out, &context->output_term, line, "");
-	fputs(buf_text(&out), context->output);
-}
-
-static void print_machines(const struct uninstall *uninstall)
-{
-	const struct cmd_context *context = uninstall->base.context;
-	const bool keeps_all = !uninstall->options->data && !uninstall->options->keys;
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-	_cleanup_free_ char *list = NULL;
-
-	machines_add_names(&uninstall->machines, &names);
-	if (names.count == 0)
-		return;
-	list = list_names(&names);
-	cmd_add_linef(
-	    &out, &context->output_term, "", "These agents outside Kubernetes will lose their servers: %s. %s", list,
-	    keeps_all ? "After the next deploy, restart these agents."
-	              : "To join a new cluster, each agent needs new configuration files from `client machine`.");
-	fputs(buf_text(&out), context->output);
-}
-
-static void print_plan(const struct uninstall *uninstall)
-{
-	const struct uninstall_options *options = uninstall->options;
-	FILE *output = uninstall->base.context->output;
-
-	print_objects(uninstall, true, "To be deleted:");
-	print_objects(uninstall, false, "Kept, for the next deploy:");
-	if (uninstall->set)
-		fputs("Applications will lose their locks, and their access to services and keys.\n", output);
-	if (claim_retention_deletes(uninstall->set) && !options->data)
-		fputs("To keep the PVCs, their retention policy will be changed to Retain.\n"
-		      "The next deploy will restore the policy whenDeleted: Delete.\n",
-		      output);
-	if (uninstall->schedule)
-		fputs("The snapshot schedule will be removed.\n"
-		      "To recreate it after the next deploy, run `snapshot schedule`.\n",
-		      output);
-	print_machines(uninstall);
-	print_fate_of_data(uninstall);
-	if (options->keys && !options->data && has_claims(uninstall))
-		fprintf(output, "The data is kept, but it will be difficult to reuse without the Secrets.\n");
-	fflush(output);
-}
-
-/*
- * Returns a fingerprint of the plan as a new string. The fingerprint changes if the plan or the StatefulSet's spec
- * changes.
- */
-static char *plan_key(const struct uninstall *uninstall)
-{
-	struct buf key = BUF_TEXT;
-
-	buf_addf(&key, "%lld %zu", (long long)json_int_at(uninstall->set, "metadata.generation", 0),
-	         uninstall->retained.count);
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		buf_addf(&key, " %s %d", uninstall->objects[i].uid, goes(uninstall, &uninstall->objects[i]));
-	return buf_detach(&key);
 }
 
 /* ------------------------------------------------------------------------------------------- what is done */
@@ -460,9 +143,9 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	const struct change_run *base = &uninstall->base;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!uninstall->set || uninstall->options->data)
+	if (!uninstall->plan.set || uninstall->options->data)
 		return 0;
-	uninstall->is_recorded = record_is_current(uninstall->record, uninstall->set) ||
+	uninstall->is_recorded = record_is_current(uninstall->plan.record, uninstall->plan.set) ||
 	                         record_save(base->cluster->client, base->cluster->namespace_name, base->cluster->name,
 	                                     base->deadline_ms, NULL, &failure) == 0;
 	if (uninstall->is_recorded)
@@ -472,10 +155,10 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	cmd_notify(base->context,
 	           "Warning: the cluster's settings were not recorded, so you must pass them to the next deploy: %s",
 	           failure.message);
-	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS &&
-		    !str_ends_with(uninstall->objects[i].name, MACHINES_SUFFIX))
-			uninstall->objects[i].part = PART_CLUSTER;
+	for (size_t i = 0; i < uninstall->plan.count; i++)
+		if (uninstall->plan.objects[i].kind->resource == KUBE_CONFIGMAPS &&
+		    str_ends_with(uninstall->plan.objects[i].name, RECORD_SUFFIX))
+			uninstall->plan.objects[i].is_deleted = true;
 	return 0;
 }
 
@@ -484,8 +167,8 @@ static int save_schedule(const struct uninstall *uninstall, struct err *err)
 	const struct change_run *base = &uninstall->base;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!uninstall->schedule || uninstall->options->data ||
-	    schedule_keep_copy(base->cluster, uninstall->schedule, base->deadline_ms, &failure) == 0)
+	if (!uninstall->plan.schedule || uninstall_deletes(&uninstall->plan.request, PART_BACKUPS) ||
+	    schedule_keep_copy(base->cluster, uninstall->plan.schedule, base->deadline_ms, &failure) == 0)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
@@ -496,7 +179,7 @@ static int save_schedule(const struct uninstall *uninstall, struct err *err)
 	return 0;
 }
 
-static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
+static int delete_object(struct uninstall *uninstall, const struct uninstall_object *object, struct err *err)
 {
 	_cleanup_free_ char *path =
 	    kube_object_path(object->kind->resource, uninstall->base.cluster->namespace_name, object->name);
@@ -504,7 +187,7 @@ static int delete_object(struct uninstall *uninstall, const struct found *object
 	int status;
 
 	/* A normal deletion of the StatefulSet would also delete the PVCs that it owns. */
-	if (object->kind == &kinds[0] && uninstall->owns_claims && !uninstall->options->data)
+	if (object->kind->resource == KUBE_STATEFULSETS && uninstall->plan.owns_claims && !uninstall->options->data)
 		status = kube_start_deleting_alone(uninstall->base.cluster->client, path, object->uid,
 		                                   uninstall->base.deadline_ms, err);
 	else
@@ -521,7 +204,8 @@ static int delete_object(struct uninstall *uninstall, const struct found *object
  * Deletes a pod or ControllerRevision that the plugin created and that no longer has an owner. Other objects are left
  * alone.
  */
-static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, struct err *err)
+static int delete_orphan(struct uninstall *uninstall, const struct uninstall_kind *kind, const cJSON *item,
+                         struct err *err)
 {
 	const char *name = json_string_at(item, "metadata.name"), *uid = json_string_at(item, "metadata.uid");
 	_cleanup_free_ char *path = NULL;
@@ -546,8 +230,9 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {
-	const struct kind revisions = { KUBE_REVISIONS, "controllerrevision.apps", PART_CLUSTER, IF_POSSIBLE };
-	_cleanup_free_ char *path = list_path(uninstall, &revisions);
+	const struct uninstall_kind revisions = { KUBE_REVISIONS, "controllerrevision.apps", PART_CLUSTER,
+		                                  IF_POSSIBLE };
+	_cleanup_free_ char *path = uninstall_list_path(&uninstall->plan.request, &revisions);
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	const cJSON *item;
@@ -563,8 +248,8 @@ static int delete_revisions(struct uninstall *uninstall, struct err *err)
 /* Counts the remaining server pods, and deletes the orphaned pods that Kubernetes would not delete. */
 static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *err)
 {
-	const struct kind pods = { KUBE_PODS, "pod", PART_CLUSTER, OF_SERVERS };
-	_cleanup_free_ char *path = list_path(uninstall, &pods);
+	const struct uninstall_kind pods = { KUBE_PODS, "pod", PART_CLUSTER, OF_SERVERS };
+	_cleanup_free_ char *path = uninstall_list_path(&uninstall->plan.request, &pods);
 	_cleanup_(kube_call_release) struct kube_call call = { .path = path, .wants_metadata = true };
 
 	const cJSON *item;
@@ -575,7 +260,7 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
 		const char *name = json_string_at(item, "metadata.name");
 
-		if (!name || !is_of_servers(uninstall, &pods, name))
+		if (!name || kube_ordinal(uninstall->plan.request.name, name) < 0)
 			continue;
 		++*ret_count;
 		if (delete_orphan(uninstall, &pods, item, err) < 0)
@@ -622,17 +307,17 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 {
 	bool has_waited = false;
 
-	for (size_t i = 0; i < uninstall->object_count; i++) {
-		const struct found *object = &uninstall->objects[i];
+	for (size_t i = 0; i < uninstall->plan.count; i++) {
+		const struct uninstall_object *object = &uninstall->plan.objects[i];
 
-		if (!goes(uninstall, object))
+		if (!object->is_deleted)
 			continue;
 		/*
 		 * The StatefulSet is deleted first. Wait for its pods to terminate before deleting anything else. The
 		 * wait also protects PVCs that are used by pods that `deploy` did not create: those pods keep running,
 		 * so the wait times out before any PVC is deleted.
 		 */
-		if (!has_waited && object->kind != &kinds[0]) {
+		if (!has_waited && object->kind->resource != KUBE_STATEFULSETS) {
 			if (wait_for_pods(uninstall, err) < 0)
 				return -1;
 			has_waited = true;
@@ -652,8 +337,9 @@ static int record_stop(const struct uninstall *uninstall, struct err *err)
 	const struct consul_cluster *cluster = uninstall->base.cluster;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!uninstall->is_recorded || record_save_stopped(cluster->client, cluster->namespace_name, cluster->name,
-	                                                   uninstall->set, uninstall->base.deadline_ms, &failure) == 0)
+	if (!uninstall->is_recorded ||
+	    record_save_stopped(cluster->client, cluster->namespace_name, cluster->name, uninstall->plan.set,
+	                        uninstall->base.deadline_ms, &failure) == 0)
 		return 0;
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
@@ -672,8 +358,8 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 		status = save_record(uninstall, err);
 	if (status == 0)
 		status = save_schedule(uninstall, err);
-	if (status == 0 && uninstall->owns_claims && !uninstall->options->data)
-		status = keep_claims(base->context, base->cluster, uninstall->set, base->deadline_ms, err);
+	if (status == 0 && uninstall->plan.owns_claims && !uninstall->options->data)
+		status = keep_claims(base->context, base->cluster, uninstall->plan.set, base->deadline_ms, err);
 	if (status == 0)
 		status = delete_all(uninstall, err);
 	if (status == 0)
@@ -713,47 +399,43 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 	                kube_workload_kind(state.set.workload), state.set.name);
 }
 
-static int refuse_doomed(const struct uninstall *uninstall, struct err *err)
-{
-	_cleanup_free_ char *names = list_names(&uninstall->doomed);
-	const bool is_one = uninstall->doomed.count == 1;
-	const bool are_all = (int64_t)uninstall->doomed.count >= json_int_at(uninstall->set, "spec.replicas", 1);
-
-	err_set(err, ERR_REFUSED,
-	        "%s would be lost: PVC%s %s %s being deleted, and Kubernetes will remove %s together with the pod%s",
-	        are_all ? "the data" : "some copies of the data", is_one ? "" : "s", names, is_one ? "is" : "are",
-	        is_one ? "it" : "them", is_one ? "" : "s");
-	if (are_all)
-		err_hint(err, "add --snapshot FILE to save the data first, or --delete-data if you do not need it");
-	else
-		printed_hint(err, cluster_target(uninstall->base.cluster),
-		             "add --snapshot FILE to save the data, or first give the server a new PVC: kubectl consul "
-		             "replace %s {set}",
-		             uninstall->doomed.items[0] + strlen("data-"));
-	return err_label(err, "refused");
-}
-
 static int make_plan(struct uninstall *uninstall, struct err *err)
 {
-	const struct uninstall_options *options = uninstall->options;
-
-	forget_objects(uninstall);
+	uninstall_plan_release(&uninstall->plan);
 	if (find_objects(uninstall, err) < 0)
 		return -1;
-	if (!has_anything_to_do(uninstall))
+	if (uninstall_plan_is_empty(&uninstall->plan))
 		return fail_without_objects(uninstall, err);
-	if (uninstall->doomed.count > 0 && !options->data && !options->snapshot_path)
-		return refuse_doomed(uninstall, err);
-	return read_volumes(uninstall, err);
+	return uninstall_plan_check(&uninstall->plan, err) < 0 ? -1 : read_volumes(uninstall, err);
+}
+
+/* Looks for the client agents, and prints the plan. A cluster that cannot be observed can still be deleted. */
+static int print_plan(const struct uninstall *uninstall, struct err *err)
+{
+	const struct cmd_context *context = uninstall->base.context;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (uninstall->plan.set &&
+	    cluster_observe(uninstall->base.cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, &failure) < 0 &&
+	    failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	inventory_add_gap(&state.inventory, "client agents", &failure);
+	uninstall_screen(&uninstall->plan, &state.inventory, &context->output_term, &out);
+	fputs(buf_text(&out), context->output);
+	fflush(context->output);
+	return 0;
 }
 
 static int read_again(struct change_run *base, void *context, struct err *err)
 {
-	_cleanup_free_ char *shown = plan_key(context), *now = NULL;
+	struct uninstall *uninstall = context;
+	_cleanup_free_ char *shown = uninstall_plan_key(&uninstall->plan), *now = NULL;
 
-	if (make_plan(context, err) < 0)
+	if (make_plan(uninstall, err) < 0)
 		return -1;
-	now = plan_key(context);
+	now = uninstall_plan_key(&uninstall->plan);
 	base->has_changed = !str_equal(shown, now);
 	return 0;
 }
@@ -772,11 +454,21 @@ static int run(struct uninstall *uninstall, struct err *err)
 	 * could find and delete another cluster in the namespace.
 	 */
 	base->cluster = connect_set(base->context, base->context->global->name);
+	uninstall->plan.request = (struct uninstall_request){
+		.connection = cluster_target(base->cluster).connection,
+		.namespace_name = base->cluster->namespace_name,
+		.name = base->cluster->name,
+		.deletes_data = options->data,
+		.deletes_keys = options->keys,
+		.keeps_backups = options->keeps_backups,
+		.saves_snapshot = options->snapshot_path != NULL,
+	};
 	change_begin_clock(base);
 	if (make_plan(uninstall, err) < 0)
 		return -1;
 	do {
-		print_plan(uninstall);
+		if (print_plan(uninstall, err) < 0)
+			return -1;
 		if (options->dry_run != CHANGE_DRY_RUN_NONE) {
 			fputs("dry run: nothing was changed\n", base->context->output);
 			return 0;
@@ -799,7 +491,7 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 	(void)ret_exit_code;
 	status = run(&uninstall, err);
 	change_give_lease_back(&uninstall.base);
-	forget_objects(&uninstall);
+	uninstall_plan_release(&uninstall.plan);
 	change_end(&uninstall.base);
 	return status;
 }

@@ -176,3 +176,26 @@ Test(uninstall, says_what_becomes_of_the_volumes)
 		cli_assert_says(&result, policies[i].says);
 	}
 }
+
+Test(uninstall, deletes_the_backups_only_with_a_warning_and_can_keep_them)
+{
+	static const char data[] = CORE "persistentvolumeclaims/data-consul-0";
+	static const char backups[] = CORE "persistentvolumeclaims/consul-snapshots";
+	_cleanup_kept_ struct kept kept = { 0 };
+	_cleanup_result_ struct run_result keeping = { 0 }, deleting = { 0 };
+
+	kept_start(&kept);
+	add(&kept, rows[0].path, OURS);
+	add(&kept, "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot", OURS);
+	add(&kept, data, SERVERS);
+	add(&kept, backups, OURS);
+	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--yes", "--delete-data", "--keep-backups"), &keeping);
+	cli_assert_exit(&keeping, 0);
+	cr_expect_null(json_get(kept.objects, data));
+	cr_expect_not_null(json_get(kept.objects, backups));
+	cr_expect_not_null(json_get(kept.objects, CORE "configmaps/consul-snapshot"));
+	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--yes", "--delete-data"), &deleting);
+	cli_assert_says(&deleting,
+	                "holds the scheduled backups, will be deleted. To keep the backups, add --keep-backups");
+	cr_expect_null(json_get(kept.objects, backups));
+}

@@ -91,7 +91,7 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 	err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 	return printed_hint(err, deploy_target(request),
 	                    "omit --datacenter to keep the current datacenter name\nif you do not need the data: "
-	                    "kubectl consul uninstall --delete-data --delete-keys {set}");
+	                    "kubectl consul uninstall --delete-data --delete-keys --keep-backups {set}");
 }
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)

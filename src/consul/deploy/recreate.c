@@ -322,7 +322,8 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	return printed_hint(
 	    err, deploy_target(request),
 	    "specify the options that the cluster had, at least: %s\nalso specify --mesh, --metrics, --set-config and "
-	    "--values, if it had them\nif you do not need the data: kubectl consul uninstall --delete-data {set}",
+	    "--values, if it had them\nif you do not need the data: kubectl consul uninstall --delete-data "
+	    "--keep-backups {set}",
 	    words);
 }
 

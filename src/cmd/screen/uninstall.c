@@ -1,0 +1,117 @@
+#include "cmd/screen/uninstall.h"
+
+#include "cmd/cmd.h"
+#include "consul/deploy/claim_retention.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+static void add_objects(const struct uninstall_plan *plan, bool are_deleted, const char *heading, struct buf *out)
+{
+	bool is_first = true;
+
+	ARRAY_FOR_EACH (object, plan->objects, plan->count) {
+		if (object->is_deleted != are_deleted)
+			continue;
+		if (is_first)
+			buf_addf(out, "%s\n", heading);
+		is_first = false;
+		buf_addf(out, "  %s/%s\n", object->kind->shown, object->name);
+	}
+}
+
+/* Only the agents of `client agent` get a command, because their labels prove that they belong to this cluster. */
+static void add_agents(const struct uninstall_request *request, const struct inventory *inventory,
+                       const struct term *term, struct buf *out)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, gaps = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ char *command =
+	    printed_text((struct command_target){ request->connection, request->namespace_name, request->name },
+	                 "kubectl delete daemonset,service,configmap {namespace} -l "
+	                 "app.kubernetes.io/name=consul-agent,app.kubernetes.io/instance=%s",
+	                 request->name);
+	bool has_own = false;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (workload->component != COMPONENT_AGENT)
+			continue;
+		strv_take(&names, inventory_workload_text(workload, request->namespace_name));
+		has_own |= workload->is_ours && str_equal(workload->namespace_name, request->namespace_name);
+	}
+	list = strv_join(&names, ", ", " and ");
+	if (names.count > 0)
+		cmd_add_linef(out, term, "", "These client agents are not deleted: %s.", list);
+	if (has_own) {
+		buf_adds(out, "To delete the agents created by `client agent`:\n");
+		cmd_add_linef(out, term, "    ", "  %s", command);
+	}
+	inventory_describe_gaps(inventory, &gaps);
+	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
+		cmd_add_line(out, term, *gap, "  ");
+}
+
+static void add_machines(const struct uninstall_plan *plan, const struct term *term, struct buf *out)
+{
+	const bool keeps_all = !plan->request.deletes_data && !plan->request.deletes_keys;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	machines_add_names(&plan->machines, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	cmd_add_linef(out, term, "", "These agents outside Kubernetes will lose their servers: %s. %s", list,
+	              keeps_all
+	                  ? "After the next deploy, restart these agents."
+	                  : "To join a new cluster, each agent needs new configuration files from `client machine`.");
+}
+
+/* Returns whether the plan deletes the servers' PVCs, and none of their volumes is known to remain. */
+static bool erases_data(const struct uninstall_plan *plan)
+{
+	ARRAY_FOR_EACH (object, plan->objects, plan->count)
+		if (object->part == PART_DATA && object->volume && strv_contains(&plan->retained, object->volume))
+			return false;
+	return plan->request.deletes_data && uninstall_plan_claim(plan, PART_DATA);
+}
+
+static void add_fate_of_data(const struct uninstall_plan *plan, const struct term *term, struct buf *out)
+{
+	const struct uninstall_request *request = &plan->request;
+	const struct uninstall_object *backups = uninstall_plan_claim(plan, PART_BACKUPS);
+	_cleanup_free_ char *volumes = strv_join(&plan->retained, ", ", " and ");
+
+	if (erases_data(plan) && !request->saves_snapshot)
+		cmd_add_linef(out, term, "", "The data will be lost%s. To save a copy first, add --snapshot FILE.",
+		              plan->volumes_unread ? ", unless its volumes have the reclaim policy Retain (not checked)"
+		                                   : "");
+	if (backups && backups->is_deleted)
+		cmd_add_linef(
+		    out, term, "", "PVC %s, which holds the scheduled backups, will be deleted.%s", backups->name,
+		    uninstall_deletes(request, PART_BACKUPS) ? " To keep the backups, add --keep-backups." : "");
+	if (plan->retained.count > 0)
+		cmd_add_linef(out, term, "",
+		              "The data remains on PersistentVolume%s %s (reclaim policy Retain) until you delete it. "
+		              "The next deploy will not use this data.",
+		              PLURAL(plan->retained.count), volumes);
+	if (request->deletes_keys && !request->deletes_data && uninstall_plan_claim(plan, PART_DATA))
+		buf_adds(out, "The data is kept, but it will be difficult to reuse without the Secrets.\n");
+}
+
+void uninstall_screen(const struct uninstall_plan *plan, const struct inventory *inventory, const struct term *term,
+                      struct buf *out)
+{
+	add_objects(plan, true, "To be deleted:", out);
+	add_objects(plan, false, "Kept, for the next deploy:", out);
+	if (plan->set)
+		buf_adds(out, "Applications will lose their locks, and their access to services and keys.\n");
+	if (claim_retention_deletes(plan->set) && !plan->request.deletes_data)
+		buf_adds(out, "To keep the PVCs, their retention policy will be changed to Retain.\n"
+		              "The next deploy will restore the policy whenDeleted: Delete.\n");
+	if (plan->schedule)
+		buf_adds(out, "The snapshot schedule will be removed.\n"
+		              "To recreate it after the next deploy, run `snapshot schedule`.\n");
+	add_agents(&plan->request, inventory, term, out);
+	add_machines(plan, term, out);
+	add_fate_of_data(plan, term, out);
+}
