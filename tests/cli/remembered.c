@@ -542,7 +542,7 @@ static void reject_policy_changes(void *context, const struct apiserver_request 
 	answer->body = rejection.body;
 }
 
-static void expect_warning_for(int status, const char *body)
+static void expect_stop_for(int status, const char *body)
 {
 	_cleanup_kept_ struct kept kept = { .lists = true, .answer = reject_policy_changes };
 
@@ -550,12 +550,15 @@ static void expect_warning_for(int status, const char *body)
 	kept_start(&kept);
 	expect_run(&kept, "deploy --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
 	set_when_deleted(&kept, "Delete");
-	expect_run(&kept, "uninstall --yes", 0, "Warning: cannot change the PVC retention policy");
+	expect_run(&kept, "uninstall --yes", 1, "kubectl patch statefulset consul");
+	cr_assert_not_null(json_get(kept.objects, SET_PATH));
+	set_when_deleted(&kept, "Retain");
+	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 	cr_expect_null(json_get(kept.objects, SET_PATH));
 }
 
-Test(remembered, uninstall_warns_if_it_may_not_change_the_policy)
+Test(remembered, uninstall_stops_if_it_may_not_change_the_policy)
 {
-	expect_warning_for(403, STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden"));
-	expect_warning_for(400, STATUS_FAILURE(400, "", "admission webhook \\\"a.example\\\" denied the request: no"));
+	expect_stop_for(403, STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden"));
+	expect_stop_for(400, STATUS_FAILURE(400, "", "admission webhook \\\"a.example\\\" denied the request: no"));
 }

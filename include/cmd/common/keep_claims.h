@@ -13,8 +13,8 @@ struct consul_cluster;
 
 /*
  * Makes the PVC retention policy of `set`, the cluster's StatefulSet, safe for a deletion with orphan propagation
- * (consul/deploy/claim_retention.h). If the user's role or an admission policy forbids the change, the function prints
- * a warning and succeeds, because orphan propagation alone almost always keeps the PVCs. This function blocks.
+ * (consul/deploy/claim_retention.h). Fails if the user's role or an admission policy forbids the change. This
+ * function blocks.
  */
 int keep_claims(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *set,
 		int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

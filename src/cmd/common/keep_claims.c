@@ -21,13 +21,12 @@ int keep_claims(const struct cmd_context *context, struct consul_cluster *cluste
 		cmd_notify(context, "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
 	if (claim_retention_retain(cluster, deadline_ms, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
 		return 0;
-	if (!is_rejection(&failure)) {
-		err_move(err, &failure);
-		return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
-	}
-	cmd_notify(context,
-	           "Warning: cannot change the PVC retention policy, so there is a small risk that Kubernetes deletes "
-	           "a PVC: %s",
-	           failure.message);
-	return 0;
+	err_move(err, &failure);
+	if (is_rejection(err))
+		printed_hint(err, cluster_target(cluster),
+		             "ask an administrator to change the policy, and then try again: kubectl patch statefulset "
+		             "%s {namespace} -p "
+		             "'{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"Retain\"}}}'",
+		             cluster->name);
+	return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
 }
