@@ -224,6 +224,5 @@ Test(waiting, deploy_writes_no_acl_after_the_lease_is_lost)
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/acl/*"), 0, "%zu ACL writes:\n%s",
 	             apiserver_count(cluster_api(cluster), "PUT", "/v1/acl/*"), result.error_output);
 	cr_expect_eq(result.exit_code, 1);
-	cli_assert_says(
-	    &result, "requests without a token are denied: lease \"consul-kubectl-consul\" was taken over by " OTHER);
+	cli_assert_says(&result, "ACL tokens: lease \"consul-kubectl-consul\" was taken over by " OTHER);
 }

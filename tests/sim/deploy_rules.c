@@ -59,6 +59,8 @@ static void check_neighbor(struct deploy_story *deploy, int ordinal, const struc
 	if (next->acls == MANIFEST_ACLS_DENY &&
 	    (!present->acls || (!deploy->has_tokens && present->acls != next->acls)))
 		violation(deploy, "new pods deny requests before server %d has ACLs and a token", ordinal);
+	if (present->acls && !deploy->has_tokens && present->tls != next->tls)
+		violation(deploy, "the next rollout starts while Consul does not know the token of server %d", ordinal);
 	if (next->acls && !present->acls && minor_of(model, ordinal) < ACLS_FIRST_MINOR)
 		violation(deploy, "ACLs are enabled while server %d runs 1.%d", ordinal, minor_of(model, ordinal));
 	if (minor - minor_of(model, ordinal) > MINORS_APART_MAX)

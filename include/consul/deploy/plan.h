@@ -54,8 +54,9 @@ enum deploy_stage_kind {
 	 */
 	STAGE_TOKEN_FILE,
 	/*
-	 * This stage creates the servers' ACL tokens. They must exist before a rollout sets the default ACL policy to
-	 * deny.
+	 * This stage creates the servers' ACL tokens. It directly follows the rollout that enables ACLs, because a server
+	 * cannot publish its services while Consul does not know its token. The tokens must also exist before a rollout
+	 * sets the default ACL policy to deny.
 	 */
 	STAGE_TOKENS,
 	/*

@@ -87,7 +87,5 @@ int deploy_create_tokens(struct deploy_run *run, struct err *err)
 	live_begin(&live, run->cluster, run->context->messages, &run->context->messages_term);
 	status = set_up(run, &live, err);
 	live_end(&live, run->cluster);
-	return status < 0 ? err_wrap(err, "cannot create the servers' ACL tokens, which must exist before requests "
-	                                  "without a token are denied")
-	                  : 0;
+	return status < 0 ? err_wrap(err, "cannot create the servers' ACL tokens") : 0;
 }

@@ -310,6 +310,25 @@ static void list_restarts(struct stage_planner *planner, struct deploy_stage *st
 	planner->has_restarted = true;
 }
 
+/* Returns whether STAGE_TOKENS must precede the rollout to `next`. */
+static bool needs_tokens(const struct stage_planner *planner, const struct deploy_step *next)
+{
+	const struct deploy_wanted *wanted = planner->wanted;
+
+	if (planner->step.acls != MANIFEST_ACLS_ALLOW || planner->request->rollback ||
+	    deploy_has_started(planner->history, STAGE_TOKENS) || deploy_find_stage(planner->plan, STAGE_TOKENS))
+		return false;
+	if (next->acls == MANIFEST_ACLS_DENY)
+		return true;
+	if (!wanted->sets_up_acls || planner->request->reset_acls)
+		return false;
+	/* New tokens are created as soon as a rollout has given them to the servers. */
+	if (wanted->settings.secrets.tokens)
+		return manifest_acls_of(planner->existing->config) == MANIFEST_ACLS_OFF;
+	/* An interrupted run may have enabled ACLs together with the previous TLS mode. */
+	return next->tls != planner->step.tls || (planner->history->has_new_tokens && !is_unsettled(planner));
+}
+
 static void plan_step(struct stage_planner *planner, struct deploy_step next, bool is_final, bool replaces_pods)
 {
 	const struct deploy_step from = planner->step;
@@ -318,8 +337,7 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 	_cleanup_free_ char *purpose = replaces_pods ? purpose_of(planner, &from, &next) : NULL;
 	struct deploy_stage *stage;
 
-	if (replaces_pods && from.acls == MANIFEST_ACLS_ALLOW && next.acls == MANIFEST_ACLS_DENY &&
-	    !planner->request->rollback && !deploy_has_started(planner->history, STAGE_TOKENS))
+	if (replaces_pods && needs_tokens(planner, &next))
 		stage_add(planner, STAGE_TOKENS, "create the ACL tokens")->is_routine =
 		    is_first && !deploy_has_started(planner->history, STAGE_OBJECTS);
 	planner->step = next;

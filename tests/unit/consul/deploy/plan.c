@@ -132,6 +132,20 @@ Test(deploy_plan, tls_acls_and_the_image_share_rollouts_and_scaling_follows)
 	fixture_stop(&fixture);
 }
 
+Test(deploy_plan, tokens_are_created_directly_after_the_rollout_that_enables_acls)
+{
+	const struct deploy_request request =
+	    request_for((struct cluster_settings){ .tls = TRISTATE_YES, .acls = TRISTATE_YES });
+	struct fixture fixture;
+
+	start(&fixture);
+	cr_expect_eq(plan_for(&fixture, &request)->stages[1].kind, STAGE_TOKENS);
+	fixture_deploy(&fixture, &request);
+	encode_secrets(&fixture);
+	cr_expect_eq(plan_for(&fixture, &request)->stages[0].kind, STAGE_TOKENS, "a resumed run begins with them");
+	fixture_stop(&fixture);
+}
+
 /* Applies the first stage, and checks that it writes exactly the announced objects, in their order. */
 static void apply_as_announced(struct fixture *fixture, const char *announced)
 {
