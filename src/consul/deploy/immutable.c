@@ -65,9 +65,10 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
-static int refuse_open(const struct deploy_request *request, struct err *err)
+int deploy_refuse_without_acls(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and deploy cannot disable them", request->name);
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
+	        request->rollback ? "a rollback" : "deploy");
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }
@@ -306,7 +307,7 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
 	if (request->given.acls == TRISTATE_NO && has_acls)
-		return refuse_open(request, err);
+		return deploy_refuse_without_acls(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG,
 		        "--values: the file is empty, so applying it would remove all values that were previously set "

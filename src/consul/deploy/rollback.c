@@ -45,6 +45,21 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 	return 0;
 }
 
+/* ACLs are never disabled, except to undo an unfinished rollout (OnDelete) that has begun to enable them. */
+static int check_acls(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
+{
+	const enum manifest_acls live = manifest_acls_of(existing->config), earlier = wanted->settings.acls;
+	const bool is_unfinished = str_equal(json_string_at(existing->set, "spec.updateStrategy.type"), "OnDelete");
+
+	if (live != MANIFEST_ACLS_OFF && earlier == MANIFEST_ACLS_OFF && !is_unfinished)
+		return deploy_refuse_without_acls(&wanted->request, err);
+	if (live != MANIFEST_ACLS_OFF && earlier == MANIFEST_ACLS_OFF)
+		strv_add(&wanted->warnings, "this rollback disables ACLs, because the earlier pod template has none");
+	else if (live == MANIFEST_ACLS_DENY && earlier != live)
+		strv_add(&wanted->warnings, "after this rollback, the servers accept requests without a token again");
+	return 0;
+}
+
 int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 {
 	struct manifest_settings *settings = &wanted->settings;
@@ -72,7 +87,7 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 	settings->acls = manifest_acls_of(settings->server_config);
 	settings->mesh = manifest_mesh_of(settings->server_config);
 	settings->going_back_to = existing->earlier.name;
-	if (check_modes(&wanted->request, existing, settings, err) < 0 ||
+	if (check_modes(&wanted->request, existing, settings, err) < 0 || check_acls(existing, wanted, err) < 0 ||
 	    user_config_check_backend(existing->extra, settings->extra, err) < 0)
 		return -1;
 	deploy_want_addresses(existing, wanted);

@@ -258,6 +258,7 @@ Test(deploy_plan, a_rollback_is_one_rollout)
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &everything);
 	fixture_keep_revisions(&fixture, earlier);
+	manifest_set_rolling(fixture_kept(&fixture, SET_PATH), false);
 	request.rollback = true;
 	plan = plan_for(&fixture, &request);
 	cr_expect(plan->differs);

@@ -204,3 +204,22 @@ Test(deploy_back, a_changed_specification_is_a_conflict)
 	cr_assert_eq(deploy_restore_template(world.client, fixture_set(&world), INT64_MAX, &world.err), -1);
 	cr_expect_eq(world.err.kind, ERR_CONFLICT);
 }
+
+Test(deploy_back, acls_are_disabled_only_while_their_rollout_is_unfinished)
+{
+	struct deploy_request plain = usual, with_acls = usual;
+	_cleanup_json_ cJSON *earlier = NULL;
+
+	plain.given.tls = TRISTATE_NO;
+	with_acls.given.acls = TRISTATE_YES;
+	fixture_deploy(&world, &plain);
+	earlier = cJSON_Duplicate(kept_template(&world), true);
+	fixture_deploy(&world, &with_acls);
+	fixture_keep_revisions(&world, earlier);
+
+	cr_assert_eq(plan_back(&world), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+	cr_expect(strstr(world.err.message, "a rollback cannot disable"), "%s", world.err.message);
+	manifest_set_rolling(fixture_kept(&world, SET_PATH), false);
+	cr_expect_eq(plan_back(&world), 0, "%s", world.err.message);
+}
