@@ -11,6 +11,9 @@
 
 #define RECORD CORE "configmaps/consul-record"
 #define IMAGE  "hashicorp/consul:"
+#define CLAIM(ordinal, size)                                                                                           \
+	"{\"metadata\":{\"name\":\"data-consul-" ordinal                                                               \
+	"\"},\"spec\":{\"resources\":{\"requests\":{\"storage\":\"" size "\"}}}}"
 
 static struct kept kept;
 static struct cluster *cluster;
@@ -212,4 +215,19 @@ Test(stages, each_occurrence_of_a_statefulset_in_files_is_checked)
 	older = output_of(RUN_ARGV("deploy", "--image", "1.12.9", "-o", "yaml"), NULL, 0, "StatefulSet");
 	both = xasprintf("%s%s", strstr(present, "---\n"), strstr(older, "---\n"));
 	expect_no_write(RUN_ARGV("diff", "-f", "-"), both, 4, "cannot be downgraded");
+}
+
+Test(stages, diff_warns_of_a_pvc_that_an_interrupted_change_has_left)
+{
+	static const struct apiserver_route routes[] = {
+		{ .method = "GET",
+		  .path = CORE "persistentvolumeclaims",
+		  .answer.body = "{\"items\":[" CLAIM("0", "2Gi") "," CLAIM("1", "1Gi") "," CLAIM("2", "3Gi") "," CLAIM(
+		      "3", "1Gi") "]}" },
+		{ 0 },
+	};
+
+	begin("storageSize: 2Gi");
+	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
+	expect_no_write(RUN_ARGV("diff"), NULL, 0, "specifies 2Gi, but data-consul-1 does not match");
 }

@@ -84,7 +84,7 @@ struct deploy_existing {
 	char *certified_datacenter, *certified_domain; /* Derived from certified_names. */
 	char *cluster_domain; /* The DNS domain, from the request, the certificate, or an earlier request. */
 
-	/* The following members are set only if there is no live StatefulSet. */
+	/* Except for data.claims, the following members are set only if there is no live StatefulSet. */
 	struct deploy_data data;
 	cJSON *former_claim; /* The deleted StatefulSet's PVC template, without the changes in the request. */
 	int64_t stopped_s;   /* For DEPLOY_STOPPED, when the servers stopped, in seconds since 1970, or 0 if that is unknown. */

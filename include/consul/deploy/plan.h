@@ -38,7 +38,8 @@ enum deploy_stage_kind {
 	STAGE_DELETE_SET,
 	/*
 	 * Volumes are replaced before the rollouts, while all servers still have the same settings. Earlier stages have
-	 * already put the new PVC template in place.
+	 * already put the new PVC template in place. After a failed rollout, one STAGE_OBJECTS precedes all volume
+	 * stages, so that the servers get a pod template that works.
 	 */
 	STAGE_VOLUMES,
 	/*

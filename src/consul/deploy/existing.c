@@ -457,6 +457,21 @@ static int read_objects(const struct deploy_source *source, struct deploy_existi
 	return 0;
 }
 
+/* Lists the PVCs of a live cluster. They are used only for a warning, so the list may fail. */
+static int read_claims(const struct deploy_source *source, const struct deploy_request *request,
+                       struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_(deploy_reads_release) struct deploy_reads reads = { 0 };
+
+	if (existing->state != DEPLOY_LIVE)
+		return 0;
+	strv_take(&reads.paths, kube_list_path(KUBE_CLAIMS, request->namespace_name, NULL));
+	if (deploy_reads_send(&reads, source, err) < 0)
+		return -1;
+	existing->data.claims = TAKE(reads.calls[0].json);
+	return 0;
+}
+
 int deploy_read_cluster(const struct deploy_source *source, const struct deploy_request *request,
                         struct deploy_existing *ret, struct err *err)
 {
@@ -472,7 +487,8 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 	if (ret->set && !manifest_is_ours(ret->set))
 		return 0;
 	if ((request->rollback && deploy_read_earlier(source, ret, err) < 0) ||
-	    deploy_read_members(source, request, ret, err) < 0 || locate_objects(source, request, ret, err) < 0)
+	    read_claims(source, request, ret, err) < 0 || deploy_read_members(source, request, ret, err) < 0 ||
+	    locate_objects(source, request, ret, err) < 0)
 		return -1;
 	return read_objects(source, ret, err);
 }

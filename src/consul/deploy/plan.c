@@ -352,7 +352,10 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	if (plan_recreation(&planner, err) < 0)
 		return -1;
 	plan_snapshot(&planner);
-	plan_volume_stages(&planner);
+	plan_volume_warning(&planner);
+	planner.defers_volumes = volumes_await_repair(&planner);
+	if (!planner.defers_volumes)
+		plan_volume_stages(&planner);
 	plan_certificate(&planner);
 	if (plan_object_stages(&planner, err) < 0)
 		return -1;

@@ -389,7 +389,7 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		return -1;
 	for (size_t i = 0;; i++) {
 		struct deploy_step next = planner->step;
-		bool is_final;
+		bool is_final, has_sequel;
 
 		/*
 		 * If a rollout was interrupted, the first step finishes it without changing the TLS mode or the ACL
@@ -402,12 +402,12 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		keeps_modes = false;
 		next.image = planner->request->via_versions && i + 1 < images->count ? images->items[i] : last.image;
 		is_final = next.tls == last.tls && next.acls == last.acls && next.image == last.image;
-		if (is_final && i == 0 && planner->wanted->changeover.needs_cleanup) {
-			plan_step(planner, next, false, true);
+		has_sequel = i == 0 && (planner->wanted->changeover.needs_cleanup || planner->defers_volumes);
+		plan_step(planner, next, is_final && !has_sequel, true);
+		if (i == 0 && planner->defers_volumes)
+			plan_volume_stages(planner);
+		if (is_final && has_sequel)
 			plan_step(planner, last, true, false);
-			return 0;
-		}
-		plan_step(planner, next, is_final, true);
 		if (is_final)
 			return 0;
 	}

@@ -1,7 +1,9 @@
 /* This file plans the stages that change the size or StorageClass of the servers' volumes. */
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/conditions.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/preflight/preflight.h"
+#include "kube/objects/quota.h"
 #include "parts.h"
 #include "planner.h"
 #include "util/format.h"
@@ -123,7 +125,7 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 		        claims->items[0]);
 		err_hint(&reason, "keep the current volume size and StorageClass for now; to change them later, see: "
 		                  "kubectl consul explain volumes");
-	} else if (!planner->can_predict && observed->has_servers) {
+	} else if (observed->has_servers && !stage_may_query(&observed->servers)) {
 		strv_add(&planner->plan->warnings,
 		         "you do not have permission to query the servers, so the plugin did not check whether their "
 		         "volumes can be replaced without a loss of quorum or data.");
@@ -134,6 +136,67 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	for (size_t i = 0; i < claims->count; i++)
 		stage_restarts_too(stage, cluster_state_claim_pod(&observed->servers, claims->items[i]));
 	planner->has_restarted = true;
+}
+
+/*
+ * Returns whether the server is to get a new PVC, and is down although it has the newest pod template. A server that
+ * may be down because of its volume does not count, because a rollout would not repair that server.
+ */
+static bool fails_with_template(const struct deploy_observed *observed, const struct server *server)
+{
+	const struct cluster_state *state = &observed->servers;
+	const struct kube_claim *claim = data_volume_claim(state, server);
+
+	if (!server->has_pod || server->pod.ready || cluster_state_has_old_pod(state, server))
+		return false;
+	if (!claim || !strv_contains(&observed->volumes.replaced, claim->name))
+		return false;
+	return claim->volume && !claim->deleting && !condition_is_full(state, server) &&
+	       !condition_is_sealed(state, server);
+}
+
+bool volumes_await_repair(const struct stage_planner *planner)
+{
+	const struct cluster_state *state = &planner->observed->servers;
+
+	if (deploy_has_started(planner->history, STAGE_OBJECTS))
+		return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (fails_with_template(planner->observed, server))
+			return manifest_is_rolling(planner->existing->set) &&
+			       deploy_would_restart(&planner->wanted->objects, planner->existing);
+	return false;
+}
+
+void plan_volume_warning(struct stage_planner *planner)
+{
+	const struct cluster_settings *given = &planner->request->given;
+	const cJSON *set = planner->existing->set;
+	const struct volume_spec template = volume_spec_of(deploy_live_claim(set));
+	_cleanup_free_ char *base = xasprintf("data-%s", planner->request->name);
+	_cleanup_free_ char *list = NULL, *volume = NULL;
+	_cleanup_strv_ struct strv claims = STRV_INIT;
+
+	JSON_FOR_EACH (item, template.size ? json_get(planner->existing->data.claims, "items") : NULL) {
+		const char *name = json_string_at(item, "metadata.name");
+		const int64_t index = name ? kube_ordinal(base, name) - json_int_at(set, "spec.ordinals.start", 0) : -1;
+		const struct volume_spec claim = volume_spec_of(item);
+		const bool is_small =
+		    !given->storage_size && claim.size && kube_quantity(claim.size) < kube_quantity(template.size);
+		const bool has_other_class = template.class && claim.class && !str_equal(claim.class, template.class);
+
+		if (index >= 0 && index < json_int_at(set, "spec.replicas", 1) && (is_small || has_other_class))
+			strv_add(&claims, name);
+	}
+	if (claims.count == 0 || given->storage_class)
+		return;
+	list = list_names(&claims);
+	volume = volume_text(&template);
+	strv_addf(&planner->plan->warnings,
+	          "the PVC template specifies %s, but %s %s not match it. To finish the volume change, run deploy with "
+	          "--storage-%s '%s'",
+	          volume, list, claims.count == 1 ? "does" : "do", template.class ? "class" : "size",
+	          template.class ? template.class : template.size);
 }
 
 void plan_volume_stages(struct stage_planner *planner)

@@ -18,6 +18,7 @@ struct stage_planner {
 	struct apply_list objects; /* Borrowed from the last stage with objects. Empty if there is no such stage. */
 	bool can_predict;          /* Whether later stages can be predicted from observed->servers. */
 	bool has_restarted;
+	bool defers_volumes; /* The volume stages follow the first rollout: see volumes_await_repair. */
 };
 
 /* Appends a stage. The result is valid until the next call. */
@@ -64,6 +65,18 @@ bool stage_may_query(const struct cluster_state *state);
  * STAGE_VOLUMES. Defined in plan_volumes.c.
  */
 void plan_volume_stages(struct stage_planner *planner);
+
+/*
+ * Returns whether a rollout must precede the volume stages, because an earlier rollout has failed. A server whose PVC
+ * is deleted would otherwise start with the pod template that does not work.
+ */
+bool volumes_await_repair(const struct stage_planner *planner);
+
+/*
+ * Warns about PVCs that differ from the PVC template, and that the request does not change. An interrupted volume change
+ * leaves such PVCs. The change is not resumed unasked, because it can delete PVCs.
+ */
+void plan_volume_warning(struct stage_planner *planner);
 
 /*
  * plan_recreation adds STAGE_RECREATE for a cluster whose StatefulSet was deleted. plan_object_stages adds
