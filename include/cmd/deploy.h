@@ -11,9 +11,8 @@
 #include "cmd/cmd.h"
 #include "cmd/common/key_files.h"
 #include "cmd/schedule.h"
-#include "consul/deploy/agents_manifest.h"
 #include "consul/manifest/settings.h"
-#include "consul/deploy/upgrade.h"
+#include "consul/deploy/plan/upgrade.h"
 #include "consul/manifest/values.h"
 #include "util/err.h"
 
@@ -49,7 +48,6 @@ struct deploy_options {
 	struct authority_files authority;
 	const char *key_in_use_path;
 	int print_client; /* The enum clients_kind to print, for DEPLOY_PRINT_CLIENT. */
-	struct agent_choices agent_choices;
 	bool reset_acls;
 	bool preflight;
 	bool skip_preflight;
@@ -88,7 +86,6 @@ struct deploy_options {
  */
 #define DEPLOY_OPTIONS_MAX 64
 extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
-extern const char *const deploy_client_choices[]; /* Indexed by enum clients_kind. */
 
 /* Lists the sections of the values file that hold the options of other commands, such as `snapshot schedule`. */
 extern const struct values_options deploy_file_options[];

@@ -1,10 +1,9 @@
 /*
- * Defines the `kubectl consul client` command group, and the subcommands that use the code of `deploy` to generate
- * their output. The other subcommands are in src/cmd/client.
+ * Defines the `kubectl consul client` command group, and the subcommands that print a manifest. The other
+ * subcommands are in src/cmd/client.
  */
 #include "client/run.h"
-#include "cmd/deploy.h"
-#include "consul/deploy/clients.h"
+#include "cmd/client/manifest.h"
 
 static const struct option agent_option_table[] = {
 	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
@@ -35,27 +34,20 @@ static enum agent_choice choice_of(const struct cmd_context *context, const char
 	return is_on ? AGENT_CHOICE_YES : AGENT_CHOICE_NO;
 }
 
-static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+static int run_manifest(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct client_options *options = context->options;
-	struct deploy_options deploy = {
-		.mode = DEPLOY_PRINT_CLIENT,
+	struct client_manifest manifest = {
+		.choices.keep_registrations = choice_of(context, "keep-registrations", options->keeps_registrations),
+		.choices.host_port = choice_of(context, "host-port", options->has_host_port),
 		.authority = options->authority,
-		.dry_run = options->dry_run ? CMD_DRY_RUN_CLIENT : CMD_DRY_RUN_NONE,
+		.dry_run = options->dry_run,
 	};
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	struct consul_cluster *cluster = NULL;
 
-	if (connect_open(context, &cluster, err) < 0 ||
-	    cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
-		return -1;
-	connect_notify_found(context, &state);
-	deploy.agent_choices.keep_registrations =
-	    choice_of(context, "keep-registrations", options->keeps_registrations);
-	deploy.agent_choices.host_port = choice_of(context, "host-port", options->has_host_port);
-	while (!str_ends_with(context->command->name, deploy_client_choices[deploy.print_client]))
-		deploy.print_client++;
-	return deploy_run(context, &deploy, cluster->name, ret_exit_code, err);
+	(void)ret_exit_code;
+	while (!str_ends_with(context->command->name, client_manifest_kinds[manifest.kind]))
+		manifest.kind++;
+	return client_print_manifest(context, &manifest, err);
 }
 
 const struct command cmd_client = {
@@ -73,7 +65,7 @@ const struct command cmd_client_agent = {
 	.summary = "Print a manifest that runs a client agent on each node",
 	.options = agent_option_table,
 	.options_size = sizeof(struct client_options),
-	.run = run_as_deploy,
+	.run = run_manifest,
 };
 
 const struct command cmd_client_dataplane = {
@@ -81,7 +73,7 @@ const struct command cmd_client_dataplane = {
 	.summary = "Print pod settings for consul-dataplane",
 	.options = plain_option_table,
 	.options_size = sizeof(struct client_options),
-	.run = run_as_deploy,
+	.run = run_manifest,
 };
 
 const struct command cmd_client_helm = {
@@ -89,5 +81,5 @@ const struct command cmd_client_helm = {
 	.summary = "Print values that connect HashiCorp's Helm chart to these servers",
 	.options = plain_option_table,
 	.options_size = sizeof(struct client_options),
-	.run = run_as_deploy,
+	.run = run_manifest,
 };

@@ -1,6 +1,7 @@
 /* Implements `kubectl consul deploy`, which creates or updates a cluster. */
 #include "cmd/deploy.h"
 
+#include "cmd/client/manifest.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
@@ -29,6 +30,12 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 		_cleanup_free_ char *schema = values_schema(deploy_file_options);
 
 		fputs(schema, context->output);
+	} else if (status == 0 && options.mode == DEPLOY_PRINT_CLIENT) {
+		const struct client_manifest manifest = { .kind = (enum clients_kind)options.print_client,
+			                                  .authority = options.authority,
+			                                  .set_name = context->global->name };
+
+		status = client_print_manifest(context, &manifest, err);
 	} else if (status == 0) {
 		status = options.mode == DEPLOY_ROTATE
 		             ? rotate(context, &options, ret_exit_code, err)

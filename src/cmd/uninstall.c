@@ -11,7 +11,7 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/uninstall.h"
 #include "consul/backup/schedule.h"
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"

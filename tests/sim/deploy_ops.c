@@ -1,6 +1,6 @@
 /* The operations of consul/deploy/execute.h on the model. Each call can fail, and each write can be the run's last. */
 #include "consul/deploy/progress.h"
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/preflight/preflight.h"
 #include "deploy_state.h"
 #include "view.h"

@@ -1,5 +1,5 @@
 /* A cluster with random values gets other random values. See deploy_state.h. */
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/preflight/preflight.h"
 #include "deploy_state.h"

@@ -13,7 +13,7 @@ struct consul_cluster;
 
 /*
  * Makes the PVC retention policy of `set`, the cluster's StatefulSet, safe for a deletion with orphan propagation
- * (consul/deploy/claim_retention.h). Fails if the user's role or an admission policy forbids the change. This
+ * (consul/deploy/read/claim_retention.h). Fails if the user's role or an admission policy forbids the change. This
  * function blocks.
  */
 int keep_claims(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *set,

@@ -5,7 +5,7 @@
 #ifndef CMD_SCREEN_DEPLOY_H
 #define CMD_SCREEN_DEPLOY_H
 
-#include "consul/deploy/plan.h"
+#include "consul/deploy/plan/plan.h"
 #include "consul/preflight/preflight.h"
 #include "util/buf.h"
 #include "util/term.h"

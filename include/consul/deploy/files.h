@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_FILES_H
 #define CONSUL_DEPLOY_FILES_H
 
-#include "consul/deploy/wanted.h"
+#include "consul/deploy/want/wanted.h"
 
 /* This is the size of the largest file that -f accepts, in bytes. */
 #define DEPLOY_FILE_MAX ((size_t)16 * 1024 * 1024)

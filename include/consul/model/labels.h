@@ -70,7 +70,7 @@
 
 /*
  * This annotation records that the plugin changed the StatefulSet's PVC retention policy from Delete to Retain. Its
- * value is the generation that the change created (consul/deploy/claim_retention.h).
+ * value is the generation that the change created (consul/deploy/read/claim_retention.h).
  */
 #define MANIFEST_ANNOTATION_RETAINED "kubectl-consul/claims-retained-at"
 

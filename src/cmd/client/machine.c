@@ -2,7 +2,7 @@
  * Implements `kubectl consul client machine`, which writes a configuration directory for a client agent outside
  * Kubernetes.
  */
-#include "consul/deploy/machine_record.h"
+#include "consul/clients/machine_record.h"
 #include "consul/observe/inventory.h"
 #include "consul/security/machine_token.h"
 #include "machine_directory.h"
@@ -260,10 +260,8 @@ static int choose_token(struct machine_run *run, struct err *err)
 static int make_files(struct machine_run *run, struct err *err)
 {
 	const struct client_run *client = &run->client;
-	const struct deploy_request request = {
-		.connection = client->state.connection,
-		.namespace_name = client->state.namespace_name,
-		.name = client->state.set.name,
+	const struct clients_request request = {
+		.target = cluster_state_target(&client->state),
 		.now_s = clock_wall_s(),
 		.authority = run->authority.certificate ? &run->authority : NULL,
 	};

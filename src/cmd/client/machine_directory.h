@@ -8,7 +8,7 @@
 #ifndef CMD_CLIENT_MACHINE_DIRECTORY_H
 #define CMD_CLIENT_MACHINE_DIRECTORY_H
 
-#include "consul/deploy/machine_files.h"
+#include "consul/clients/machine_files.h"
 #include "util/private_file.h"
 
 struct machine_directory {

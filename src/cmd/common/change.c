@@ -11,7 +11,7 @@
 #include "cmd/screen/change.h"
 #include "cmd/common/examine.h"
 #include "cmd/screen/health.h"
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/health/assess.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/observe/applications.h"
@@ -712,9 +712,9 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 }
 
 /*
- * Updates the ConfigMap that records the cluster's definition (consul/deploy/record_configmap.h) with the new size.
- * Errors are ignored, because a user who can scale might not have permission to write the ConfigMap. `uninstall` and
- * the next `deploy` also update it.
+ * Updates the ConfigMap that records the cluster's definition (consul/deploy/read/record_configmap.h) with the new
+ * size. Errors are ignored, because a user who can scale might not have permission to write the ConfigMap. `uninstall`
+ * and the next `deploy` also update it.
  */
 static void record_size(const struct consul_cluster *cluster)
 {

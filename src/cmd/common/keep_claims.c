@@ -1,6 +1,6 @@
 #include "cmd/common/keep_claims.h"
 
-#include "consul/deploy/claim_retention.h"
+#include "consul/deploy/read/claim_retention.h"
 #include "consul/observe/cluster.h"
 #include "kube/objects/webhook.h"
 

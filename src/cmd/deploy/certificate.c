@@ -2,7 +2,7 @@
 
 #include "apply.h"
 #include "cmd/common/live_progress.h"
-#include "consul/deploy/clients.h"
+#include "consul/clients/manifests.h"
 #include "consul/model/labels.h"
 #include "consul/observe/issuer.h"
 #include "consul/run/poller.h"
@@ -125,7 +125,8 @@ static int read_first_expiry(const struct deploy_run *run, struct deploy_renewal
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
 
-	if (deploy_read_existing(run->cluster->client, &run->request, deploy_deadline_ms(run), &existing, err) < 0)
+	if (deploy_read_existing(run->cluster->client, deploy_target(&run->request), deploy_deadline_ms(run), &existing,
+	                         err) < 0)
 		return -1;
 	deploy_find_first_expiry(&existing, renewal);
 	return 0;
@@ -135,6 +136,8 @@ static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted,
 {
 	const struct progress progress = plain_progress(run->context, run->cluster);
 	const struct deploy_renewal *renewal = &wanted->renewal;
+	const struct clients_request request = { deploy_target(&run->request), run->request.authority,
+		                                 run->request.now_s };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	if (!run->has_renewed && renewal->stored_ends_s > 0 &&
@@ -144,8 +147,7 @@ static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted,
 		return 0;
 	if (deploy_observe(run, run->request.name, &state, err) < 0)
 		return -1;
-	return clients_renew_agents(run->cluster->client, &run->request, &state, &progress, deploy_deadline_ms(run),
-	                            err);
+	return clients_renew_agents(run->cluster->client, &request, &state, &progress, deploy_deadline_ms(run), err);
 }
 
 /*

@@ -1,44 +1,12 @@
-/*
- * This file prints how clients connect to the cluster, both for `client agent|dataplane|helm` and at the end of a
- * deploy.
- */
+/* This file prints how clients connect to the cluster, at the end of a deploy. */
 #include "clients.h"
 
 #include "certificate.h"
-#include "consul/deploy/clients.h"
-#include "cmd/cli/manual.h"
-#include "cmd/common/live_progress.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"
 #include "exposure.h"
-#include "modes.h"
-
-int deploy_print_client(struct deploy_run *run, struct err *err)
-{
-	const struct cmd_context *context = run->context;
-	struct progress progress = plain_progress(context, run->cluster);
-	bool has_secret = false;
-	const char *name = run->request.name;
-	enum clients_kind kind = (enum clients_kind)run->options->print_client;
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_json_ cJSON *values = json_object("name", json_string(name), NULL);
-	_cleanup_free_ char *text = NULL;
-
-	progress.would_write = run->options->dry_run != CMD_DRY_RUN_NONE ? &has_secret : NULL;
-	if (deploy_observe(run, name, &state, err) < 0 ||
-	    clients_text(run->cluster->client, &run->request, kind, run->options->agent_choices, &state,
-	                 &run->cluster->access, &progress, deploy_deadline_ms(run), &text, err) < 0)
-		return -1;
-	manual_print_text(context->output, deploy_client_choices[kind], values, "");
-	fputs(text, context->output);
-	if (has_secret)
-		cmd_notify(context,
-		           "dry run: the output refers to secret/%s-%s, which was not read, created or renewed", name,
-		           deploy_client_choices[kind]);
-	return 0;
-}
 
 void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)
 {

@@ -8,7 +8,7 @@
 #include "clients.h"
 #include "cmd/common/choose_server.h"
 #include "consul/backup/schedule.h"
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
 #include "consul/security/acl.h"
@@ -47,9 +47,9 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
  * Sets run->request.awaits_keys if the servers' keys have never been created, for example just after the GitOps tool's
  * first sync. Then takes the Lease, unless the run only shows changes.
  *
- * The keys must have existed if a server has started, or if the record ConfigMap (consul/deploy/record_configmap.h)
- * exists, because the plugin writes that ConfigMap after it creates the keys. In both cases, a missing key has been
- * lost.
+ * The keys must have existed if a server has started, or if the record ConfigMap
+ * (consul/deploy/read/record_configmap.h) exists, because the plugin writes that ConfigMap after it creates the keys.
+ * In both cases, a missing key has been lost.
  */
 static int find_servers(struct deploy_run *run, struct err *err)
 {

@@ -10,6 +10,5 @@ int deploy_print_render(struct deploy_run *run, struct err *err) __attribute__((
 int deploy_run_files(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));    /* -f */
 int deploy_secrets_only(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 int deploy_show_values(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
-int deploy_print_client(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif

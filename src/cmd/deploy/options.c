@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "cmd/client/manifest.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/deploy/files.h"
 #include "util/file.h"
@@ -12,7 +13,6 @@
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
 static const char *const show_choices[] = { "false", "true", "all", NULL };
 static const char *const secrets_choices[] = { "all", "none", "only", NULL };
-const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL };
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
@@ -85,7 +85,7 @@ static const struct option run_options[] = {
 	 * lists them.
 	 */
 	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),
-	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices, .hidden = true),
+	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = client_manifest_kinds, .hidden = true),
 	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .hidden = true),
 	DEPLOY_OPTION(via_versions, OPTION_FLAG, "via-versions", .hidden = true),
 	DEPLOY_OPTION(force, OPTION_FLAG, "force", .hidden = true),

@@ -123,8 +123,6 @@ static int choose_path(struct deploy_run *run, struct err *err)
 		return deploy_run_files(run, err);
 	if (options->mode == DEPLOY_SHOW_VALUES)
 		return deploy_show_values(run, err);
-	if (options->mode == DEPLOY_PRINT_CLIENT)
-		return deploy_print_client(run, err);
 	if (deploy_check(&run->request, err) < 0)
 		return -1;
 	strv_add(&run->sets, run->request.name);

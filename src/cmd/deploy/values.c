@@ -33,7 +33,8 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 	struct cluster_settings definition;
 	cJSON *schedule = NULL;
 
-	if (deploy_read_existing(run->cluster->client, &run->request, deploy_deadline_ms(run), &existing, err) < 0)
+	if (deploy_read_existing(run->cluster->client, deploy_target(&run->request), deploy_deadline_ms(run), &existing,
+	                         err) < 0)
 		return -1;
 	if (!existing.set)
 		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run",

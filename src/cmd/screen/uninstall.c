@@ -1,7 +1,7 @@
 #include "cmd/screen/uninstall.h"
 
 #include "cmd/cmd.h"
-#include "consul/deploy/claim_retention.h"
+#include "consul/deploy/read/claim_retention.h"
 #include "util/format.h"
 #include "util/mem.h"
 

@@ -2,7 +2,6 @@
 
 #include "consul/model/owners/owner_advice.h"
 #include "consul/run/poller.h"
-#include "parts.h"
 
 /*
  * The plugin replaces servers one at a time only if the cluster has or had a leader. It waits this long for a sign of a

@@ -3,7 +3,6 @@
 
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
-#include "parts.h"
 
 #define INTERVAL_MS ((int64_t)1000)
 

@@ -1,7 +1,7 @@
 #include "consul/uninstall/plan.h"
 
-#include "consul/deploy/claim_retention.h"
-#include "consul/deploy/record_configmap.h"
+#include "consul/deploy/read/claim_retention.h"
+#include "consul/deploy/read/record_configmap.h"
 #include "consul/model/labels.h"
 #include "kube/objects/objects.h"
 #include "util/buf.h"

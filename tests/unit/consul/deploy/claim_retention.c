@@ -1,4 +1,4 @@
-#include "consul/deploy/claim_retention.h"
+#include "consul/deploy/read/claim_retention.h"
 
 #include <criterion/criterion.h>
 

@@ -1,0 +1,71 @@
+/*
+ * consul/deploy/read/request.h - describes the user's request to `deploy`, `diff` or `upgrade`.
+ *
+ * A setting that the request omits keeps its current value. This also applies if the StatefulSet was deleted and its
+ * data or its pods still exist (consul/deploy/read/record_configmap.h).
+ */
+#ifndef CONSUL_DEPLOY_REQUEST_H
+#define CONSUL_DEPLOY_REQUEST_H
+
+#include "consul/manifest/settings.h"
+#include "consul/security/ca.h"
+#include "kube/config/printed_command.h"
+
+/* All pointers are borrowed, and are NULL if the user has omitted the value. */
+struct deploy_request {
+	const struct connection_flags *connection; /* For the commands in hints. */
+	const char *namespace_name;
+	const char *name;
+	int64_t now_s; /* The current Unix time, used for example to issue and check certificates. */
+
+	/* The following members describe the wanted cluster. */
+	struct cluster_settings given;
+	const cJSON *extra;               /* Consul settings from --set-config */
+	const cJSON *values;              /* The new values (consul/manifest/values.h), which replace the stored values. */
+	/* The entries of the values file that correspond to command-line options (`keys` in struct values_file). */
+	const cJSON *keys;
+	const char *license;              /* The license text, which is secret. */
+	const struct key_pair *authority; /* The user's own CA, with its key. */
+	bool has_blank_file;              /* The values file contains no YAML document. */
+	bool has_schedule;                /* The values file sets or removes the snapshot schedule. */
+	bool rollback;                    /* Restore the previous pod template instead of applying new settings. */
+	bool reset_acls;                  /* The management token was lost, and is replaced. */
+
+	/* The following members control how the change is made. */
+	bool must_exist;     /* Fail if the cluster does not exist, instead of creating it. */
+	/*
+	 * True if the servers' keys appear to have never been created, as after the first sync of a GitOps tool. This
+	 * is assumed if no server has started and the record ConfigMap (consul/deploy/read/record_configmap.h) does not
+	 * exist. A missing Secret is then expected, and is not treated as lost.
+	 */
+	bool awaits_keys;
+	bool overwrites;     /* --force-conflicts */
+	bool forces_image;   /* --force */
+	bool via_versions;   /* --via-versions */
+	bool saves_snapshot; /* --snapshot */
+	bool unchecked;      /* --skip-preflight */
+	bool does_not_wait;  /* --wait=false */
+	bool can_confirm;    /* The user has passed --yes, or can respond to a prompt. */
+	bool only_renders;   /* Another tool applies the objects, so the plugin performs no stage. */
+};
+
+/* Returns the connection flags, namespace and name that a command in a hint needs to address the request's cluster. */
+static inline struct command_target deploy_target(const struct deploy_request *request)
+{
+	return (struct command_target){ request->connection, request->namespace_name, request->name };
+}
+
+/* Returns the request of a deploy without options. */
+static inline struct deploy_request deploy_without_changes(struct command_target target)
+{
+	return (struct deploy_request){ .connection = target.connection,
+		                        .namespace_name = target.namespace_name,
+		                        .name = target.set_name };
+}
+
+static inline bool deploy_names_acls(const struct deploy_request *request)
+{
+	return request->given.acls != TRISTATE_UNSET || request->given.acl_policy != ACL_POLICY_UNSET;
+}
+
+#endif

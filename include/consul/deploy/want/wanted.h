@@ -1,0 +1,194 @@
+/*
+ * consul/deploy/want/wanted.h - computes the wanted cluster, which is the set of objects after the last stage, from a
+ * request and the existing objects. The functions are pure, except that they generate random keys.
+ *
+ * Applying the objects never changes the number of servers, existing Secrets, bootstrap_expect, the datacenter or the
+ * PVC template. consul/deploy/plan/plan.h has separate stages for the number of servers and for the volumes.
+ */
+#ifndef CONSUL_DEPLOY_WANTED_H
+#define CONSUL_DEPLOY_WANTED_H
+
+#include "consul/deploy/read/definition.h"
+#include "consul/model/tls/early_expiry.h"
+
+/*
+ * This hint is shown if the agents' certificate expires soon, and the external issuer's CA expires no later than the
+ * certificate.
+ */
+#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA and pass its files to deploy with --tls-ca-cert and --tls-ca-key"
+
+/*
+ * This struct describes the certificates that must be reissued, because their names change or because they expire soon.
+ */
+struct deploy_renewal {
+	struct strv added, dropped;
+	/*
+	 * True if the DNS names or addresses change in a certificate that servers are using. The certificate must then
+	 * be reissued before the objects are applied.
+	 */
+	bool is_due;
+	/*
+	 * is_old is true if deploy must reissue the servers' certificate because it expires soon. agents_are_old is
+	 * true if deploy must reissue the client agents' certificate, because it expires soon or was signed by a former
+	 * CA.
+	 */
+	bool is_old, agents_are_old;
+	bool authority_ends;         /* The CA expires soon. */
+	bool has_failed;             /* The renewal failed. src/cmd/deploy/certificate.c sets this member after the attempt. */
+	int64_t ends_s;              /* The earliest expiry of a certificate that deploy renews, or 0. */
+	int64_t window_s;            /* How many seconds before ends_s that certificate becomes due for renewal. */
+	/* When the certificate in the servers' Secret expires, even if another tool renews it. */
+	int64_t stored_ends_s;
+	const char *renewer;         /* The name of that tool (static), or NULL if deploy renews the certificate. */
+	/* Describes a CA that expires before the servers' certificate. Empty if renewer is NULL. */
+	struct early_expiry early_expiry;
+};
+
+/*
+ * This struct holds the contents of Secrets that do not exist yet. The contents are wiped when the struct is released.
+ */
+struct deploy_secrets {
+	char *gossip_key;
+	struct key_pair authority; /* The CA. Its private key is set only if this deploy generated the CA. */
+	struct key_pair server;
+	struct manifest_tokens tokens;
+	char *license_secret; /* The name of the license Secret. */
+	bool any;
+};
+
+/* This struct holds objects that are applied together. */
+struct deploy_objects {
+	struct apply_list applied; /* The objects to apply, in order. Each includes the live object, if any. */
+	struct apply_list removed; /* Existing objects that the new values no longer need. They are deleted before the apply. */
+	bool takes_over;           /* The apply changes fields of other field managers, so it is forced. */
+};
+
+void deploy_objects_release(struct deploy_objects *objects);
+
+/*
+ * Some settings of running servers must change in several steps, with one rollout for each step. This struct holds the
+ * values of those settings at one step.
+ */
+struct deploy_step {
+	enum manifest_tls tls;
+	enum manifest_acls acls;
+	const char *image; /* Borrowed. */
+};
+
+/*
+ * This struct describes a change to the keys nodeAddresses and hostPorts of the values file. After such a change,
+ * running pods still use their old ports. The ConfigMap and the NetworkPolicies therefore continue to include these
+ * "former ports" (consul/manifest/host_ports.h).
+ */
+struct deploy_changeover {
+	/* Ports that the values no longer specify, but that servers or agents use during the rollout, or NULL. */
+	cJSON *ports_during;
+	/* The same list after the rollout, without the ports that only the replaced servers used, or NULL. */
+	cJSON *ports_after;
+	/* True if `ports_during` and `ports_after` differ. The objects are then applied again after the rollout. */
+	bool needs_cleanup;
+	/*
+	 * True if the running client agents use a different gossip port than the values specify, so they need a new
+	 * manifest.
+	 */
+	bool agents_must_follow;
+};
+
+/*
+ * This struct describes the wanted cluster, and must be zero-initialized. It borrows from the request, from the
+ * existing objects and from itself, so it must not be moved.
+ */
+struct deploy_wanted {
+	/*
+	 * The request. Settings that it omits are filled in from the Secrets and PVCs that an earlier cluster left
+	 * behind.
+	 */
+	struct deploy_request request;
+	struct cluster_settings definition; /* The resulting value of every setting that has a command-line option. */
+	struct manifest_settings settings;
+	struct deploy_objects objects;
+	struct deploy_renewal renewal;
+	struct deploy_changeover changeover;
+	char *tls_secret;   /* The name of the Secret with the server certificate. */
+	bool awaits_issuer; /* cert-manager has not written that Secret yet. */
+	bool publishes;     /* Whether deploy writes the ConfigMap NAME-ca if TLS is enabled. */
+	bool sets_up_acls;  /* ACLs must be set up when there is a leader */
+
+	/* The following lists contain text for the user. */
+	struct strv warnings;
+	struct strv losses;  /* Removed, overwritten or weakened settings, and other changes that need confirmation. */
+	struct strv kept;    /* Settings that differ from the request or the defaults, and are kept. */
+	struct strv unsaid;  /* Settings that are kept although the values file omits them: "mesh: true" */
+	struct strv changes; /* The changes, using the keys of a values file: "replicas: 3 -> 5". */
+	bool affects_jobs;   /* The image, TLS or ACLs change, so the snapshot jobs must be updated. */
+
+	/* The caller fills in these members from the snapshot schedule in the values file. */
+	struct apply_list schedule;
+	bool removes_schedule;
+
+	char *image;
+	cJSON *values, *extra, *config;
+	struct deploy_secrets secrets;
+};
+
+/* Validates the request without contacting a cluster. Fails with ERR_USAGE if the request is invalid. */
+int deploy_check(const struct deploy_request *request, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Computes the wanted cluster. The request must have passed deploy_check. Fails with ERR_REFUSED if an object belongs
+ * to another tool, or if the request changes something that a deploy never changes. The caller releases ret even after
+ * a failure.
+ */
+int deploy_want(const struct deploy_request *request, const struct deploy_existing *existing, struct deploy_wanted *ret,
+		struct err *err) __attribute__((warn_unused_result));
+void deploy_wanted_release(struct deploy_wanted *wanted);
+
+/* Works like deploy_want, but keeps the settings that the cluster had before its StatefulSet was deleted. */
+int deploy_want_unchanged(const struct deploy_request *request, const struct deploy_existing *existing,
+			  struct deploy_wanted *ret, struct err *err) __attribute__((warn_unused_result));
+
+/* Returns whether the servers switch between pod and node addresses, or get different ports. */
+bool deploy_changes_addresses(const struct deploy_existing *existing, const struct deploy_wanted *wanted);
+
+/*
+ * Renders the wanted objects with the settings of an intermediate step. If `is_first` is true, the objects also allow
+ * the old ports, which the running servers use until their pods are replaced (`ports_during` in struct
+ * deploy_changeover).
+ */
+void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
+			const struct deploy_step *step, bool is_first, struct deploy_objects *ret);
+
+/*
+ * Returns whether applying the object would create or change it. The answer comes from the server-side dry run if there
+ * was one, and is otherwise predicted.
+ */
+bool deploy_object_changes(const struct apply_object *object);
+
+/*
+ * Returns whether applying the objects requires replacing the server pods. This is the case if the pod template
+ * changes, or if an interrupted rollout must be completed.
+ */
+bool deploy_would_restart(const struct deploy_objects *objects, const struct deploy_existing *existing);
+
+/*
+ * Finds which of the certificates that deploy renews expires first: the servers' or the client agents' certificate.
+ * Stores the expiry time in renewal->ends_s. Also sets renewal->window_s, which is how long before the expiry a renewal
+ * is due.
+ */
+void deploy_find_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal);
+
+/*
+ * After a rollback has applied the StatefulSet, removes the fields that other tools have added to its template, and updates
+ * set->result. Fails with ERR_CONFLICT if the StatefulSet has changed since the apply. Blocks.
+ */
+int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Updates an existing secret/NAME-license with the request's license, and sets *ret_changed if the license was
+ * different. This function blocks.
+ */
+int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+			  bool *ret_changed, struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,43 @@
+#include "consul/clients/cluster.h"
+
+#include "consul/manifest/user_config.h"
+
+/* Returns the settings that the servers currently run with, ignoring the target of an interrupted deploy. */
+static struct manifest_settings live_settings(const struct clients_request *request,
+                                              const struct deploy_existing *existing)
+{
+	struct manifest_settings settings = deploy_present_settings(request->target, existing);
+	_cleanup_json_ cJSON *extra = user_config_keys(existing->extra);
+
+	settings.names = manifest_names_of_image(settings.image);
+	settings.mesh = manifest_mesh_of(existing->config) || manifest_mesh_of(extra);
+	return settings;
+}
+
+static int check_cluster(const struct clients_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->target.set_name);
+
+	if (!existing->set) {
+		err_set(err, ERR_NOT_FOUND, "%s does not exist", resource);
+		return err_hint(err, "deploy the servers first, or select another cluster with -n and --name");
+	}
+	if (!manifest_is_ours(existing->set) || !existing->config) {
+		err_set(err, ERR_REFUSED,
+		        "%s was not created by kubectl consul, so the plugin does not know which Secrets it uses",
+		        resource);
+		return err_hint(err, "to add client agents, see the documentation of the tool that created the "
+		                     "StatefulSet; in HashiCorp's chart, set client.enabled");
+	}
+	return 0;
+}
+
+int clients_read_cluster(struct kube_client *client, const struct clients_request *request, int64_t deadline_ms,
+                         struct deploy_existing *ret_existing, struct manifest_settings *ret_settings, struct err *err)
+{
+	if (deploy_read_existing(client, request->target, deadline_ms, ret_existing, err) < 0 ||
+	    check_cluster(request, ret_existing, err) < 0)
+		return -1;
+	*ret_settings = live_settings(request, ret_existing);
+	return 0;
+}

@@ -1,0 +1,284 @@
+/* This file builds the list of stages. deploy_plan, at the end of the file, adds the stages in order. */
+#include "consul/deploy/plan/plan.h"
+
+#include <inttypes.h>
+
+#include "consul/deploy/read/record_configmap.h"
+#include "consul/preflight/preflight.h"
+#include "planner.h"
+#include "util/format.h"
+
+/* -------------------------------------------------------------------------------------------- the stages */
+
+static void plan_issuer(struct stage_planner *planner)
+{
+	if (planner->wanted->awaits_issuer)
+		stage_writes(planner,
+		             stage_add(planner, STAGE_ISSUER, "request the server certificate, and wait for secret/%s",
+		                       planner->wanted->tls_secret),
+		             "certificate.cert-manager.io", "");
+}
+
+static void plan_snapshot(struct stage_planner *planner)
+{
+	const struct deploy_request *request = planner->request;
+	const bool upgrades =
+	    request->via_versions &&
+	    (planner->plan->upgrade.from || deploy_would_restart(&planner->wanted->objects, planner->existing));
+
+	if (planner->existing->set && (request->saves_snapshot || upgrades) &&
+	    !deploy_has_started(planner->history, STAGE_SNAPSHOT))
+		stage_add(planner, STAGE_SNAPSHOT, "save a snapshot of Consul's data");
+}
+
+static void plan_certificate(struct stage_planner *planner)
+{
+	const struct deploy_renewal *renewal = &planner->wanted->renewal;
+	struct deploy_stage *stage;
+
+	if (!(renewal->is_due || (renewal->is_old && planner->existing->state == DEPLOY_LIVE)) ||
+	    deploy_has_started(planner->history, STAGE_CERTIFICATE))
+		return;
+	stage = stage_add(planner, STAGE_CERTIFICATE, "%s the server certificate, without a restart",
+	                  renewal->is_due ? "change the names in" : "renew");
+	stage_writes(planner, stage, "secret", "-tls");
+	stage->needs = renewal->is_due ? NEED_CERTIFICATE : 0u;
+	/*
+	 * The planner predicts later stages from the observed servers, and does not simulate this renewal. If the
+	 * certificate has expired, the prediction would treat it as still expired, so prediction is disabled.
+	 */
+	planner->can_predict &= renewal->stored_ends_s > planner->request->now_s;
+}
+
+static void refuse_size(struct stage_planner *planner, const struct deploy_stage *stage, int64_t size)
+{
+	_cleanup_free_ char *words = xasprintf("scale %" PRId64 " --force", size);
+	_cleanup_free_ char *command = printed_command(deploy_target(planner->request), words);
+	struct err reason = ERR_INIT;
+
+	err_set(&reason, ERR_REFUSED,
+	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
+	        planner->request->name, size);
+	err_set_cause(&reason, ERR_CAUSE_OPTION, "replicas");
+	err_hint(&reason, "to do it anyway%s: %s",
+	         planner->existing->state == DEPLOY_LIVE ? "" : ", deploy without --replicas, then", command);
+	stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+}
+
+/*
+ * Adds a note for each leftover PVC that a new server reuses although the PVC has the old size or StorageClass. This
+ * deploy does not change such a PVC, because the volume stages handle only the PVCs of existing servers. Changing the
+ * PVC after the scaling would need a second confirmation, so the next deploy changes it.
+ */
+static void note_kept_claims(const struct deploy_observed *observed, const struct strv *added,
+                             struct deploy_stage *stage)
+{
+	for (size_t i = 0; i < observed->volumes.unused.count; i++) {
+		const char *claim = observed->volumes.unused.items[i];
+
+		if (strv_contains(added, cluster_state_claim_pod(&observed->servers, claim)))
+			strv_addf(&stage->losses,
+			          "a new server reuses PVC %s, which does not have the requested size or StorageClass; "
+			          "run deploy again afterward to change the PVC",
+			          claim);
+	}
+}
+
+static void plan_scaling(struct stage_planner *planner)
+{
+	const int64_t size = deploy_new_size(planner->wanted, planner->existing);
+	const int64_t present = json_int_at(planner->existing->set, "spec.replicas", 1);
+	const int64_t start = json_int_at(planner->existing->set, "spec.ordinals.start", 0);
+	const struct goal goal = { .kind = GOAL_SCALE, .replicas = size, .unchecked = planner->request->unchecked };
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct deploy_stage *stage;
+
+	if (size == 0)
+		return;
+	for (int64_t i = present; i < size; i++)
+		strv_addf(&names, "%s-%" PRId64, planner->request->name, start + i);
+	for (int64_t i = present - 1; i >= size; i--)
+		strv_addf(&names, "%s-%" PRId64, planner->request->name, start + i);
+	list = strv_join(&names, ", ", " and ");
+	stage = stage_add(planner, STAGE_SCALE, "%s servers, one at a time: %s%s", size > present ? "add" : "remove",
+	                  list, size > present ? "" : "; their PVCs are kept");
+	stage_writes(planner, stage, "statefulset.apps", "");
+	stage_writes_record(planner, stage);
+	if (size > present && planner->wanted->settings.bootstrap_expect == 1)
+		stage_writes(planner, stage, "configmap", "-server");
+	note_kept_claims(planner->observed, &names, stage);
+	stage->needs = NEED_SCALE;
+	stage->needs_wait = "an existing cluster is scaled one server at a time";
+	if (size < present)
+		strv_addf(&planner->plan->questions, "remove %s", list);
+	if (size < 3 || size % 2 == 0)
+		refuse_size(planner, stage, size);
+	else
+		stage_predict(planner, stage, &goal, false);
+}
+
+static void plan_wait(struct stage_planner *planner)
+{
+	const struct deploy_existing *existing = planner->existing;
+	const struct deploy_wanted *wanted = planner->wanted;
+	const bool creates_tokens =
+	    wanted->settings.secrets.tokens || planner->request->reset_acls || planner->history->has_new_tokens;
+	const bool has_secrets = wanted->sets_up_acls && existing->acl.there && existing->bootstrap.there;
+	struct deploy_stage *stage;
+
+	if (has_secrets && !(existing->serves_recovery && existing->stores_recovery)) {
+		stage = stage_add(planner, STAGE_WAIT, "store a recovery token for the servers");
+		if (!existing->serves_recovery)
+			stage_writes(planner, stage, "secret", "-acl");
+		if (!existing->stores_recovery)
+			stage_writes(planner, stage, "secret", "-acl-bootstrap");
+	} else {
+		const bool sets_up = creates_tokens && !deploy_find_stage(planner->plan, STAGE_TOKENS) &&
+		                     !deploy_has_started(planner->history, STAGE_TOKENS);
+
+		stage = stage_add(planner, STAGE_WAIT, "wait until all servers are voters%s",
+		                  sets_up ? ", and create the ACL tokens" : "");
+		stage->is_routine = !sets_up;
+	}
+	if (wanted->sets_up_acls && (!deploy_has_servers(existing) || wanted->secrets.any || creates_tokens))
+		stage->needs_wait = "ACLs can be set up only after a leader is elected";
+}
+
+static void plan_schedule(struct stage_planner *planner)
+{
+	const struct deploy_wanted *wanted = planner->wanted;
+	struct deploy_stage *stage;
+
+	if (!planner->request->has_schedule)
+		return;
+	stage = stage_add(planner, STAGE_SCHEDULE, "%s the snapshot schedule",
+	                  wanted->removes_schedule ? "remove" : "apply");
+	stage->needs_wait = "the snapshot schedule can be set up only after a leader is elected";
+	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count)
+		if (deploy_object_changes(object))
+			strv_add(&stage->writes, object->resource);
+	if (wanted->removes_schedule) {
+		_cleanup_free_ char *name = schedule_cron_job_name(planner->request->name);
+
+		stage->needs = NEED_UNSCHEDULE;
+		strv_addf(&stage->writes, "cronjob.batch/%s", name);
+		if (wanted->settings.acls)
+			stage_writes(planner, stage, "secret", "-snapshot");
+	}
+	stage->is_routine = stage->writes.count == 0;
+}
+
+static void plan_renewal(struct stage_planner *planner)
+{
+	const struct deploy_renewal *renewal = &planner->wanted->renewal;
+	const bool renames = renewal->added.count + renewal->dropped.count > 0 && !renewal->is_due;
+	const bool is_late = renewal->is_old && !deploy_find_stage(planner->plan, STAGE_CERTIFICATE);
+	struct deploy_stage *stage;
+
+	if (planner->wanted->settings.tls == MANIFEST_TLS_OFF || planner->request->rollback)
+		return;
+	stage = stage_add(planner, STAGE_RENEWAL, "renew the certificates, without a restart");
+	if (renames || is_late)
+		stage_writes(planner, stage, "secret", "-tls");
+	if (renewal->agents_are_old)
+		stage_writes(planner, stage, "secret", "-agent");
+	if (renames && renewal->added.count > 0 && planner->existing->state != DEPLOY_ORPHANED)
+		stage->needs_wait = "names can be added to the certificate only after the servers are running";
+	stage->is_routine = stage->writes.count == 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ the list */
+
+static int judge_version(struct stage_planner *planner, struct err *err)
+{
+	const struct deploy_existing *existing = planner->existing;
+	const struct deploy_observed *observed = planner->observed;
+	const struct apply_object *set = apply_list_find(&planner->wanted->objects.applied, "StatefulSet", NULL);
+	const char *image = json_string_at(manifest_consul_container(set->json), "image");
+	const bool is_live = existing->state == DEPLOY_LIVE;
+
+	if (!planner->step.image || !image || str_equal(image, planner->step.image))
+		return 0;
+	if (is_live && !observed->has_servers) {
+		strv_add(
+		    &planner->plan->warnings,
+		    "the servers' versions are unknown, because the plugin could not read the state of the servers");
+		return 0;
+	}
+	return deploy_judge_image(planner->request, is_live ? &observed->servers : NULL, planner->step.image, image,
+	                          planner->history, &planner->plan->upgrade, &planner->plan->warnings, err);
+}
+
+/*
+ * Refuses --wait=false if a stage needs to wait, because with that option the run ends as soon as the objects are
+ * applied.
+ */
+static void check_waiting(struct stage_planner *planner)
+{
+	struct deploy_plan *plan = planner->plan;
+
+	ARRAY_FOR_EACH (stage, plan->stages, planner->request->does_not_wait ? plan->count : 0) {
+		struct err reason = ERR_INIT;
+
+		if (!stage->needs_wait)
+			continue;
+		err_set(&reason, ERR_REFUSED, "--wait=false cannot be used: %s", stage->needs_wait);
+		err_hint(&reason, "omit --wait=false");
+		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+	}
+}
+
+/*
+ * Returns whether the stage changes the cluster. Saving a snapshot does not count as a change. Updating the record
+ * ConfigMap does not count either, because that ConfigMap holds only a copy of the StatefulSet.
+ */
+static bool differs(const struct deploy_stage *stage)
+{
+	if (stage->is_routine || stage->kind == STAGE_SNAPSHOT)
+		return false;
+	return stage->writes.count != 1 || stage->restarts.count > 0 ||
+	       !str_ends_with(stage->writes.items[0], RECORD_SUFFIX);
+}
+
+int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *observed,
+                const struct deploy_history *history, struct deploy_plan *ret, struct err *err)
+{
+	const struct deploy_existing *existing = &observed->existing;
+	struct stage_planner planner = {
+		.request = &wanted->request,
+		.wanted = wanted,
+		.existing = existing,
+		.observed = observed,
+		.history = history,
+		.plan = ret,
+		.step = { manifest_tls_of(existing->config), manifest_acls_of(existing->config),
+		          json_string_at(manifest_consul_container(existing->set), "image") },
+		.can_predict = observed->has_servers && stage_may_query(&observed->servers),
+	};
+
+	if (judge_version(&planner, err) < 0)
+		return -1;
+	strv_add_all(&ret->questions, &wanted->losses);
+
+	plan_issuer(&planner);
+	if (plan_recreation(&planner, err) < 0)
+		return -1;
+	plan_snapshot(&planner);
+	plan_volume_warning(&planner);
+	planner.defers_volumes = volumes_await_repair(&planner);
+	if (!planner.defers_volumes)
+		plan_volume_stages(&planner);
+	plan_certificate(&planner);
+	if (plan_object_stages(&planner, err) < 0)
+		return -1;
+	plan_scaling(&planner);
+	plan_wait(&planner);
+	plan_schedule(&planner);
+	plan_renewal(&planner);
+
+	check_waiting(&planner);
+	ARRAY_FOR_EACH (stage, ret->stages, ret->count)
+		ret->differs |= differs(stage);
+	return 0;
+}

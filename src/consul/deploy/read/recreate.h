@@ -1,0 +1,17 @@
+/* This module reconstructs a deleted StatefulSet. */
+#ifndef CONSUL_DEPLOY_READ_RECREATE_H
+#define CONSUL_DEPLOY_READ_RECREATE_H
+
+#include "consul/deploy/read/existing.h"
+
+/*
+ * If a deleted StatefulSet has left data or pods behind, reconstructs existing->set from the record ConfigMap, the
+ * newest ControllerRevision, or a pod.
+ */
+int deploy_read_former(const struct deploy_source *source, const struct deploy_request *request,
+		       struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
+
+int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

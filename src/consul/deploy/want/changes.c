@@ -1,0 +1,133 @@
+#include "changes.h"
+
+#include "consul/manifest/network_policy.h"
+#include "consul/manifest/user_config.h"
+#include "consul/manifest/values.h"
+#include "consul/model/labels.h"
+#include "util/json.h"
+
+/*
+ * Returns a copy of the values without "config". Consul's settings are compared separately, because they can be written
+ * in two formats. The caller owns the result.
+ */
+static cJSON *without_config(const cJSON *values)
+{
+	cJSON *rest = values ? cJSON_Duplicate(values, true) : cJSON_CreateObject();
+
+	json_set(rest, "config", NULL);
+	return rest;
+}
+
+static void list_changed(const cJSON *before, const cJSON *values, struct strv *changes)
+{
+	_cleanup_json_ cJSON *then = without_config(before), *now = without_config(values);
+
+	JSON_FOR_EACH (item, now)
+		if (!cJSON_Compare(item, json_get(then, item->string), true))
+			strv_addf(changes, "%s: %s", item->string, json_get(then, item->string) ? "changed" : "added");
+	JSON_FOR_EACH (item, then)
+		if (!json_get(now, item->string))
+			strv_addf(changes, "%s: removed", item->string);
+}
+
+/*
+ * Applies the values file to wanted, and lists the changes. If the file has a "config" key, that key replaces all
+ * Consul settings, including those from an earlier --set-config.
+ */
+static void take_file(const struct deploy_existing *existing, struct deploy_wanted *wanted)
+{
+	const struct deploy_request *request = &wanted->request;
+	struct manifest_settings *settings = &wanted->settings;
+	const bool has_config = json_get(request->values, "config");
+	_cleanup_json_ cJSON *before =
+	    existing->values ? cJSON_Duplicate(existing->values, true) : cJSON_CreateObject();
+	_cleanup_strv_ struct strv removed = STRV_INIT, changes = STRV_INIT;
+
+	if (request->keys && has_config && existing->extra)
+		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
+	values_list_removed(before, request->values, &removed);
+	for (size_t i = 0; i < removed.count; i++)
+		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
+	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
+	    !json_get(before, VALUES_NETWORK_POLICY))
+		strv_add(&wanted->losses, VALUES_NETWORK_POLICY
+		         ": only connections that this policy or another NetworkPolicy allows will continue to work");
+	network_policies_warn(request->values, &wanted->warnings);
+	if (!request->extra)
+		settings->extra = wanted->extra = values_config(before, request->values, existing->extra);
+	if (!has_config && !request->extra && settings->extra)
+		strv_add(&wanted->kept, "config: the settings from an earlier --set-config");
+	list_changed(before, request->values, &changes);
+	if ((settings->extra || existing->extra) && !user_config_is_same(settings->extra, existing->extra))
+		strv_add(&changes, "config: changed");
+	for (size_t i = 0; existing->set && i < changes.count; i++)
+		strv_add(&wanted->changes, changes.items[i]);
+	/* If the values differ only in order or format, the stored annotation is kept unchanged. */
+	if (!request->keys || changes.count > 0)
+		settings->values = request->values;
+}
+
+void deploy_take_values(const struct deploy_existing *existing, struct deploy_wanted *wanted)
+{
+	const struct deploy_request *request = &wanted->request;
+	struct manifest_settings *settings = &wanted->settings;
+	const cJSON *before = existing->values;
+
+	/* Equivalent settings in a different format must not restart the servers. */
+	if (existing->set && user_config_is_same(request->extra, existing->extra))
+		settings->extra = existing->extra;
+	if (request->values) {
+		take_file(existing, wanted);
+	} else if (request->extra && json_get(before, "config")) {
+		/* --set-config replaces the Consul settings in the stored values. */
+		wanted->values = cJSON_Duplicate(before, true);
+		json_set(wanted->values, "config", cJSON_Duplicate(request->extra, true));
+		settings->values = wanted->values;
+	}
+}
+
+static char *text_of(const struct setting *setting, const struct cluster_settings *settings)
+{
+	_cleanup_json_ cJSON *value = setting_value(setting, settings);
+
+	if (cJSON_IsString(value))
+		return str_visible(value->valuestring, 0);
+	return value ? json_text(value) : xstrdup("(none)");
+}
+
+void deploy_define(const struct deploy_existing *existing, struct deploy_wanted *wanted)
+{
+	const struct deploy_request *request = &wanted->request;
+	const struct cluster_settings present = deploy_definition(&(struct deploy_request){ 0 }, existing);
+	struct cluster_settings of_new = deploy_definition(request, &(struct deploy_existing){ 0 });
+	const struct cluster_settings *definition = &wanted->definition;
+
+	wanted->definition = deploy_definition(request, existing);
+	if (!existing->set)
+		return;
+	wanted->affects_jobs = !str_equal(present.image, definition->image) || present.tls != definition->tls ||
+	                       present.acls != definition->acls;
+	if (manifest_same_quantity(of_new.storage_size, definition->storage_size))
+		of_new.storage_size = definition->storage_size;
+	FOR_EACH_OPTION_SETTING (setting) {
+		_cleanup_free_ char *before = text_of(setting, &present), *after = text_of(setting, definition);
+		_cleanup_free_ char *usual = text_of(setting, &of_new);
+		const char *key = setting->field.name;
+
+		/*
+		 * If the values file omits a key, the cluster keeps its current value. This is reported, because a user
+		 * who removes a key from the file may expect the default to return.
+		 */
+		if (request->values && !str_equal(after, usual) && str_equal(before, after))
+			strv_addf(&wanted->unsaid, "%s: %s", key, after);
+		if (str_equal(before, after))
+			continue;
+		strv_addf(&wanted->changes, "%s: %s -> %s", key, before, after);
+		/*
+		 * A change that weakens a setting needs confirmation only if it comes from the values file. A
+		 * command-line option is deliberate, but a line in a file is easily overlooked.
+		 */
+		if (json_get(request->keys, key) && str_equal(before, setting->strong_text))
+			strv_addf(&wanted->losses, "%s: %s -> %s: %s", key, before, after, setting->weakening);
+	}
+}
