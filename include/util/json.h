@@ -164,4 +164,10 @@ char *json_text_take(cJSON *json) __attribute__((warn_unused_result));
  */
 char *json_text_pretty(const cJSON *json) __attribute__((warn_unused_result));
 
+/*
+ * Returns whether two values are equal, or both are NULL. Use this function instead of cJSON_Compare, whose run time
+ * doubles with each level of nested objects.
+ */
+bool json_equal(const cJSON *a, const cJSON *b);
+
 #endif

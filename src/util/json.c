@@ -593,3 +593,17 @@ int json_parse_all(const char *text, size_t length, const struct json_limits *li
 	*ret_documents = TAKE(documents);
 	return 0;
 }
+
+bool json_equal(const cJSON *a, const cJSON *b)
+{
+	const cJSON *next = json_first(b);
+
+	if (!json_first(a) || !next || cJSON_IsObject(a) != cJSON_IsObject(b))
+		return a && b ? cJSON_Compare(a, b, true) : a == b;
+	JSON_FOR_EACH (item, a) {
+		if (!next || !json_equal(item, cJSON_IsObject(a) ? json_get(b, item->string) : next))
+			return false;
+		next = next->next;
+	}
+	return !next;
+}

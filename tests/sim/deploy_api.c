@@ -219,7 +219,7 @@ static int find_revision(struct api *api, const cJSON *set)
 	_cleanup_free_ char *tag = image_reference_tag(json_string_at(manifest_consul_container(set), "image"));
 
 	for (int i = api->known_revisions; i > 0; i--)
-		if (cJSON_Compare(api->revisions[i].template, json_at(set, "spec.template"), true))
+		if (json_equal(api->revisions[i].template, json_at(set, "spec.template")))
 			return i;
 	if (api->known_revisions > 0)
 		kubernetes_new_revision(model, FLAW_NONE);
@@ -276,7 +276,7 @@ bool api_would_change(struct api *api, const char *path, const cJSON *object)
 {
 	_cleanup_json_ cJSON *stored = stored_form(api, path, object);
 
-	return !cJSON_Compare(stored, json_get(api->objects, path), true);
+	return !json_equal(stored, json_get(api->objects, path));
 }
 
 void api_apply(struct api *api, const char *path, const cJSON *object)

@@ -129,7 +129,7 @@ static bool loses_fields(const struct apply_object *object)
 	if (!object->live || object->create_only || object->is_part)
 		return false;
 	result = merge_predict(object->json, object->live);
-	return !cJSON_Compare(result, object->live, true);
+	return !json_equal(result, object->live);
 }
 
 /*

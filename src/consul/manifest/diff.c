@@ -110,7 +110,7 @@ static cJSON *masked(const cJSON *data, const cJSON *before)
 
 	JSON_FOR_EACH (value, data) {
 		const cJSON *other = child_of(before, value->string);
-		bool changed = other && !cJSON_Compare(other, value, true);
+		bool changed = other && !json_equal(other, value);
 
 		json_set(masks, value->string, json_string(changed ? "*** (changed)" : "***"));
 	}
@@ -233,6 +233,5 @@ bool difference_restarts(const cJSON *live, const cJSON *wanted)
 {
 	_cleanup_json_ cJSON *before = template_of(live), *after = template_of(wanted);
 
-	/* cJSON_Compare treats two NULL pointers as different. */
-	return live && (before || after) && !cJSON_Compare(before, after, true);
+	return live && !json_equal(before, after);
 }

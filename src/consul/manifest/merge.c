@@ -227,24 +227,6 @@ static bool is_map(const struct field *field)
 }
 
 /*
- * Compares two JSON values. cJSON_Compare is too slow for this: it compares nested objects in both directions, so its
- * run time doubles with each level of nesting.
- */
-static bool is_equal(const cJSON *a, const cJSON *b)
-{
-	const cJSON *next = json_first(b);
-
-	if (!json_first(a) || !next || cJSON_IsObject(a) != cJSON_IsObject(b))
-		return a && b ? cJSON_Compare(a, b, true) : a == b;
-	JSON_FOR_EACH (item, a) {
-		if (!next || !is_equal(item, cJSON_IsObject(a) ? json_get(b, item->string) : next))
-			return false;
-		next = next->next;
-	}
-	return !next;
-}
-
-/*
  * Returns true if the live value satisfies the wanted value. The values do not have to be identical: "0.5" CPU equals
  * "500m", and Kubernetes adds default values.
  */
@@ -407,8 +389,8 @@ static cJSON *keep_addition(struct merge *merge, const struct field *field)
 
 static bool is_requested(const struct merge *merge, const struct field *field)
 {
-	return merge->overwrites || !is_equal(field->before, field->wanted) ||
-	       (merge->plain && !is_equal(field->plain, field->wanted));
+	return merge->overwrites || !json_equal(field->before, field->wanted) ||
+	       (merge->plain && !json_equal(field->plain, field->wanted));
 }
 
 /* Returns true for fields that deploy alone controls. Their live values are never preserved as a user's edits. */
@@ -448,7 +430,7 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 	inner.live = live;
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
-	if (is_equal(merged, live))
+	if (json_equal(merged, live))
 		return copy(field->live);
 	/*
 	 * Kubernetes treats the whole annotation as one field. Even adding a setting therefore conflicts with any other
@@ -504,7 +486,7 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
  */
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
-	merge->takes_over |= field->others && cJSON_IsString(field->wanted) && !is_equal(field->wanted, field->live);
+	merge->takes_over |= field->others && cJSON_IsString(field->wanted) && !json_equal(field->wanted, field->live);
 	return copy(field->wanted);
 }
 
@@ -656,5 +638,5 @@ bool merge_replaces_pods(const cJSON *set, const cJSON *live)
 {
 	_cleanup_json_ cJSON *result = merge_predict(set, live);
 
-	return !is_equal(json_at(result, "spec.template"), json_at(live, "spec.template"));
+	return !json_equal(json_at(result, "spec.template"), json_at(live, "spec.template"));
 }

@@ -69,7 +69,7 @@ bool user_config_is_same(const cJSON *a, const cJSON *b)
 {
 	_cleanup_json_ cJSON *left = user_config_keys(a), *right = user_config_keys(b);
 
-	return cJSON_Compare(left, right, true);
+	return left && json_equal(left, right);
 }
 
 /* Consul ignores the case of keys, and treats a list that contains one object as that object. */

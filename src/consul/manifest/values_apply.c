@@ -229,7 +229,7 @@ cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live
 		return NULL;
 	if (user_config_is_same(config, live))
 		return cJSON_Duplicate(live, true);
-	return cJSON_IsString(given) && cJSON_Compare(config, now, true) ? cJSON_Duplicate(given, true) : TAKE(config);
+	return cJSON_IsString(given) && json_equal(config, now) ? cJSON_Duplicate(given, true) : TAKE(config);
 }
 
 /* Returns the string that identifies a list item, or NULL if the item has no such string. */
@@ -248,7 +248,7 @@ static bool has_same(const cJSON *list, const cJSON *item)
 	const char *label = label_of(item);
 
 	JSON_FOR_EACH (other, list)
-		if (label ? str_equal(label_of(other), label) : cJSON_Compare(other, item, true))
+		if (label ? str_equal(label_of(other), label) : json_equal(other, item))
 			return true;
 	return false;
 }

@@ -511,7 +511,7 @@ static bool is_same(const cJSON *a, const cJSON *b)
 {
 	_cleanup_json_secret_ cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
 
-	return cJSON_Compare(left, right, true);
+	return json_equal(left, right);
 }
 
 /*

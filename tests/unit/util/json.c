@@ -210,3 +210,17 @@ Test(json, numbers_keep_their_digits)
 	again = json_text(copy);
 	cr_assert_str_eq(again, text);
 }
+
+Test(json, deeply_nested_objects_are_compared)
+{
+	_cleanup_json_ cJSON *one = json_int(1), *same = json_int(1), *other = json_int(2);
+
+	for (int depth = 0; depth < 100; depth++) {
+		one = json_object("a", one, "b", json_int(0), NULL);
+		same = json_object("b", json_int(0), "a", same, NULL);
+		other = json_object("a", other, "b", json_int(0), NULL);
+	}
+	cr_expect(json_equal(one, same));
+	cr_expect_not(json_equal(one, other));
+	cr_expect_not(json_equal(one, NULL));
+}

@@ -35,7 +35,7 @@ static bool writes_object(const struct stage_planner *planner, const struct appl
 	                                                    json_string_at(object->json, "metadata.name"));
 
 	if (before)
-		return !object->create_only && !cJSON_Compare(before->json, object->json, true);
+		return !object->create_only && !json_equal(before->json, object->json);
 	return deploy_object_changes(object) || changes_license(planner, object);
 }
 

@@ -51,8 +51,7 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {
 	const cJSON *names = json_get(existing->values, VALUES_NAMES);
-	const bool renames =
-	    request->values && names && !cJSON_Compare(names, json_get(request->values, VALUES_NAMES), true);
+	const bool renames = request->values && names && !json_equal(names, json_get(request->values, VALUES_NAMES));
 
 	if (existing->state != DEPLOY_STOPPED)
 		return existing->state == DEPLOY_ORPHANED;

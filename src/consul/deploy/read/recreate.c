@@ -160,7 +160,7 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 	 * field. Replace managedFields with one entry that owns all fields. The deploy then treats the fields as
 	 * explicitly set, and keeps them.
 	 */
-	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
+	if (!json_equal(template, json_at(set, "spec.template")))
 		json_set(metadata, "managedFields",
 		         cJSON_Parse("[{\"manager\":\"" MANIFEST_MANAGED_BY "\",\"operation\":\"Apply\",\"fieldsV1\":"
 		                     "{\"f:metadata\":{\"f:labels\":{},\"f:annotations\":{}},\"f:spec\":{}}}]"));

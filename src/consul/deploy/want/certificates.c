@@ -251,7 +251,7 @@ static void plan_issuer(const struct deploy_existing *existing, struct manifest_
 	wanted->awaits_issuer = issuer && existing->tls.known && !existing->tls.there;
 	warn_of_issuer(existing, issuer, wanted);
 	warn_of_new_ca(existing, wanted);
-	if (issuer && before && !cJSON_Compare(issuer, before, true))
+	if (issuer && before && !json_equal(issuer, before))
 		strv_add(&wanted->losses, VALUES_ISSUER ": if the new issuer has a different CA, the servers load it "
 		                                        "immediately, and clients with the old CA cannot connect");
 	if (settings->reloads && manifest_names_of_image(settings->image) < MANIFEST_NAMES_1_12)

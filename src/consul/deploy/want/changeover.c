@@ -134,7 +134,7 @@ void deploy_want_addresses(const struct deploy_existing *existing, struct deploy
 	changeover->ports_during = find_former_ports(existing, settings->values, true);
 	changeover->ports_after = find_former_ports(existing, settings->values, !finishes_changeover(existing, wanted));
 	changeover->needs_cleanup =
-	    changeover->ports_during && !cJSON_Compare(changeover->ports_during, changeover->ports_after, true);
+	    changeover->ports_during && !json_equal(changeover->ports_during, changeover->ports_after);
 	changeover->agents_must_follow = agents_must_follow(existing, &goal);
 	settings->former_ports = changeover->ports_after;
 }

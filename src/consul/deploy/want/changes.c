@@ -23,7 +23,7 @@ static void list_changed(const cJSON *before, const cJSON *values, struct strv *
 	_cleanup_json_ cJSON *then = without_config(before), *now = without_config(values);
 
 	JSON_FOR_EACH (item, now)
-		if (!cJSON_Compare(item, json_get(then, item->string), true))
+		if (!json_equal(item, json_get(then, item->string)))
 			strv_addf(changes, "%s: %s", item->string, json_get(then, item->string) ? "changed" : "added");
 	JSON_FOR_EACH (item, then)
 		if (!json_get(now, item->string))

@@ -101,7 +101,7 @@ bool deploy_object_changes(const struct apply_object *object)
 	if (!object->live || object->create_only)
 		return !object->live;
 	result = merge_predict(object->json, object->live);
-	return !cJSON_Compare(result, object->live, true);
+	return !json_equal(result, object->live);
 }
 
 /*
