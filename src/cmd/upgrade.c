@@ -21,7 +21,8 @@ static const struct option upgrade_option_table[] = {
 	        .help = "Upgrade through intermediate versions if Consul cannot be upgraded to VERSION directly. A "
 	                "snapshot is saved first. --timeout applies to each rolling upgrade separately."),
 	UPGRADE(rollback, OPTION_FLAG, "rollback",
-	        .help = "Roll back to the previous pod template and its Consul configuration."),
+	        .help = "Return to the values from before the last deploy or upgrade. The number of servers, their "
+	                "volumes and the snapshot schedule do not change."),
 	UPGRADE(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
 	        .help = "Save a snapshot of Consul's data to this new file before the upgrade. The file contains all "
 	                "secrets stored in Consul. With --via-versions, defaults to NAMESPACE-NAME-VERSION-TIME.snap "

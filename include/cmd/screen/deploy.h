@@ -31,4 +31,7 @@ void stages_screen(const struct deploy_plan *plan, const struct term *term, stru
  */
 void difference_screen_add(const char *text, const struct term *term, struct buf *out);
 
+/* Appends the title and the indented lines. Appends nothing if there are no lines. */
+void list_screen(const char *title, const struct strv *lines, const struct term *term, struct buf *out);
+
 #endif

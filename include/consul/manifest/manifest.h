@@ -77,6 +77,12 @@ const char *manifest_tls_name(enum manifest_tls tls); /* "off", "accepted", "spo
 /* Returns the TLS mode with this name. If the name is unknown, returns the argument `otherwise`. */
 enum manifest_tls manifest_tls_named(const char *name, enum manifest_tls otherwise);
 
+/* Returns whether servers have this mode only while TLS is being enabled or disabled. */
+static inline bool manifest_tls_is_changing(enum manifest_tls tls)
+{
+	return tls == MANIFEST_TLS_ACCEPTED || tls == MANIFEST_TLS_SPOKEN;
+}
+
 /* Returns the next mode in the transition from `live` to `wanted`. */
 enum manifest_tls manifest_next_tls(enum manifest_tls live, enum manifest_tls wanted);
 
@@ -128,7 +134,6 @@ struct manifest_settings {
 	const char *storage_class; /* NULL for the default class, or "" for manually created volumes */
 	struct manifest_secrets secrets;
 	const char *bundle; /* ca.crt from NAME-tls, for the ConfigMap NAME-ca; NULL omits that ConfigMap */
-	const cJSON *server_config; /* if not NULL, replaces the generated Consul configuration */
 	/*
 	 * The Consul settings to write to the servers' ConfigMap, or NULL. bootstrap_expect and any former join
 	 * addresses are added to them. Only pods that read their configuration from that ConfigMap, instead of from

@@ -41,7 +41,7 @@ enum setting_target {
 	SETTING_METADATA = 1 << 5,      /* the metadata of objects other than pods */
 
 	SETTING_JOBS = SETTING_SNAPSHOT_JOBS | SETTING_IMAGE_CHECK,
-	/* Changing a setting with one of these targets restarts the servers, and --rollback reverts the change. */
+	/* Changing a setting with one of these targets restarts the servers. */
 	SETTING_SERVERS = SETTING_SERVER_POD | SETTING_CONTAINER,
 };
 

@@ -62,6 +62,10 @@
 #define MANIFEST_ANNOTATION_TLS  "kubectl-consul/tls"
 #define MANIFEST_ANNOTATION_BACK "kubectl-consul/going-back-to"
 
+/* These annotations on the StatefulSet describe the last deploy (consul/deploy/read/last_run.h). */
+#define MANIFEST_ANNOTATION_PREVIOUS   "kubectl-consul/previous-values"
+#define MANIFEST_ANNOTATION_UNFINISHED "kubectl-consul/unfinished-run"
+
 /*
  * The plugin disables autopilot's upgrade migration while it replaces the servers. This annotation records that the
  * feature was enabled before, and must be enabled again afterward.

@@ -18,8 +18,7 @@ struct apply_options deploy_apply_options(const struct deploy_run *run, const st
 {
 	return (struct apply_options){
 		.mode = mode,
-		/* --rollback must restore the pod template even if other tools have changed it since. */
-		.force_conflicts = run->options->force_conflicts || run->options->rollback || objects->takes_over,
+		.force_conflicts = run->options->force_conflicts || objects->takes_over,
 		.deadline_ms = deploy_deadline_ms(run),
 	};
 }

@@ -2,6 +2,7 @@
 
 #include "apply.h"
 #include "cmd/common/change.h"
+#include "consul/deploy/restore_template.h"
 #include "consul/run/poller.h"
 #include "migration.h"
 #include "new_ca.h"
@@ -76,28 +77,27 @@ int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *
 }
 
 /*
- * Returns whether a rollback to `former`, the StatefulSet from before the change, is possible. Returns false if a
- * server runs a newer minor version than the image in `former`, or if the servers cannot be observed.
+ * Returns whether a rollback of this run would be accepted. Returns false if it would disable ACLs or downgrade a
+ * server, or if the cluster cannot be observed.
  */
-static bool can_go_back(const struct deploy_run *run, const cJSON *former)
+static bool can_go_back(const struct deploy_run *run)
 {
-	const char *image = json_string_at(manifest_consul_container(former), "image");
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_(upgrade_release) struct upgrade back = UPGRADE_INIT;
+	const struct deploy_source source = deploy_source_kube(run->cluster->client, deploy_deadline_ms(run));
+	struct deploy_request request = deploy_without_changes(deploy_target(&run->request));
+	_cleanup_(deploy_round_release) struct deploy_round round = { .observed.servers = CLUSTER_STATE_INIT };
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!image || cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, &failure) < 0)
-		return !image;
-	/*
-	 * If this run resumes an interrupted upgrade, `former` already has the new image, so a rollback to `former`
-	 * would not undo the upgrade. In that case, the servers run two different minor versions, and `back.mixed` is
-	 * true.
-	 */
-	upgrade_judge(&state, image, &back);
-	return !back.refusal && !back.mixed;
+	request.now_s = run->request.now_s;
+	request.rollback = true;
+	if (deploy_read_cluster(&source, &request, &round.observed.existing, &failure) < 0 ||
+	    deploy_want(&request, &round.observed.existing, &round.wanted, &failure) < 0 ||
+	    cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &round.observed.servers, &failure) < 0)
+		return false;
+	upgrade_judge(&round.observed.servers, round.wanted.settings.image, &round.plan.upgrade);
+	return !round.plan.upgrade.refusal;
 }
 
-static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct err *err)
+static int hint_to_go_back(struct deploy_run *run, struct err *err)
 {
 	if (err->cause == ERR_CAUSE_REVERTED)
 		return printed_hint_command(
@@ -107,8 +107,7 @@ static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct e
 	 * A rollback is not suggested after Ctrl-C or a lost connection, because the new template did not cause these
 	 * errors.
 	 */
-	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback ||
-	    !can_go_back(run, former))
+	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback || !can_go_back(run))
 		return -1;
 	return printed_hint_command(err, cluster_target(run->cluster), "to roll back", "upgrade --rollback");
 }
@@ -166,7 +165,7 @@ int deploy_replace_pods(void *context, const struct deploy_round *round, struct 
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 	_cleanup_free_ char *revision = NULL;
 
-	if (run->request.rollback &&
+	if (round->observed.existing.earlier.template &&
 	    (deploy_restore_template(run->cluster->client, set, deploy_deadline_ms(run), err) < 0 ||
 	     deploy_record(run, false, err) < 0))
 		return -1;
@@ -175,6 +174,6 @@ int deploy_replace_pods(void *context, const struct deploy_round *round, struct 
 		return -1;
 	goal.applied_revision = revision;
 	if (deploy_pursue(run, &goal, err) < 0)
-		return hint_to_go_back(run, round->observed.existing.set, err);
+		return hint_to_go_back(run, err);
 	return deploy_switch_migration(run, set, true, err) < 0 ? -1 : adopt_replicas(run, set, err);
 }

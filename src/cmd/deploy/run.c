@@ -87,5 +87,8 @@ char *deploy_resume_arguments(const struct deploy_run *run)
 {
 	static const char *const saved[] = { "snapshot", NULL };
 
+	/* After its last rollout, a rollback is complete, and another rollback would undo it. */
+	if (run->request.rollback && deploy_has_started(&run->history, STAGE_WAIT))
+		return xstrdup("deploy");
 	return resume_arguments(run->context, deploy_has_started(&run->history, STAGE_SNAPSHOT) ? saved : NULL);
 }

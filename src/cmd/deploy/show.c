@@ -13,18 +13,9 @@
 
 /* -------------------------------------------------------------------------------------------------- diff */
 
-static void add_list(const struct deploy_run *run, const char *title, const struct strv *lines, struct buf *out)
-{
-	if (lines->count == 0)
-		return;
-	buf_addf(out, "%s\n", title);
-	for (size_t i = 0; i < lines->count; i++)
-		cmd_add_linef(out, &run->context->output_term, "    ", "  %s", lines->items[i]);
-}
-
 /*
- * Writes the wanted number of servers and the wanted PVC template into the StatefulSet that the diff shows. The diff
- * would otherwise miss these changes, because deploy makes them in separate stages, not in the apply.
+ * Writes the wanted number of servers and the wanted templates into the StatefulSet that the diff shows. The diff
+ * would otherwise miss these changes, because deploy makes them in separate steps, not in the apply.
  */
 static void complete_set(struct deploy_round *round)
 {
@@ -33,6 +24,8 @@ static void complete_set(struct deploy_round *round)
 	cJSON *spec = json_member(set->result ? set->result : set->json, "spec");
 	cJSON *claim = json_member(cJSON_GetArrayItem(json_member(spec, "volumeClaimTemplates"), 0), "spec");
 
+	if (observed->existing.earlier.template)
+		json_set(spec, "template", cJSON_Duplicate(observed->existing.earlier.template, true));
 	if (deploy_new_size(&round->wanted, &observed->existing))
 		json_set(spec, "replicas", json_int(round->wanted.definition.replicas));
 	if (!observed->volumes.template_changes)
@@ -103,6 +96,7 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 {
 	struct deploy_wanted *wanted = &round->wanted;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
+	const struct term *term = &run->context->output_term;
 	bool differs = wanted->changes.count > 0 || round->plan.differs;
 
 	deploy_print_warnings(run, round);
@@ -113,12 +107,12 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	if (deploy_add_differences(run, &wanted->objects, &wanted->objects.applied, &out, &differs, err) < 0 ||
 	    deploy_add_differences(run, &wanted->objects, &wanted->schedule, &out, &differs, err) < 0)
 		return -1;
-	add_list(run, "In short:", &wanted->changes, &out);
+	list_screen("In short:", &wanted->changes, term, &out);
 	differs |= add_stages(run, round, differs, &out);
-	add_list(run, "The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
-	         &out);
-	add_list(run, "Deploy keeps these current settings, although they differ from the values file or the defaults:",
-	         &wanted->kept, &out);
+	list_screen("The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
+	            term, &out);
+	list_screen("Deploy keeps these current settings, although they differ from the values file or the defaults:",
+	            &wanted->kept, term, &out);
 	deploy_print_differences(run, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)
 	                             ? ""
@@ -137,6 +131,8 @@ static int show_dry_run(struct deploy_run *run, struct deploy_round *round, stru
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	deploy_print_upgrade_path(run, &plan->upgrade);
+	if (run->request.rollback)
+		list_screen("In short:", &wanted->changes, &run->context->output_term, &out);
 	if (plan->differs && round->observed.existing.set)
 		stages_screen(plan, &run->context->output_term, &out);
 	fputs(buf_text(&out), run->context->output);

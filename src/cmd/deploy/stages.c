@@ -57,7 +57,18 @@ static bool needs_list(const struct deploy_run *run, const struct deploy_round *
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
 		has_losses |= stage->losses.count > 0;
 	return round->observed.existing.set && run->stage_count == 0 && !deploy_has_changed(&run->history) &&
-	       (count_shown(plan, plan->stages) > 1 || has_losses);
+	       (count_shown(plan, plan->stages) > 1 || has_losses || (run->request.rollback && plan->differs));
+}
+
+/* The user has not specified the values of a rollback, so the run shows them. */
+static void print_rollback(const struct deploy_run *run, const struct deploy_round *round)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	list_screen("In short:", &round->wanted.changes, &run->context->messages_term, &out);
+	fputs(buf_text(&out), run->context->messages);
+	if (round->wanted.changes.count == 0)
+		cmd_notify(run->context, "The StatefulSet already has the values from before the last change.");
 }
 
 static int confirm_plan(void *context, const struct deploy_round *round, bool *ret_has_asked, struct err *err)
@@ -68,13 +79,17 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 
 	strv_add_all(&questions, &round->plan.questions);
 	/*
-	 * Ask for this confirmation only in an interactive run. A non-interactive run prints a warning and continues.
+	 * Ask for these confirmations only in an interactive run. A non-interactive run prints a warning and continues.
 	 */
 	if (confirm_is_possible(run->context) &&
 	    exposure_opens_access(&round->wanted.settings, &round->observed.existing))
 		strv_add(&questions, "expose the servers without ACLs");
+	if (confirm_is_possible(run->context) && run->request.rollback)
+		strv_add_all(&questions, &round->wanted.changes);
 	deploy_warn(run, &round->plan.warnings);
 	deploy_print_losses(run, &round->wanted.losses);
+	if (run->request.rollback && deploy_is_news(run, "rollback"))
+		print_rollback(run, round);
 	if (needs_list(run, round)) {
 		stages_screen(&round->plan, &run->context->messages_term, &out);
 		fputs(buf_text(&out), run->context->messages);

@@ -208,3 +208,12 @@ void stages_screen(const struct deploy_plan *plan, const struct term *term, stru
 			add_detail("note:", stage->losses.items[i], term, out);
 	}
 }
+
+void list_screen(const char *title, const struct strv *lines, const struct term *term, struct buf *out)
+{
+	if (lines->count == 0)
+		return;
+	buf_addf(out, "%s\n", title);
+	for (size_t i = 0; i < lines->count; i++)
+		cmd_add_linef(out, term, "    ", "  %s", lines->items[i]);
+}

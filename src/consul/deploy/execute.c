@@ -1,5 +1,6 @@
 #include "consul/deploy/execute.h"
 
+#include "consul/deploy/read/last_run.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/run/poller.h"
 
@@ -161,6 +162,16 @@ static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, s
 	return -1;
 }
 
+/* Prepares the stage's StatefulSet for the stage's last apply. */
+static void end_rollout(struct deploy_stage *stage)
+{
+	cJSON *set = apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json;
+
+	manifest_set_rolling(set, true);
+	if (stage->is_final)
+		last_run_finish(set);
+}
+
 /*
  * Applies the objects and replaces the servers one at a time. During the rollout, the update strategy is OnDelete, so
  * only the plugin replaces pods. After a failure, the next run resumes the rollout.
@@ -174,7 +185,7 @@ static int roll(const struct deploy_ops *ops, const struct deploy_round *round, 
 	if (ops->apply(ops->context, &stage->objects, true, err) < 0 || ops->record(ops->context, false, err) < 0 ||
 	    ops->replace_pods(ops->context, round, stage, err) < 0)
 		return -1;
-	manifest_set_rolling(set, true);
+	end_rollout(stage);
 	if (ops->apply_set(ops->context, &stage->objects, err) < 0)
 		return err->hint ? -1
 		                 : err_hint(err, "all server pods were replaced; run deploy again to set the "
@@ -192,6 +203,8 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 		return -1;
 	if (rolls)
 		return roll(ops, round, stage, err);
+	if (stage->replaces_pods)
+		end_rollout(stage);
 	if (ops->apply(ops->context, &stage->objects, false, err) < 0 || ops->record(ops->context, false, err) < 0)
 		return -1;
 	if (stage->is_final || existing->state == DEPLOY_ORPHANED)

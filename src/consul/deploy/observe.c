@@ -100,8 +100,7 @@ static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 	                      wanted->settings.tls != manifest_tls_of(existing->config);
 	unsigned wants = changes_volumes ? OBSERVE_DIAGNOSTICS : 0u;
 
-	if (wanted->request.rollback ||
-	    !str_equal(wanted->settings.image, json_string_at(manifest_consul_container(existing->set), "image")))
+	if (!str_equal(wanted->settings.image, json_string_at(manifest_consul_container(existing->set), "image")))
 		wants |= OBSERVE_PROXIES;
 	if (wanted->settings.acls != manifest_acls_of(existing->config))
 		wants |= OBSERVE_STATUS;

@@ -89,7 +89,7 @@ static cJSON *acls(enum manifest_acls mode)
 /*
  * -bind, -advertise, -client and -node are not set here. They differ for each pod, so they are command-line arguments.
  */
-static cJSON *new_config(const struct manifest_settings *settings)
+cJSON *manifest_server_config(const struct manifest_settings *settings)
 {
 	const struct host_ports ports = host_ports_of(settings->values);
 	cJSON *config = json_object(
@@ -138,17 +138,6 @@ static cJSON *new_config(const struct manifest_settings *settings)
 }
 
 /* clang-format on */
-
-cJSON *manifest_server_config(const struct manifest_settings *settings)
-{
-	cJSON *config;
-
-	if (!settings->server_config)
-		return new_config(settings);
-	config = cJSON_Duplicate(settings->server_config, true);
-	json_set(config, "bootstrap_expect", NULL);
-	return config;
-}
 
 int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON **ret_extra, struct err *err)
 {

@@ -9,6 +9,12 @@
 #include "consul/manifest/manifest.h"
 
 /*
+ * Returns the settings of a StatefulSet whose servers have this Consul configuration. is_annotated tells whether the
+ * configuration comes from the pod template. The result borrows from the arguments, and is empty if set is NULL.
+ */
+struct cluster_settings deploy_settings_of(const cJSON *set, const cJSON *config, bool is_annotated);
+
+/*
  * Returns the value of every setting that has a command-line option. Each value comes from the request, or else from
  * the existing cluster, or else from the defaults. The result borrows from both arguments.
  */

@@ -86,10 +86,12 @@ struct deploy_existing {
 	bool has_old_pods;   /* The remaining pods may have a different pod template than `set`. */
 	bool known_by_pod;   /* `set` was rebuilt from a remaining pod, so only its image and configuration are known. */
 
-	/* For a rollback, this is the ControllerRevision to restore. */
+	/* These members are set only for a rollback. */
 	struct {
+		cJSON *values; /* The run values to restore (consul/deploy/read/last_run.h). */
+		/* A ControllerRevision whose pod template has those values, and is restored exactly. Usually NULL. */
 		char *name;
-		cJSON *template, *annotations;
+		cJSON *template;
 	} earlier;
 };
 

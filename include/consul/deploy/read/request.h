@@ -28,7 +28,7 @@ struct deploy_request {
 	const struct key_pair *authority; /* The user's own CA, with its key. */
 	bool has_blank_file;              /* The values file contains no YAML document. */
 	bool has_schedule;                /* The values file sets or removes the snapshot schedule. */
-	bool rollback;                    /* Restore the previous pod template instead of applying new settings. */
+	bool rollback;                    /* Ask for the values from before the last run. */
 	bool reset_acls;                  /* The management token was lost, and is replaced. */
 
 	/* The following members control how the change is made. */

@@ -127,7 +127,7 @@ struct deploy_wanted {
 	bool removes_schedule;
 
 	char *image;
-	cJSON *values, *extra, *config;
+	cJSON *values, *extra;
 	struct deploy_secrets secrets;
 };
 
@@ -176,13 +176,6 @@ bool deploy_would_restart(const struct deploy_objects *objects, const struct dep
  * is due.
  */
 void deploy_find_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal);
-
-/*
- * After a rollback has applied the StatefulSet, removes the fields that other tools have added to its template, and updates
- * set->result. Fails with ERR_CONFLICT if the StatefulSet has changed since the apply. Blocks.
- */
-int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
 
 /*
  * Updates an existing secret/NAME-license with the request's license, and sets *ret_changed if the license was

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "consul/deploy/read/record_configmap.h"
+#include "consul/deploy/read/last_run.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/image_reference.h"
@@ -96,6 +97,30 @@ static void list_writes(struct stage_planner *planner, struct deploy_stage *stag
 	planner->objects = stage->objects.applied;
 }
 
+/* Adds the record of this run to the stage's StatefulSet, and then lists the stage's writes. */
+static void record_run(struct stage_planner *planner, struct deploy_stage *stage)
+{
+	const struct deploy_request *request = planner->request;
+	const struct deploy_existing *existing = planner->existing;
+	const cJSON *final = apply_list_find(&planner->wanted->objects.applied, "StatefulSet", NULL)->json;
+	struct apply_object *set = apply_list_find(&stage->objects.applied, "StatefulSet", NULL);
+	const bool may_record = existing->set && !request->only_renders;
+	const bool is_recorded = may_record && last_run_record(existing, final, set->json);
+	const bool has_sequel = stage->kind == STAGE_OBJECTS && !stage->is_final;
+
+	if (may_record && has_sequel)
+		last_run_begin(final, request->rollback, set->json);
+	else
+		last_run_finish(set->json);
+	/* The dry run did not include the record. */
+	if (is_recorded && set->result && last_run_copy(set->json, set->result))
+		set->change = APPLY_CONFIGURED;
+	list_writes(planner, stage);
+	/* The executor removes this mark after the last rollout. */
+	if (is_recorded && stage->is_final && stage->replaces_pods)
+		last_run_begin(final, request->rollback, set->json);
+}
+
 static void copy_final_objects(const struct deploy_wanted *wanted, struct deploy_objects *objects)
 {
 	apply_list_copy(&objects->applied, &wanted->objects.applied);
@@ -140,7 +165,10 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 	 */
 	if (existing->has_old_pods)
 		manifest_set_rolling(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json, false);
-	list_writes(planner, stage);
+	if (is_unchanged)
+		list_writes(planner, stage);
+	else
+		record_run(planner, stage);
 	if (existing->state == DEPLOY_STOPPED)
 		stage->needs_wait = "deploy must start the servers with their previous settings, and wait for them, "
 		                    "before it can apply changes";
@@ -249,8 +277,6 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 	_cleanup_strv_ struct strv purposes = STRV_INIT;
 	const char *policy = to->acls == MANIFEST_ACLS_DENY ? "deny" : "allow";
 
-	if (planner->request->rollback)
-		return xstrdup("restore the previous pod template");
 	if (changes_addresses(planner))
 		strv_add(&purposes, purpose_of_addresses(planner));
 	if (to->tls != from->tls)
@@ -260,9 +286,14 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 		          from->acls ? "set the default ACL policy to" : "enable ACLs with the default policy", policy);
 	if (!str_equal(to->image, from->image))
 		strv_addf(&purposes, "run %s", to->image);
-	if (purposes.count == 0)
-		return xstrdup(is_unsettled(planner) ? "finish an earlier rollout" : "apply the new settings");
-	return strv_join(&purposes, ", to ", ", and to ");
+	if (purposes.count > 0)
+		return strv_join(&purposes, ", to ", ", and to ");
+	if (planner->request->rollback)
+		return xstrdup("apply the earlier settings");
+	if (is_unsettled(planner))
+		return xasprintf("finish an earlier rollout%s",
+		                 planner->wanted->changes.count > 0 ? ", with the new settings" : "");
+	return xstrdup("apply the new settings");
 }
 
 /*
@@ -314,8 +345,8 @@ static bool needs_tokens(const struct stage_planner *planner, const struct deplo
 {
 	const struct deploy_wanted *wanted = planner->wanted;
 
-	if (planner->step.acls != MANIFEST_ACLS_ALLOW || planner->request->rollback ||
-	    deploy_has_started(planner->history, STAGE_TOKENS) || deploy_find_stage(planner->plan, STAGE_TOKENS))
+	if (planner->step.acls != MANIFEST_ACLS_ALLOW || deploy_has_started(planner->history, STAGE_TOKENS) ||
+	    deploy_find_stage(planner->plan, STAGE_TOKENS))
 		return false;
 	if (next->acls == MANIFEST_ACLS_DENY)
 		return true;
@@ -348,7 +379,7 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 		copy_final_objects(planner->wanted, &stage->objects);
 	else
 		deploy_render_step(planner->wanted, planner->existing, &next, is_first, &stage->objects);
-	list_writes(planner, stage);
+	record_run(planner, stage);
 	stage->is_routine = stage->writes.count == 0;
 	if (!replaces_pods)
 		return;
@@ -382,7 +413,7 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 {
 	const struct deploy_step last = final_step(planner->wanted);
 	const struct strv *images = &planner->plan->upgrade.images;
-	bool keeps_modes = is_unsettled(planner);
+	bool keeps_modes = is_unsettled(planner) && !planner->existing->earlier.template;
 
 	if (check_acl_version(planner, err) < 0)
 		return -1;
@@ -392,7 +423,8 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 
 		/*
 		 * If a rollout was interrupted, the first step finishes it without changing the TLS mode or the ACL
-		 * mode. All servers must have the same modes before any server moves to the next mode.
+		 * mode. All servers must have the same modes before any server moves to the next mode. That is not
+		 * necessary for a return to the template that the other servers still have.
 		 */
 		if (!keeps_modes) {
 			next.tls = manifest_next_tls(next.tls, last.tls);
@@ -424,8 +456,5 @@ int plan_object_stages(struct stage_planner *planner, struct err *err)
 		return 0;
 	}
 	plan_token_file(planner);
-	if (!planner->request->rollback)
-		return plan_rollouts(planner, err);
-	plan_step(planner, last, true, true);
-	return 0;
+	return plan_rollouts(planner, err);
 }

@@ -176,7 +176,7 @@ static void plan_renewal(struct stage_planner *planner)
 	const bool is_late = renewal->is_old && !deploy_find_stage(planner->plan, STAGE_CERTIFICATE);
 	struct deploy_stage *stage;
 
-	if (planner->wanted->settings.tls == MANIFEST_TLS_OFF || planner->request->rollback)
+	if (planner->wanted->settings.tls == MANIFEST_TLS_OFF)
 		return;
 	stage = stage_add(planner, STAGE_RENEWAL, "renew the certificates, without a restart");
 	if (renames || is_late)
@@ -259,7 +259,9 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 
 	if (judge_version(&planner, err) < 0)
 		return -1;
-	strv_add_all(&ret->questions, &wanted->losses);
+	/* A script can roll back without --yes. On a terminal, every rollback is confirmed. */
+	if (!wanted->request.rollback)
+		strv_add_all(&ret->questions, &wanted->losses);
 
 	plan_issuer(&planner);
 	if (plan_recreation(&planner, err) < 0)

@@ -1,12 +1,14 @@
 #include "consul/deploy/read/cluster.h"
 
 #include "consul/deploy/read/definition.h"
+#include "consul/deploy/read/last_run.h"
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/manifest/values.h"
 #include "kube/rest/resource.h"
 #include "recreate.h"
+#include "rollback.h"
 
 /* Renders every object that any stage may apply. Only their kinds and names matter. */
 static cJSON *render_candidates(const struct deploy_request *request, const struct deploy_existing *existing)
@@ -18,7 +20,7 @@ static cJSON *render_candidates(const struct deploy_request *request, const stru
 
 	if (request->values)
 		settings.values = request->values;
-	if (request->rollback || manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
+	if (manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
 		settings.tls = MANIFEST_TLS_ON;
 	settings.acls = MANIFEST_ACLS_DENY;
 	settings.bundle = existing->unpublished ? NULL : nothing;
@@ -138,25 +140,38 @@ static int read_members(const struct deploy_source *source, const struct deploy_
 	return 0;
 }
 
+/* Reads what depends on the requested values. */
+static int read_requested(const struct deploy_source *source, const struct deploy_request *request,
+                          struct deploy_existing *existing, struct err *err)
+{
+	if (deploy_read_named_tls(source, request, existing, err) < 0 ||
+	    read_claims(source, request, existing, err) < 0 || read_members(source, request, existing, err) < 0 ||
+	    locate_objects(source, request, existing, err) < 0)
+		return -1;
+	return read_objects(source, existing, err);
+}
+
 int deploy_read_cluster(const struct deploy_source *source, const struct deploy_request *request,
                         struct deploy_existing *ret, struct err *err)
 {
+	struct deploy_request complete = *request;
+
 	if (deploy_read_named(source, request, ret, err) < 0)
 		return -1;
 	if (!ret->set && request->rollback)
 		return err_set(err, ERR_NOT_FOUND,
 		               "statefulset.apps/%s does not exist, so there is nothing to roll back", request->name);
-	if ((!ret->set && deploy_read_former(source, request, ret, err) < 0) ||
-	    deploy_read_named_tls(source, request, ret, err) < 0)
+	if (!ret->set && deploy_read_former(source, request, ret, err) < 0)
 		return -1;
 	/* Nothing more is read for a StatefulSet of another tool, because deploy_want refuses it. */
 	if (ret->set && !manifest_is_ours(ret->set))
 		return 0;
-	if ((request->rollback && deploy_read_earlier(source, ret, err) < 0) ||
-	    read_claims(source, request, ret, err) < 0 || read_members(source, request, ret, err) < 0 ||
-	    locate_objects(source, request, ret, err) < 0)
-		return -1;
-	return read_objects(source, ret, err);
+	if (request->rollback) {
+		if (deploy_read_earlier(source, request, ret, err) < 0)
+			return -1;
+		run_values_request(ret->earlier.values, &complete);
+	}
+	return read_requested(source, &complete, ret, err);
 }
 
 int deploy_assume_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,

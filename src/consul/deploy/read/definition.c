@@ -7,12 +7,12 @@
 #include "consul/manifest/values.h"
 #include "consul/model/user.h"
 
-static struct cluster_settings read_present(const struct deploy_existing *existing)
+struct cluster_settings deploy_settings_of(const cJSON *set, const cJSON *config, bool is_annotated)
 {
-	const cJSON *set = existing->set, *config = existing->config, *claim = deploy_live_claim(set);
+	const cJSON *claim = deploy_live_claim(set);
 	const char *goal = json_string_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
 	const enum manifest_acls acls = manifest_acls_of(config);
-	struct cluster_settings present = { .cluster_domain = existing->certified_domain };
+	struct cluster_settings present = { 0 };
 
 	if (!set)
 		return present;
@@ -21,8 +21,7 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	present.datacenter = json_string_at(config, "datacenter");
 	/*
 	 * If a change of the TLS mode was interrupted, the annotation MANIFEST_ANNOTATION_TLS holds the target mode,
-	 * and that mode is used. If the annotation is missing, for example after a rollback, any mode other than off
-	 * counts as enabled.
+	 * and that mode is used. If the annotation is missing, any mode other than off counts as enabled.
 	 */
 	present.tls = tristate_of(manifest_tls_named(goal, manifest_tls_of(config)) != MANIFEST_TLS_OFF);
 	present.acls = tristate_of(acls != MANIFEST_ACLS_OFF);
@@ -34,11 +33,10 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	 * telemetry setting in that ConfigMap was added by the user, so it does not mean that the cluster was deployed
 	 * with --metrics.
 	 */
-	present.metrics = tristate_of(existing->annotated && json_at(config, "telemetry.prometheus_retention_time"));
+	present.metrics = tristate_of(is_annotated && json_at(config, "telemetry.prometheus_retention_time"));
 	present.storage_size = json_string_at(claim, "spec.resources.requests.storage");
 	present.storage_class = json_string_at(claim, "spec.storageClassName");
-	if (!present.cluster_domain)
-		present.cluster_domain = json_string_at(set, "metadata.annotations|" DEPLOY_ANNOTATION_DOMAIN);
+	present.cluster_domain = json_string_at(set, "metadata.annotations|" DEPLOY_ANNOTATION_DOMAIN);
 	present.license_secret = manifest_license_secret_of(set);
 	return present;
 }
@@ -60,13 +58,17 @@ bool deploy_starts_unchanged(const struct deploy_request *request, const struct 
 
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing)
 {
-	const struct cluster_settings present = read_present(existing), defaults = settings_defaults();
+	const struct cluster_settings present =
+	    deploy_settings_of(existing->set, existing->config, existing->annotated);
+	const struct cluster_settings defaults = settings_defaults();
 	const bool has_clients = deploy_has_servers(existing) || deploy_starts_unchanged(request, existing);
 	struct cluster_settings definition = request->given;
 
 	/* ACLs are never disabled: deploy_check_existing refuses that. */
 	if (definition.acl_policy || present.acls == TRISTATE_YES)
 		definition.acls = TRISTATE_YES;
+	if (!definition.cluster_domain)
+		definition.cluster_domain = existing->certified_domain;
 	settings_complete(&definition, &present);
 	settings_complete(&definition, &defaults);
 	if (definition.acls == TRISTATE_YES && !definition.acl_policy)

@@ -62,7 +62,7 @@ void deploy_existing_release(struct deploy_existing *existing)
 	apply_list_release(&existing->objects);
 	free(existing->earlier.name);
 	cJSON_Delete(existing->earlier.template);
-	cJSON_Delete(existing->earlier.annotations);
+	cJSON_Delete(existing->earlier.values);
 	cJSON_Delete(existing->data.claims);
 	free(existing->bundle);
 	free(existing->certificate);

@@ -7,15 +7,9 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/objects/objects.h"
-#include "kube/objects/revisions.h"
 #include "kube/rest/resource.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-/* The cluster's name must be appended to this selector. */
-#define SERVER_SELECTOR                                                                                                \
-	"app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY                                                            \
-	",app.kubernetes.io/component=server,app.kubernetes.io/instance="
 
 /*
  * This struct holds the remaining objects of the cluster. The pointers are borrowed from the API responses, and are
@@ -298,30 +292,4 @@ int deploy_read_former(const struct deploy_source *source, const struct deploy_r
 	if (!existing->set)
 		return 0;
 	return deploy_take_set(request, existing, err) < 0 ? -1 : check_acls(request, existing, err);
-}
-
-/*
- * Reads the target revision of the rollback into existing->earlier. Normally, the target is the previous revision.
- * After an interrupted rollback, however, the previous revision is the template that the user wants to undo. The
- * rollback then resumes with the revision that is named in the StatefulSet's annotation.
- */
-int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
-{
-	const char *name = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK);
-	cJSON **template = &existing->earlier.template, **annotations = &existing->earlier.annotations;
-
-	if (!name)
-		return kube_revision_previous(source->client, existing->set, source->deadline_ms, template, annotations,
-		                              &existing->earlier.name, err);
-	existing->earlier.name = xstrdup(name);
-	if (kube_revision_named(source->client, existing->set, name, source->deadline_ms, template, annotations, err) ==
-	    0)
-		return 0;
-	if (err->kind != ERR_NOT_FOUND)
-		return -1;
-	/* Kubernetes has deleted the revision, so use the template that the interrupted rollback applied. */
-	err_release(err);
-	*template = cJSON_Duplicate(json_at(existing->set, "spec.template"), true);
-	*annotations = cJSON_Duplicate(json_at(existing->set, "metadata.annotations"), true);
-	return 0;
 }

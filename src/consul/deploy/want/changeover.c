@@ -95,13 +95,13 @@ bool deploy_changes_addresses(const struct deploy_existing *existing, const stru
 /*
  * Returns whether this deploy finishes a changeover: it changes the addresses of running servers, or continues an
  * unfinished rollout (OnDelete). It can then apply the objects a second time after the rollout, to remove the ports
- * that only the old pods used. Returns false for a rollback, and if the objects are only rendered.
+ * that only the old pods used. Returns false if the objects are only rendered.
  */
 static bool finishes_changeover(const struct deploy_existing *existing, const struct deploy_wanted *wanted)
 {
 	const bool continues = str_equal(json_string_at(existing->set, "spec.updateStrategy.type"), "OnDelete");
 
-	return existing->state == DEPLOY_LIVE && !wanted->request.only_renders && !wanted->request.rollback &&
+	return existing->state == DEPLOY_LIVE && !wanted->request.only_renders &&
 	       (continues || deploy_changes_addresses(existing, wanted));
 }
 

@@ -45,7 +45,8 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 
 	if (request->keys && has_config && existing->extra)
 		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
-	values_list_removed(before, request->values, &removed);
+	if (!request->rollback)
+		values_list_removed(before, request->values, &removed);
 	for (size_t i = 0; i < removed.count; i++)
 		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
 	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
@@ -118,7 +119,7 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		 * If the values file omits a key, the cluster keeps its current value. This is reported, because a user
 		 * who removes a key from the file may expect the default to return.
 		 */
-		if (request->values && !str_equal(after, usual) && str_equal(before, after))
+		if (request->values && !request->rollback && !str_equal(after, usual) && str_equal(before, after))
 			strv_addf(&wanted->unsaid, "%s: %s", key, after);
 		if (str_equal(before, after))
 			continue;

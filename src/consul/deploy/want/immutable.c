@@ -12,7 +12,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err)
+static int refuse_foreign(const char *resource, const cJSON *live, struct err *err)
 {
 	const cJSON *manager = json_get(json_at(live, "metadata.labels"), "app.kubernetes.io/managed-by");
 	_cleanup_free_ char *shown = cJSON_IsString(manager) ? str_visible(manager->valuestring, 64) : NULL;
@@ -67,10 +67,12 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
-int deploy_refuse_without_acls(const struct deploy_request *request, struct err *err)
+static int refuse_without_acls(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
 	        request->rollback ? "a rollback" : "deploy");
+	if (request->rollback)
+		err_hint(err, "to undo the other changes of the last run, pass their earlier values to deploy");
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }
@@ -250,7 +252,7 @@ static int check_owners(const struct apply_list *list, struct err *err)
 		if (!object->live || apply_is_kind(object, "ServiceAccount") || apply_is_kind(object, "Secret"))
 			continue;
 		if (!manifest_is_ours(object->live))
-			return deploy_refuse_foreign(object->resource, object->live, err);
+			return refuse_foreign(object->resource, object->live, err);
 		/*
 		 * Names can collide. For example, the clusters "x" and "x-client" both have a Service named "x-client".
 		 */
@@ -303,13 +305,13 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 	if (!existing->set)
 		return 0;
 	if (!manifest_is_ours(existing->set))
-		return deploy_refuse_foreign(resource, existing->set, err);
+		return refuse_foreign(resource, existing->set, err);
 	if (request->given.datacenter && datacenter && !str_equal(request->given.datacenter, datacenter))
 		return refuse_datacenter(request, existing, datacenter, err);
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
 	if (request->given.acls == TRISTATE_NO && has_acls)
-		return deploy_refuse_without_acls(request, err);
+		return refuse_without_acls(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG,
 		        "--values: the file is empty, so applying it would remove all values that were previously set "

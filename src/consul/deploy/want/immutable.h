@@ -19,10 +19,4 @@ int deploy_check_objects(const struct deploy_request *request, const struct appl
 int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Refuses a request that would disable ACLs. Returns -1. */
-int deploy_refuse_without_acls(const struct deploy_request *request, struct err *err);
-
-/* Refuses an object that belongs to another tool. Returns -1. */
-int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err);
-
 #endif

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "consul/deploy/read/last_run.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/values.h"
 
@@ -117,12 +118,12 @@ static void merge_object(struct merge *merge, const cJSON *present, const cJSON 
 	*json = merge_user_fields(merge, resource, wanted, live);
 }
 
-/* Returns the objects as they would be rendered without any values, or NULL if the request has no values. */
+/* Returns the objects as they would be rendered without any values, or NULL if the user has passed no values. */
 static cJSON *render_plain(const struct deploy_request *request, const struct deploy_existing *existing,
                            struct manifest_settings settings)
 {
 	settings.values = NULL;
-	return request->values ? deploy_render_without_secrets(&settings, existing) : NULL;
+	return request->values && !request->rollback ? deploy_render_without_secrets(&settings, existing) : NULL;
 }
 
 /*
@@ -169,17 +170,16 @@ static void choose_names(const struct deploy_request *request, const struct depl
 	settings->names_recovery = settings->acls && has_token_file && newest >= MANIFEST_NAMES_1_11;
 }
 
-void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
-                   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses,
-                   struct strv *kept)
+static void render_merged(const struct deploy_request *request, const struct deploy_existing *existing,
+                          struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses,
+                          struct strv *kept)
 {
 	struct merge merge = { .overwrites = request->overwrites, .losses = losses, .kept = kept };
 	_cleanup_json_ cJSON *present =
 	    existing->set && existing->annotated ? deploy_render_present(request, existing) : NULL;
 	_cleanup_json_ cJSON *plain = NULL;
 
-	if (!request->rollback)
-		choose_names(request, existing, present, &settings);
+	choose_names(request, existing, present, &settings);
 	add_objects(&settings, existing, &ret->applied);
 	if (!present)
 		return;
@@ -198,4 +198,25 @@ void deploy_render(const struct deploy_request *request, const struct deploy_exi
 			merge_object(&merge, present, plain, object->resource, &object->json, live);
 	}
 	ret->takes_over |= merge.takes_over;
+}
+
+void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
+                   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses,
+                   struct strv *kept)
+{
+	const cJSON *exact = existing->earlier.template;
+	cJSON *set;
+
+	settings.going_back_to = existing->earlier.name;
+	/* The pods of the plugin's first release read their configuration from the ConfigMap. */
+	if (exact && !json_at(exact, "metadata.annotations|" MANIFEST_ANNOTATION_SERVER))
+		settings.shared_config = existing->shared;
+	render_merged(request, existing, settings, ret, losses, exact ? NULL : kept);
+	set = apply_list_find(&ret->applied, "StatefulSet", NULL)->json;
+	if (!request->only_renders)
+		last_run_copy(existing->set, set);
+	if (exact) {
+		json_set(json_member(set, "spec"), "template", cJSON_Duplicate(exact, true));
+		ret->takes_over = true;
+	}
 }

@@ -5,6 +5,7 @@
 #include "certificates.h"
 #include "changeover.h"
 #include "changes.h"
+#include "consul/deploy/read/last_run.h"
 #include "consul/deploy/want/exposure.h"
 #include "consul/deploy/want/upgrade_path.h"
 #include "consul/manifest/diff.h"
@@ -14,7 +15,6 @@
 #include "immutable.h"
 #include "kube/objects/objects.h"
 #include "render.h"
-#include "rollback.h"
 #include "secrets.h"
 #include "unrecorded.h"
 
@@ -40,7 +40,6 @@ void deploy_wanted_release(struct deploy_wanted *wanted)
 	free(wanted->image);
 	cJSON_Delete(wanted->values);
 	cJSON_Delete(wanted->extra);
-	cJSON_Delete(wanted->config);
 	cJSON_Delete(wanted->changeover.ports_during);
 	cJSON_Delete(wanted->changeover.ports_after);
 	*wanted = (struct deploy_wanted){ 0 };
@@ -125,7 +124,7 @@ bool deploy_would_restart(const struct deploy_objects *objects, const struct dep
 		return false;
 	if (!set->live)
 		return existing->has_old_pods || merge_replaces_pods(set->json, existing->set);
-	return keeps_old_pods(set->live) ||
+	return keeps_old_pods(set->live) || existing->earlier.template ||
 	       (set->result ? difference_restarts(set->live, set->result) : merge_replaces_pods(set->json, set->live));
 }
 
@@ -226,6 +225,9 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 	add_removed(wanted, existing, &wanted->objects);
 	ARRAY_FOR_EACH (object, wanted->objects.removed.items, wanted->objects.removed.count)
 		strv_addf(&wanted->changes, "%s: deleted", object->resource);
+	if (existing->earlier.template)
+		strv_addf(&wanted->changes, "pod template: returns to revision %s, without any later edits",
+		          existing->earlier.name);
 	return existing->is_blind ? 0 : deploy_check_objects(request, &wanted->objects.applied, err);
 }
 
@@ -260,6 +262,8 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 	 * cluster.
 	 */
 	ret->request.given.image = ret->image = upgrade_image_for(request->given.image, image ? image : MANIFEST_IMAGE);
+	if (existing->earlier.values)
+		run_values_request(existing->earlier.values, &ret->request);
 	if (!existing->set && !existing->is_blind && deploy_complete_request(existing, ret, err) < 0)
 		return -1;
 	if ((!existing->is_blind && deploy_check_existing(&ret->request, existing, err) < 0) ||
@@ -267,7 +271,7 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 		return -1;
 	deploy_define(existing, ret);
 	ret->settings = deploy_resolve(&ret->request, existing);
-	return request->rollback ? deploy_want_rollback(existing, ret, err) : want_objects(existing, ret, err);
+	return want_objects(existing, ret, err);
 }
 
 int deploy_want_unchanged(const struct deploy_request *request, const struct deploy_existing *existing,

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "consul/deploy/read/last_run.h"
 #include "support/patience.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -269,6 +270,9 @@ int fixture_plan(struct fixture *fixture, const struct deploy_request *request)
 			fixture->stage = stage;
 	cr_assert_not_null(fixture->stage, "no stage has objects");
 	fixture->objects = &fixture->stage->objects.applied;
+	/* One apply stands for the whole stage, so it has the effect of the apply that ends a rollout. */
+	if (fixture->stage->is_final)
+		last_run_finish(fixture_set(fixture)->json);
 	return 0;
 }
 

@@ -247,31 +247,28 @@ Test(deploy_plan, stages_that_must_wait_are_refused_without_waiting)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_plan, a_rollback_is_one_rollout)
+Test(deploy_plan, a_rollback_of_tls_passes_through_all_stages)
 {
-	const struct deploy_request everything = change_everything();
+	const struct deploy_request with_tls = request_for((struct cluster_settings){ .tls = TRISTATE_YES });
 	struct deploy_request request = usual;
-	_cleanup_json_ cJSON *earlier = NULL;
-	const struct deploy_plan *plan;
+	_cleanup_json_ cJSON *first = NULL;
 	struct fixture fixture;
 
 	start(&fixture);
-	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
-	fixture_deploy(&fixture, &everything);
-	fixture_keep_revisions(&fixture, earlier);
-	manifest_set_rolling(fixture_kept(&fixture, SET_PATH), false);
+	first = cJSON_Duplicate(kept_template(&fixture), true);
+	for (int stage = 0; stage < 3; stage++) {
+		_cleanup_json_ cJSON *earlier = cJSON_Duplicate(kept_template(&fixture), true);
+
+		fixture_deploy(&fixture, &with_tls);
+		fixture_keep_revisions(&fixture, earlier);
+	}
 	request.rollback = true;
-	plan = plan_for(&fixture, &request);
-	cr_expect(plan->differs);
-	cr_assert_eq(plan->count, 2);
-	cr_expect_eq(plan->stages[0].kind, STAGE_OBJECTS);
-	cr_expect_eq(plan->stages[1].kind, STAGE_WAIT);
-	cr_expect(fixture.stage->is_final && fixture.stage->replaces_pods);
-	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_OFF);
-	cr_expect_eq(fixture.stage->step.acls, MANIFEST_ACLS_OFF);
-	cr_expect_str_eq(json_string_at(manifest_consul_container(fixture_set(&fixture)->json), "image"), OLD_IMAGE);
-	cr_expect(cJSON_Compare(json_at(fixture_set(&fixture)->json, "spec.template"), earlier, true));
-	cr_expect(strv_contains(&fixture.stage->writes, SET));
-	expect_list(&fixture.stage->restarts, "consul-2 consul-1 consul-0");
+	for (int tls = MANIFEST_TLS_SPOKEN; tls >= MANIFEST_TLS_OFF; tls--) {
+		fixture_deploy(&fixture, &request);
+		cr_expect_eq((int)fixture.stage->step.tls, tls);
+		cr_expect_eq(fixture.stage->is_final, tls == MANIFEST_TLS_OFF);
+	}
+	cr_expect(json_equal(kept_template(&fixture), first));
+	cr_expect_not(plan_for(&fixture, &usual)->differs);
 	fixture_stop(&fixture);
 }

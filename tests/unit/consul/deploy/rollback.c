@@ -1,8 +1,9 @@
-/* Going back: the earlier template with the configuration that went with it, exactly. */
+/* Which values and which pod template a rollback restores. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "keeping_server.h"
+#include "consul/deploy/restore_template.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -17,6 +18,13 @@ static int plan_back(struct fixture *fixture)
 
 	request.rollback = true;
 	return fixture_plan(fixture, &request);
+}
+
+/* Leaves the rollout from the template `earlier` unfinished. */
+static void fail_rollout(struct fixture *fixture, const cJSON *earlier)
+{
+	fixture_keep_revisions(fixture, earlier);
+	manifest_set_rolling(fixture_kept(fixture, SET_PATH), false);
 }
 
 static const cJSON *planned_template(struct fixture *fixture)
@@ -38,7 +46,7 @@ Test(deploy_back, the_template_and_its_configuration_come_back)
 	fixture_deploy(&world, &plain);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
 	fixture_deploy(&world, &image);
-	fixture_keep_revisions(&world, earlier);
+	fail_rollout(&world, earlier);
 
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	cr_expect_str_eq(world.round.observed.existing.earlier.name, "consul-a");
@@ -61,7 +69,7 @@ Test(deploy_back, an_interrupted_rollback_continues)
 	fixture_deploy(&world, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
 	fixture_deploy(&world, &image);
-	fixture_keep_revisions(&world, earlier);
+	fail_rollout(&world, earlier);
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	manifest_set_rolling(fixture_set(&world)->json, false);
 	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
@@ -85,7 +93,7 @@ Test(deploy_back, an_interrupted_rollback_continues_to_the_same_revision)
 	fixture_deploy(&world, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
 	fixture_deploy(&world, &image);
-	fixture_keep_revisions(&world, earlier);
+	fail_rollout(&world, earlier);
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	manifest_set_rolling(fixture_set(&world)->json, false);
 	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
@@ -99,11 +107,10 @@ Test(deploy_back, an_interrupted_rollback_continues_to_the_same_revision)
 	cr_expect_str_eq(world.round.observed.existing.earlier.name, "consul-a");
 	cr_expect(cJSON_Compare(planned_template(&world), earlier, true));
 
-	/* Kubernetes has thrown the revision away: what was applied of it is what is left. */
-	json_set(world.store.objects, REVISIONS_PATH,
-	         json_object("kind", json_string("ControllerRevisionList"), "items", cJSON_CreateArray(), NULL));
+	/* Without the revision, the values still stay where the rollback has put them. */
+	json_set(world.store.objects, REVISIONS_PATH, json_object("items", cJSON_CreateArray(), NULL));
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
-	cr_expect(json_bool_at(planned_template(&world), "spec.hostNetwork", false));
+	cr_expect_str_eq(world.stage->step.image, MANIFEST_IMAGE);
 }
 
 Test(deploy_back, without_an_earlier_template_there_is_no_rollback)
@@ -131,7 +138,7 @@ Test(deploy_back, additions_of_other_tools_are_removed)
 	fixture_deploy(&world, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&world, SET_PATH), "spec.template"), true);
 	fixture_deploy(&world, &image);
-	fixture_keep_revisions(&world, earlier);
+	fail_rollout(&world, earlier);
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	cr_assert_eq(fixture_apply(&world, APPLY_FOR_REAL, true), 0);
 	set = fixture_set(&world);
@@ -168,7 +175,7 @@ static void apply_back_and_touch(struct fixture *fixture, int64_t generation)
 	fixture_deploy(fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(fixture, &image);
-	fixture_keep_revisions(fixture, earlier);
+	fail_rollout(fixture, earlier);
 	cr_assert_eq(plan_back(fixture), 0, "%s", fixture->err.message);
 	cr_assert_eq(fixture_apply(fixture, APPLY_FOR_REAL, true), 0);
 	set = fixture_set(fixture);
@@ -205,7 +212,7 @@ Test(deploy_back, a_changed_specification_is_a_conflict)
 	cr_expect_eq(world.err.kind, ERR_CONFLICT);
 }
 
-Test(deploy_back, acls_are_disabled_only_while_their_rollout_is_unfinished)
+Test(deploy_back, acls_are_never_disabled)
 {
 	struct deploy_request plain = usual, with_acls = usual;
 	_cleanup_json_ cJSON *earlier = NULL;
@@ -221,5 +228,73 @@ Test(deploy_back, acls_are_disabled_only_while_their_rollout_is_unfinished)
 	cr_expect_eq(world.err.kind, ERR_REFUSED);
 	cr_expect(strstr(world.err.message, "a rollback cannot disable"), "%s", world.err.message);
 	manifest_set_rolling(fixture_kept(&world, SET_PATH), false);
-	cr_expect_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_eq(plan_back(&world), -1);
+}
+
+/* Deploys one stage, and adds its revision as the controller would. */
+static void deploy_with_revision(struct cluster_settings given, cJSON *items)
+{
+	struct deploy_request request = usual;
+	const int number = cJSON_GetArraySize(items) + 1;
+	cJSON *revision, *status;
+
+	request.given = given;
+	fixture_deploy(&world, &request);
+	fixture_keep_revisions(&world, kept_template(&world));
+	revision = cJSON_Duplicate(json_first(json_get(fixture_kept(&world, REVISIONS_PATH), "items")), true);
+	json_set(revision, "revision", json_int(number));
+	json_set(json_member(revision, "metadata"), "name", json_stringf("consul-%d", number));
+	cJSON_AddItemToArray(items, revision);
+	json_set(fixture_kept(&world, REVISIONS_PATH), "items", cJSON_Duplicate(items, true));
+	status = json_member(fixture_kept(&world, SET_PATH), "status");
+	json_set(status, "currentRevision", json_stringf("consul-%d", number));
+	json_set(status, "updateRevision", json_stringf("consul-%d", number));
+}
+
+/* Earlier releases did not record their runs. */
+static void forget_run(void)
+{
+	json_set(json_member(json_member(fixture_kept(&world, SET_PATH), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_PREVIOUS, NULL);
+}
+
+Test(deploy_back, the_tls_stages_of_an_earlier_release_are_skipped)
+{
+	_cleanup_json_ cJSON *items = cJSON_CreateArray();
+
+	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO, .metrics = TRISTATE_YES }, items);
+	for (int stage = 0; stage < 3; stage++)
+		deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_YES, .metrics = TRISTATE_NO }, items);
+	forget_run();
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_eq(world.round.wanted.settings.tls, MANIFEST_TLS_OFF);
+	cr_expect(world.round.wanted.settings.metrics);
+}
+
+Test(deploy_back, the_policy_allow_is_restored_only_if_it_is_known_to_have_been_a_run)
+{
+	_cleanup_json_ cJSON *items = cJSON_CreateArray();
+
+	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO }, items);
+	deploy_with_revision((struct cluster_settings){ .acls = TRISTATE_YES }, items);
+	deploy_with_revision((struct cluster_settings){ .acl_policy = ACL_POLICY_DENY }, items);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_eq(world.round.wanted.settings.acls, MANIFEST_ACLS_ALLOW);
+	forget_run();
+	cr_expect_eq(plan_back(&world), -1);
+	cr_expect_eq(world.err.kind, ERR_REFUSED);
+}
+
+Test(deploy_back, an_image_that_another_tool_has_set_is_the_last_change)
+{
+	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *earlier = NULL;
+
+	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO }, items);
+	deploy_with_revision((struct cluster_settings){ .metrics = TRISTATE_YES }, items);
+	earlier = cJSON_Duplicate(kept_template(&world), true);
+	manifest_set_image(fixture_kept(&world, SET_PATH), "hashicorp/consul:2.1.1");
+	fixture_keep_revisions(&world, earlier);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_str_eq(world.round.wanted.settings.image, MANIFEST_IMAGE);
+	cr_expect(world.round.wanted.settings.metrics);
 }
