@@ -43,6 +43,7 @@ struct deploy_options {
 	enum deploy_secrets_part secrets;
 	bool values_schema;
 	bool yes;
+	bool pause;
 	const char *license_path;
 	bool no_tls;
 	struct authority_files authority;
@@ -79,6 +80,11 @@ struct deploy_options {
 	/* The snapshot schedule from the values file. Valid only if schedule.request.is_of_file is set. */
 	struct schedule_options schedule;
 };
+
+#define DEPLOY_OPTION_PAUSE                                                                                          \
+	OPTION(struct deploy_options, pause, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,                   \
+	       .help = "Stop before a change of TLS or ACLs cuts off clients, and print the commands that update " \
+		       "them. To continue, run the command again. Pausing is the default on a terminal.")
 
 /*
  * The option tables of `deploy` and `diff` both start with the options from settings_table

@@ -36,6 +36,7 @@ static const struct option upgrade_option_table[] = {
 	UPGRADE(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
 	UPGRADE(force_conflicts, OPTION_FLAG, "force-conflicts",
 	        .help = "Overwrite fields that another tool has set to other values."),
+	DEPLOY_OPTION_PAUSE,
 	UPGRADE(yes, OPTION_FLAG, "yes", .letter = 'y',
 	        .help =
 	            "Do not ask for confirmation. Otherwise, the command asks before it removes settings made by users "

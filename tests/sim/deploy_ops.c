@@ -123,7 +123,7 @@ static int review(void *context, struct deploy_round *round, struct err *err)
 		strv_add_except(&trail->listed, &stage->writes, &trail->listed);
 		trail->listed_stages += is_counted(stage);
 		trail->listed_restarts += stage->restarts.count;
-		deploy->must_repeat |= stage->kind == STAGE_SCALE && stage->losses.count > 0;
+		deploy->must_repeat |= stage->kind == STAGE_SCALE && stage->notes.count > 0;
 		if (stage->needs & deploy->denied)
 			return err_set(err, ERR_REFUSED, "a permission is missing");
 	}

@@ -34,4 +34,7 @@ void difference_screen_add(const char *text, const struct term *term, struct buf
 /* Appends the title and the indented lines. Appends nothing if there are no lines. */
 void list_screen(const char *title, const struct strv *lines, const struct term *term, struct buf *out);
 
+/* Appends the outages, the clients and the security that the plan puts at risk, if there are any. */
+void risks_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out);
+
 #endif

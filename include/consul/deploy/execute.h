@@ -93,7 +93,8 @@ int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *re
 /*
  * Runs all stages. No stage starts until the user has given any confirmation that the plan needs, and the whole plan
  * has passed its checks. If ops->lock takes the Lease, the checks are repeated with the Lease held. ret_last receives
- * the last round. The caller releases history and ret_last even after a failure.
+ * the last round. If the first stage of that round has `pauses` set, the function has succeeded without running it.
+ * The caller releases history and ret_last even after a failure.
  */
 int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *request, struct deploy_history *history,
 		   struct deploy_round *ret_last, struct err *err) __attribute__((warn_unused_result));

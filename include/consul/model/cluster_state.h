@@ -99,6 +99,7 @@ struct schedule_state {
 
 	bool has_old_scripts; /* An earlier release of the plugin created or last changed the CronJob. */
 	bool disables_holds;
+	bool uses_tls, has_token; /* The jobs mount the servers' CA, and an ACL token. */
 
 	bool was_removed;   /* The CronJob does not exist because `uninstall` removed it. */
 
@@ -174,6 +175,7 @@ struct cluster_state {
 	bool rotates_certs;               /* An annotation on `set` shows that a certificate rotation is unfinished. */
 	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
+	bool is_disabling_tls; /* See manifest_is_disabling_tls. */
 	/*
 	 * True if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
 	 * should get it too (see injector_shares_label). The label exempts a pod from the mesh injector's webhook.

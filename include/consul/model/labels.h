@@ -101,6 +101,12 @@
 bool manifest_is_ours(const cJSON *object);
 
 /*
+ * Returns whether an unfinished deploy is disabling TLS in this StatefulSet. Its servers still offer TLS, but clients
+ * must be set up without it.
+ */
+bool manifest_is_disabling_tls(const cJSON *set);
+
+/*
  * Returns the metadata (namespace, name and labels) for the object NAME+SUFFIX of the cluster NAME. The caller owns the
  * result.
  */

@@ -25,9 +25,10 @@
  * Adds the remaining holders of a CA or a token to the inventory: the mesh pods, the Secrets that the `client` command
  * created, and the workloads that use those Secrets or the servers' CA. Also adds the pods of workloads outside the
  * servers' namespace. Pods are read page by page, so that thousands of pods need little memory.
+ * Unless even_if_plain is true, the Secrets and their workloads are skipped if the servers have neither TLS nor ACLs.
  */
-int inventory_read_holders(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int inventory_read_holders(struct kube_client *client, struct cluster_state *state, bool even_if_plain,
+			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Adds only the agent pods that step 1 (see the top of this file) did not list, such as pods in other namespaces.

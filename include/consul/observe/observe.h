@@ -65,6 +65,7 @@ enum observe_wants {
 	 * hold a copy of the CA or a token: mesh pods, applications and their Secrets.
 	 */
 	OBSERVE_HOLDERS = 1 << 16,
+	OBSERVE_PLAIN_CLIENTS = 1 << 17, /* With OBSERVE_HOLDERS: the applications of servers without TLS and ACLs. */
 
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
 	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER | OBSERVE_CLIENTS | OBSERVE_INVENTORY,

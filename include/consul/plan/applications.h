@@ -21,9 +21,14 @@ enum agent_fate {
 
 enum agent_fate goal_fate_of(const struct goal *goal, const struct cluster_state *state, const struct server *server);
 
-/* Adds notes that describe what applications will lose. fates has one entry for each server in the state. */
-void applications_notes(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes);
-void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes);
+/*
+ * Adds notes that describe what applications will lose. fates has one entry for each server in the state.
+ * General advice is added to `advice`, which may be the same list.
+ */
+void applications_notes(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes,
+			struct strv *advice);
+void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes,
+			     struct strv *advice);
 
 /* Returns "the locks on a and b" as a new string, or NULL if no locked key was found. */
 char *applications_locks_text(const struct registrations *own) __attribute__((warn_unused_result));

@@ -14,7 +14,6 @@
 #include "run.h"
 #include "util/json.h"
 
-#define MOUNT_PATH  "/etc/consul-ca"
 #define KEY_ADDRESS "CONSUL_HTTP_ADDR"
 #define KEY_SSL     "CONSUL_HTTP_SSL"
 
@@ -135,10 +134,10 @@ static int add_servers(struct client_run *run, const char *service, cJSON *texts
 		return -1;
 	json_set(texts, KEY_ADDRESS,
 	         json_stringf("%s://%s:%" PRId64, json_string_at(run->values, "scheme"), host, run->port));
-	if (run->self->https_port <= 0)
+	if (!run->uses_tls)
 		return 0;
-	json_set(run->values, "path", json_string(MOUNT_PATH));
-	json_set(texts, "CONSUL_CACERT", json_string(MOUNT_PATH "/" MANIFEST_KEY_AUTHORITY));
+	json_set(run->values, "path", json_string(CLIENT_CA_DIRECTORY));
+	json_set(texts, "CONSUL_CACERT", json_string(CLIENT_CA_DIRECTORY "/" MANIFEST_KEY_AUTHORITY));
 	if (!certificate_has_name(&run->caller.server->view.certificate, host))
 		json_set(texts, "CONSUL_TLS_SERVER_NAME", json_string(json_string_at(run->values, "server_name")));
 	return 0;

@@ -46,11 +46,12 @@ int client_open(struct client_run *run, struct err *err)
 		.has_token = run->self->acls_enabled,
 		.dry_run = run->options->dry_run != CHANGE_DRY_RUN_NONE,
 	};
-	run->port = run->self->https_port > 0 ? run->self->https_port : agent_endpoint_of(&leader->agent).port;
+	run->uses_tls = run->self->https_port > 0 && !run->state.is_disabling_tls;
+	run->port = run->uses_tls ? run->self->https_port : agent_endpoint_of(&leader->agent).port;
 	run->values = json_object("namespace", json_string(run->state.namespace_name), "secret_namespace",
 	                          json_string(run->secret.namespace_name), NULL);
 	json_set(run->values, "token", run->self->acls_enabled ? json_bool(true) : NULL);
-	json_set(run->values, "scheme", json_string(run->self->https_port > 0 ? "https" : "http"));
+	json_set(run->values, "scheme", json_string(run->uses_tls ? "https" : "http"));
 	return 0;
 }
 
@@ -66,7 +67,7 @@ int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
 	const char *domain = run->self->network.dns_domain;
 	_cleanup_free_ char *bundle = NULL;
 
-	if (run->self->https_port <= 0)
+	if (!run->uses_tls)
 		return 0;
 	if (run->caller.server->agent.wants_certificate)
 		return err_set(

@@ -51,6 +51,7 @@ struct client_run {
 	/* The Secret for the client. Before writing it, a subcommand sets its kind, name, token key and grant. */
 	struct client_secret secret;
 	int64_t port; /* The port on which other pods reach the HTTP API. */
+	bool uses_tls;
 	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
 	cJSON *values; /* The values for the placeholders in the templates. */
 };

@@ -161,7 +161,7 @@ int change_note_applications(const struct change_run *run, struct cluster_state 
 		return -1;
 	for (size_t i = 0; i < state->server_count; i++)
 		fates[i] = !pods || strv_contains(pods, state->servers[i].name) ? fate : AGENT_STAYS;
-	applications_notes(state, fates, notes);
+	applications_notes(state, fates, notes, notes);
 	return 0;
 }
 
@@ -202,7 +202,8 @@ static int make_plan(struct change_run *run, struct preview *preview, struct err
 	if (read_registrations(run, &preview->state, err) < 0)
 		return -1;
 	plan_notes(&preview->state, &run->change->goal, &preview->notes);
-	applications_goal_notes(&preview->state, &run->change->goal, &preview->application_notes);
+	applications_goal_notes(&preview->state, &run->change->goal, &preview->application_notes,
+	                        &preview->application_notes);
 	plan_forward(&preview->state, &run->change->goal, &preview->steps, &preview->last);
 	return 0;
 }

@@ -73,6 +73,7 @@ static const struct option run_options[] = {
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
 	              .help = "Do not ask for confirmation, for example before removing servers, or before removing "
 	                      "settings that users or other tools have made."),
+	DEPLOY_OPTION_PAUSE,
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
 	              .help = "Only print the cluster's values, as a file for --values. With \"all\", include the "

@@ -113,6 +113,7 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	            term, &out);
 	list_screen("Deploy keeps these current settings, although they differ from the values file or the defaults:",
 	            &wanted->kept, term, &out);
+	risks_screen(&round->plan, term, &out);
 	deploy_print_differences(run, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)
 	                             ? ""
@@ -161,6 +162,7 @@ static int show(struct deploy_run *run, struct deploy_round *round, struct err *
 {
 	const struct deploy_ops ops = deploy_reading_ops(run);
 	const enum deploy_mode mode = run->options->mode;
+	_cleanup_buf_ struct buf risks = BUF_TEXT;
 
 	if (deploy_prepare(&ops, &run->request, &run->history, mode != DEPLOY_DIFF, round, err) < 0)
 		return -1;
@@ -168,9 +170,12 @@ static int show(struct deploy_run *run, struct deploy_round *round, struct err *
 		return show_difference(run, round, err);
 	if (deploy_review(run, round, err) < 0 || deploy_refuse(&round->plan, err) < 0)
 		return -1;
-	if (mode != DEPLOY_PREFLIGHT)
-		return show_dry_run(run, round, err);
-	deploy_print_no_problem(run);
+	if (mode == DEPLOY_PREFLIGHT)
+		deploy_print_no_problem(run);
+	else if (show_dry_run(run, round, err) < 0)
+		return -1;
+	risks_screen(&round->plan, &run->context->output_term, &risks);
+	fputs(buf_text(&risks), run->context->output);
 	return 0;
 }
 

@@ -16,6 +16,7 @@
 #include "consul/security/acl.h"
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
+#include "pause.h"
 #include "util/json.h"
 #include "modes.h"
 #include "new_ca.h"
@@ -49,13 +50,13 @@ static size_t count_shown(const struct deploy_plan *plan, const struct deploy_st
 static bool needs_list(const struct deploy_run *run, const struct deploy_round *round)
 {
 	const struct deploy_plan *plan = &round->plan;
-	bool has_losses = false;
+	bool has_losses = plan->risks.count > 0;
 
 	for (size_t i = 0; i < plan->questions.count; i++)
 		if (!strv_contains(&run->agreed, plan->questions.items[i]))
 			return plan->differs && round->observed.existing.set;
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
-		has_losses |= stage->losses.count > 0;
+		has_losses |= stage->losses.count + stage->notes.count > 0;
 	return round->observed.existing.set && run->stage_count == 0 && !deploy_has_changed(&run->history) &&
 	       (count_shown(plan, plan->stages) > 1 || has_losses || (run->request.rollback && plan->differs));
 }
@@ -71,6 +72,19 @@ static void print_rollback(const struct deploy_run *run, const struct deploy_rou
 		cmd_notify(run->context, "The StatefulSet already has the values from before the last change.");
 }
 
+/* A script is not asked these questions. It gets a warning, and continues. */
+static void add_terminal_questions(const struct deploy_run *run, const struct deploy_round *round,
+                                   struct strv *questions)
+{
+	if (exposure_opens_access(&round->wanted.settings, &round->observed.existing))
+		strv_add(questions, "expose the servers without ACLs");
+	if (run->request.rollback)
+		strv_add_all(questions, &round->wanted.changes);
+	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count)
+		if (run->request.pause == PAUSE_ONCE && stage->cuts_off_clients && !stage->pauses)
+			strv_add(questions, "cut off clients");
+}
+
 static int confirm_plan(void *context, const struct deploy_round *round, bool *ret_has_asked, struct err *err)
 {
 	struct deploy_run *run = context;
@@ -78,20 +92,15 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 	_cleanup_strv_ struct strv questions = STRV_INIT;
 
 	strv_add_all(&questions, &round->plan.questions);
-	/*
-	 * Ask for these confirmations only in an interactive run. A non-interactive run prints a warning and continues.
-	 */
-	if (confirm_is_possible(run->context) &&
-	    exposure_opens_access(&round->wanted.settings, &round->observed.existing))
-		strv_add(&questions, "expose the servers without ACLs");
-	if (confirm_is_possible(run->context) && run->request.rollback)
-		strv_add_all(&questions, &round->wanted.changes);
+	if (confirm_is_possible(run->context))
+		add_terminal_questions(run, round, &questions);
 	deploy_warn(run, &round->plan.warnings);
 	deploy_print_losses(run, &round->wanted.losses);
 	if (run->request.rollback && deploy_is_news(run, "rollback"))
 		print_rollback(run, round);
 	if (needs_list(run, round)) {
 		stages_screen(&round->plan, &run->context->messages_term, &out);
+		risks_screen(&round->plan, &run->context->messages_term, &out);
 		fputs(buf_text(&out), run->context->messages);
 		run->stage_count = count_shown(&round->plan, round->plan.stages);
 	}
@@ -127,6 +136,12 @@ static void announce(void *context, const struct deploy_round *round, const stru
 	fflush(run->context->output);
 	if (!stage->is_routine && run->stage_count > 1 && left <= run->stage_count)
 		cmd_notify(run->context, "Stage %zu of %zu: %s", run->stage_count - left + 1, run->stage_count, title);
+	if (plan->knows_clients) {
+		strv_release(&run->client_steps);
+		strv_add_all(&run->client_steps, &plan->client_steps);
+	}
+	if (stage->cuts_off_clients)
+		deploy_print_client_steps(run, "Warning: this stage cuts off clients. To update them:");
 	if (stage->kind == STAGE_OBJECTS)
 		deploy_print_upgrade_path(run, &plan->upgrade);
 }
@@ -269,6 +284,10 @@ static void advise_agents(const struct deploy_run *run, const struct deploy_chan
 
 static void print_result(struct deploy_run *run, const struct deploy_round *round)
 {
+	if (round->plan.stages[0].pauses) {
+		deploy_print_pause(run, round);
+		return;
+	}
 	if (run->options->wait) {
 		deploy_print_addresses(run, &round->wanted);
 	} else {
@@ -282,6 +301,7 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 		schedule_warn_if_off(run->context, run->cluster);
 	if (strv_contains(&run->said, "owner"))
 		owner_warn(run->context, &run->owner);
+	deploy_print_client_steps(run, "Warning: unless you have updated the clients, follow these steps now:");
 }
 
 int deploy_run_stages(struct deploy_run *run, struct err *err)

@@ -83,6 +83,14 @@ static int read_inputs(const struct deploy_options *options, int64_t now_s, stru
 	return 0;
 }
 
+/* A script pauses only if it asks to, because it would mistake a paused run for a finished one. */
+static enum deploy_pause pause_of(const struct deploy_run *run)
+{
+	if (option_was_given(run->context->words, "pause"))
+		return run->options->pause ? PAUSE_ASKED : PAUSE_NEVER;
+	return confirm_is_possible(run->context) ? PAUSE_ONCE : PAUSE_NEVER;
+}
+
 static struct deploy_request request_of(const struct deploy_run *run, const struct inputs *inputs, int64_t now_s)
 {
 	const struct deploy_options *options = run->options;
@@ -109,6 +117,7 @@ static struct deploy_request request_of(const struct deploy_run *run, const stru
 		.saves_snapshot = options->snapshot_path != NULL,
 		.unchecked = options->skip_preflight,
 		.does_not_wait = !options->wait && !deploy_only_shows(options),
+		.pause = pause_of(run),
 		.can_confirm = options->yes || confirm_is_possible(run->context),
 		.only_renders = options->mode == DEPLOY_PRINT,
 	};
@@ -155,8 +164,8 @@ static void hint_key(const struct deploy_options *options, struct err *err)
 
 static void run_release(struct deploy_run *run)
 {
-	struct strv *const lists[] = { &run->sets,      &run->history.steps, &run->said,   &run->agreed,
-		                       &run->validated, &run->unchecked,     &run->written };
+	struct strv *const lists[] = { &run->sets,      &run->history.steps, &run->said,    &run->agreed,
+		                       &run->validated, &run->unchecked,     &run->written, &run->client_steps };
 
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
 		strv_release(lists[i]);

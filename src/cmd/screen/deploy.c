@@ -204,8 +204,8 @@ void stages_screen(const struct deploy_plan *plan, const struct term *term, stru
 		cmd_add_linef(out, term, "     ", "%3zu. %s", ++number, stage->title);
 		add_detail("writes", writes, term, out);
 		add_detail("restarts", restarts, term, out);
-		for (size_t i = 0; i < stage->losses.count; i++)
-			add_detail("note:", stage->losses.items[i], term, out);
+		for (size_t i = 0; i < stage->notes.count; i++)
+			add_detail("note:", stage->notes.items[i], term, out);
 	}
 }
 
@@ -216,4 +216,18 @@ void list_screen(const char *title, const struct strv *lines, const struct term 
 	buf_addf(out, "%s\n", title);
 	for (size_t i = 0; i < lines->count; i++)
 		cmd_add_linef(out, term, "    ", "  %s", lines->items[i]);
+}
+
+void risks_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	size_t number = 0;
+
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count) {
+		number += !stage->is_routine;
+		ARRAY_FOR_EACH (loss, stage->losses.items, stage->losses.count)
+			strv_addf(&lines, "stage %zu: %s", number, *loss);
+	}
+	strv_add_all(&lines, &plan->risks);
+	list_screen("At risk:", &lines, term, out);
 }

@@ -160,7 +160,7 @@ static int find_way(struct schedule_run *run, struct schedule_settings *servers,
 		                               .acls = has_acls(run) };
 	if (!manifest_is_ours(service))
 		return find_other_way(run, servers, err);
-	servers->https = json_named(json_at(service, "spec.ports"), "https");
+	servers->https = json_named(json_at(service, "spec.ports"), "https") && !run->state.is_disabling_tls;
 	return 0;
 }
 

@@ -2,7 +2,7 @@
 
 #include "consul/manifest/user_config.h"
 
-/* Returns the settings that the servers currently run with, ignoring the target of an interrupted deploy. */
+/* Returns the settings for clients, which work now and after the remaining TLS stages of a paused deploy. */
 static struct manifest_settings live_settings(const struct clients_request *request,
                                               const struct deploy_existing *existing)
 {
@@ -11,6 +11,8 @@ static struct manifest_settings live_settings(const struct clients_request *requ
 
 	settings.names = manifest_names_of_image(settings.image);
 	settings.mesh = manifest_mesh_of(existing->config) || manifest_mesh_of(extra);
+	if (manifest_is_disabling_tls(existing->set))
+		settings.tls = MANIFEST_TLS_OFF;
 	return settings;
 }
 

@@ -314,6 +314,8 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 		if (deploy_prepare(ops, request, history, is_patient, ret_last, err) < 0 ||
 		    approve(&executor, &is_current, err) < 0)
 			return -1;
+		if (is_current && plan->stages[0].pauses)
+			return 0;
 		if (is_current && plan->stages[0].is_final)
 			break;
 		if (is_current && run_stage(&executor, &plan->stages[0], err) < 0)

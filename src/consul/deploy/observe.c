@@ -106,6 +106,9 @@ static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 		wants |= OBSERVE_STATUS;
 	if (wanted->request.only_renders)
 		return wants;
+	if (wanted->settings.tls != manifest_tls_of(existing->config) ||
+	    wanted->settings.acls != manifest_acls_of(existing->config))
+		wants |= OBSERVE_HOLDERS | OBSERVE_PLAIN_CLIENTS | OBSERVE_SCHEDULE;
 	if (restarts || deploy_new_size(wanted, existing) || (changes_volumes && volumes_differ(&template, &next)))
 		wants |= OBSERVE_FOR_CHANGE | OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_DEEP;
 	return wants;

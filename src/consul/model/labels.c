@@ -35,6 +35,12 @@ cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const 
 	                   "labels", manifest_labels_of(name), NULL);
 }
 
+bool manifest_is_disabling_tls(const cJSON *set)
+{
+	return json_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_UNFINISHED) &&
+	       str_equal(json_string_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS), "off");
+}
+
 const char *manifest_remote_of(const cJSON *template)
 {
 	const cJSON *upload = json_named(json_at(template, "spec.containers"), SCHEDULE_UPLOAD);

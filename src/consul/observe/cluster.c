@@ -162,7 +162,8 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		return err_hint(err, "use a longer --timeout");
 	}
 	if ((wants & OBSERVE_HOLDERS) &&
-	    (inventory_read_holders(cluster->client, state, holders_deadline(cluster, wants), err) < 0 ||
+	    (inventory_read_holders(cluster->client, state, wants & OBSERVE_PLAIN_CLIENTS,
+	                            holders_deadline(cluster, wants), err) < 0 ||
 	     ca_copies_read(cluster->client, state, holders_deadline(cluster, wants), err) < 0))
 		return -1;
 	if (!(wants & OBSERVE_DEEP))

@@ -209,6 +209,7 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 	_cleanup_free_ char *name = schedule_cron_job_name(state->set.name);
 
 	JSON_FOR_EACH (item, json_get(cron_jobs, "items")) {
+		const cJSON *volumes = json_at(item, SCHEDULE_TEMPLATE ".spec.volumes");
 		const int64_t max_holds = manifest_max_holds_of(json_at(item, SCHEDULE_TEMPLATE));
 		int64_t saved_at;
 
@@ -225,6 +226,8 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 			.jobs_known = jobs,
 			.has_old_scripts = manifest_is_ours(item) && max_holds == SCHEDULE_HOLDS_UNLIMITED,
 			.disables_holds = max_holds == 0,
+			.uses_tls = json_named(volumes, "tls"),
+			.has_token = json_named(volumes, "token"),
 		};
 		JSON_FOR_EACH (job, json_get(jobs, "items"))
 			if (is_owned_by(job, item))

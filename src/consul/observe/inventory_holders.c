@@ -98,6 +98,8 @@ static int read_namespaces(const struct holders_run *run, struct err *err)
 
 	ARRAY_FOR_EACH (source, known->items, known->count)
 		strv_add_once(&namespaces, source->namespace_name);
+	JSON_FOR_EACH (secret, run->collector->state->inventory.secrets)
+		strv_add_once(&namespaces, json_string_at(secret, "metadata.namespace"));
 	ARRAY_FOR_EACH (name, namespaces.items, namespaces.count) {
 		_cleanup_free_ char *subject = xasprintf("the pods in namespace %s", *name);
 
@@ -164,12 +166,12 @@ static bool has_no_mesh(const struct cluster_state *state)
 	       !inventory_first(&state->inventory, COMPONENT_INJECTOR);
 }
 
-int inventory_read_holders(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms,
-                           struct err *err)
+int inventory_read_holders(struct kube_client *client, struct cluster_state *state, bool even_if_plain,
+                           int64_t deadline_ms, struct err *err)
 {
 	_cleanup_collector_ struct collector collector = { 0 };
 	const struct holders_run run = { .client = client, .deadline_ms = deadline_ms, .collector = &collector };
-	const bool has_credentials = !has_no_credentials(state);
+	const bool has_credentials = even_if_plain || !has_no_credentials(state);
 
 	if (state->inventory.has_holders)
 		return 0;

@@ -182,6 +182,7 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
+	state->is_disabling_tls = manifest_is_disabling_tls(call->json);
 	state->shares_injector_label = injector_shares_label(call->json);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
@@ -892,6 +893,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		return -1;
 	inventory_note_unread_machines(state);
 	ca_copies_take(&run->diagnostics, state);
+	if (run->schedules && (options->wants & OBSERVE_PLAIN_CLIENTS) && run->schedules->err.kind != ERR_NOT_FOUND)
+		inventory_add_gap(&state->inventory, "the snapshot schedule", &run->schedules->err);
 	if (run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (run->schedules && run->schedules->json)

@@ -169,7 +169,8 @@ static void note_unchecked(const struct cluster_state *state, const enum agent_f
 	}
 }
 
-void applications_notes(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
+void applications_notes(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes,
+                        struct strv *advice)
 {
 	const size_t before = notes->count;
 
@@ -180,9 +181,9 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 		applications_note_sessions(state->servers[i].name, &state->servers[i].registrations,
 		                           may_keep_sessions(&state->servers[i], fates[i]), notes);
 	}
-	note_duplicates(state, fates, notes);
+	note_duplicates(state, fates, advice);
 	if (notes->count > before)
-		strv_add(notes, "applications can avoid this by using a client agent: kubectl consul explain clients");
+		strv_add(advice, "applications can avoid this by using a client agent: kubectl consul explain clients");
 	if (state->server_count > 0 && fates[0] != AGENT_STAYS)
 		note_only_server(state, &state->servers[0], notes);
 	note_unchecked(state, fates, notes);
@@ -191,7 +192,8 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 			applications_note_locks_gap(&state->servers[i].registrations, notes);
 }
 
-void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes)
+void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes,
+                             struct strv *advice)
 {
 	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
 
@@ -206,7 +208,7 @@ void applications_goal_notes(const struct cluster_state *state, const struct goa
 			          "them %s ago, but did not finish",
 			          server->name, age);
 	}
-	applications_notes(state, fates, notes);
+	applications_notes(state, fates, notes, advice);
 }
 
 void applications_list(const struct cluster_state *state, const struct goal *goal, struct strv *services)

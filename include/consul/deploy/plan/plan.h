@@ -66,7 +66,8 @@ enum deploy_stage_kind {
 	 *
 	 * Servers can work together only if their TLS modes, ACL modes and versions are at most one step apart. A
 	 * larger change therefore repeats this stage. Each repetition advances the TLS mode, the ACL mode and the
-	 * version together, which needs fewer restarts than changing them separately.
+	 * version together, which needs fewer restarts than changing them separately. The default policy "deny" waits
+	 * for the last TLS mode, so that the user updates the clients only once, before that repetition.
 	 *
 	 * The first repetition also applies all other settings. If those settings change the servers' ports, a later
 	 * repetition removes the old ports from the objects. If no later repetition is planned, one is added that
@@ -106,6 +107,7 @@ struct deploy_stage {
 	 */
 	bool is_order_known;
 	struct strv losses;     /* Sentences that describe the effects on applications. */
+	struct strv notes;      /* Sentences with explanations and general advice. */
 	unsigned needs;         /* Additional permissions, as a bit mask of enum preflight_need. */
 	const char *needs_wait; /* Why the stage cannot run with --wait=false (static), or NULL if it can. */
 
@@ -115,6 +117,11 @@ struct deploy_stage {
 	struct deploy_step step;
 	struct deploy_objects objects;
 	bool replaces_pods;
+
+	/* The following members describe clients that can be updated before the stage, but have not been. */
+	bool cuts_off_clients;    /* The stage is known to cut off a client. */
+	bool may_cut_off_clients; /* It is unknown whether some client works afterward. */
+	bool pauses;              /* The run stops before this stage. */
 };
 
 /*
@@ -135,6 +142,9 @@ struct deploy_plan {
 	/* An identifier for each change that needs confirmation. A change keeps its identifier in later plans. */
 	struct strv questions;
 	struct strv warnings;
+	struct strv risks; /* Sentences about outages and weaker security, in addition to the losses of the stages. */
+	bool knows_clients;       /* The clients were observed, because a stage changes TLS or ACLs. */
+	struct strv client_steps; /* The lines that tell how to update those clients. */
 	/* Warnings about problems that might keep new pods from starting, and about checks that were skipped. */
 	struct strv doubts;
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */

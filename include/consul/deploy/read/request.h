@@ -11,6 +11,13 @@
 #include "consul/security/ca.h"
 #include "kube/config/printed_command.h"
 
+/* Selects whether a run stops before a stage that cuts off clients. */
+enum deploy_pause {
+	PAUSE_NEVER,
+	PAUSE_ONCE,  /* A run that resumes at such a stage does not stop again. */
+	PAUSE_ASKED, /* A run that resumes at such a stage stops again if a client is known to be outdated. */
+};
+
 /* All pointers are borrowed, and are NULL if the user has omitted the value. */
 struct deploy_request {
 	const struct connection_flags *connection; /* For the commands in hints. */
@@ -45,6 +52,7 @@ struct deploy_request {
 	bool saves_snapshot; /* --snapshot */
 	bool unchecked;      /* --skip-preflight */
 	bool does_not_wait;  /* --wait=false */
+	enum deploy_pause pause;
 	bool can_confirm;    /* The user has passed --yes, or can respond to a prompt. */
 	bool only_renders;   /* Another tool applies the objects, so the plugin performs no stage. */
 };

@@ -120,7 +120,9 @@ struct deploy_wanted {
 	struct strv kept;    /* Settings that differ from the request or the defaults, and are kept. */
 	struct strv unsaid;  /* Settings that are kept although the values file omits them: "mesh: true" */
 	struct strv changes; /* The changes, using the keys of a values file: "replicas: 3 -> 5". */
-	bool affects_jobs;   /* The image, TLS or ACLs change, so the snapshot jobs must be updated. */
+	struct strv weakenings; /* The effects of the settings that are disabled or weakened. */
+	bool adds_network_policy; /* An existing cluster gets the key networkPolicy. */
+	bool affects_jobs;   /* The image changes, so the snapshot jobs must be updated. */
 
 	/* The caller fills in these members from the snapshot schedule in the values file. */
 	struct apply_list schedule;

@@ -19,6 +19,9 @@
 /* This is the value of the kind label on the Secret that `ui --create-token` creates. */
 #define CLIENT_KIND_UI "ui"
 
+/* An application mounts the CA of its Secret in this directory. */
+#define CLIENT_CA_DIRECTORY "/etc/consul-ca"
+
 /* Returns the name of the Secret that `client app` writes for an application, as a new string. */
 char *client_secret_app_name(const char *set_name, const char *application) __attribute__((warn_unused_result));
 
@@ -57,5 +60,17 @@ bool client_secret_needs_ca(const cJSON *secret);
  * client_secret_needs_ca returns true.
  */
 void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
+
+/* This struct describes how a pod uses a client Secret. */
+struct client_secret_use {
+	const cJSON *secret;    /* Borrowed. NULL if the pod uses no client Secret. */
+	struct strv containers; /* The containers that get all its keys as variables. The caller releases this list. */
+	bool is_mounted;
+	bool needs_ca; /* The pod cannot start unless the Secret has a CA. */
+};
+
+/* Returns how a pod spec uses the first of the Secrets in the array that it refers to. */
+struct client_secret_use client_secret_use_of(const cJSON *secrets, const cJSON *spec, const char *namespace_name)
+	__attribute__((warn_unused_result));
 
 #endif

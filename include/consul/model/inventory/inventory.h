@@ -14,6 +14,7 @@
 #include "consul/model/agent_view.h"
 #include "consul/model/inventory/ca_copies.h"
 #include "consul/model/inventory/client_pods.h"
+#include "consul/model/inventory/client_secrets.h"
 #include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
 #include "consul/model/inventory/machines.h"
@@ -92,12 +93,15 @@ struct inventory_workload {
 	char *selector;
 	char *failure; /* why the controller cannot create pods, from its status; safe to print */
 	int64_t created_at;
+	bool is_on_delete; /* The controller does not replace outdated pods by itself. */
+	bool is_updating;  /* The status of a DaemonSet shows pods with an earlier template. */
 
 	/*
 	 * The labels and spec of the workload's pod template, or of its first pod. NULL for mesh pods and applications.
 	 */
 	cJSON *template;
 	struct held_credentials credentials;
+	struct client_secret_use secret_use; /* Borrows from inventory.secrets. */
 
 	bool pods_known;
 	struct inventory_pod *pods;

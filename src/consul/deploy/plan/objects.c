@@ -177,9 +177,12 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 
 /* ---------------------------------------------------------------------------------------------- rollouts */
 
-static enum manifest_acls next_acls(enum manifest_acls live, enum manifest_acls wanted)
+static enum manifest_acls next_acls(enum manifest_acls live, enum manifest_acls wanted, enum manifest_tls next_tls)
 {
-	return live == MANIFEST_ACLS_OFF && wanted == MANIFEST_ACLS_DENY ? MANIFEST_ACLS_ALLOW : wanted;
+	const bool is_too_early =
+	    live == MANIFEST_ACLS_OFF || (live == MANIFEST_ACLS_ALLOW && manifest_tls_is_changing(next_tls));
+
+	return wanted == MANIFEST_ACLS_DENY && is_too_early ? MANIFEST_ACLS_ALLOW : wanted;
 }
 
 /*
@@ -385,12 +388,6 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 		return;
 	if (has_new_addresses)
 		add_address_losses(planner, stage);
-	if (next.tls == MANIFEST_TLS_ON && from.tls != next.tls)
-		strv_add(&stage->losses,
-		         "plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
-	if (next.acls == MANIFEST_ACLS_DENY && from.acls != next.acls)
-		strv_add(&stage->losses,
-		         "requests without a token are refused; to allow them again, use --acl-default-policy allow");
 	list_restarts(planner, stage, is_first);
 }
 
@@ -428,7 +425,7 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		 */
 		if (!keeps_modes) {
 			next.tls = manifest_next_tls(next.tls, last.tls);
-			next.acls = next_acls(next.acls, last.acls);
+			next.acls = next_acls(next.acls, last.acls, next.tls);
 		}
 		keeps_modes = false;
 		next.image = planner->request->via_versions && i + 1 < images->count ? images->items[i] : last.image;

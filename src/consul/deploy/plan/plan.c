@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/deploy/read/record_configmap.h"
+#include "consul/deploy/want/exposure.h"
 #include "consul/preflight/preflight.h"
 #include "planner.h"
 #include "util/format.h"
@@ -77,7 +78,7 @@ static void note_kept_claims(const struct deploy_observed *observed, const struc
 		const char *claim = observed->volumes.unused.items[i];
 
 		if (strv_contains(added, cluster_state_claim_pod(&observed->servers, claim)))
-			strv_addf(&stage->losses,
+			strv_addf(&stage->notes,
 			          "a new server reuses PVC %s, which does not have the requested size or StorageClass; "
 			          "run deploy again afterward to change the PVC",
 			          claim);
@@ -229,6 +230,26 @@ static void check_waiting(struct stage_planner *planner)
 	}
 }
 
+static void list_risks(struct stage_planner *planner)
+{
+	const struct deploy_wanted *wanted = planner->wanted;
+	struct strv *risks = &planner->plan->risks;
+	bool restarts = false;
+
+	ARRAY_FOR_EACH (stage, planner->plan->stages, planner->plan->count)
+		restarts |= stage->restarts.count > 0;
+	if (restarts && json_int_at(planner->existing->set, "spec.replicas", 1) == 1)
+		strv_add(risks, "Consul is unavailable while its only server restarts");
+	strv_add_all(risks, &wanted->weakenings);
+	if (wanted->adds_network_policy)
+		strv_add(risks, "networkPolicy: only connections that this policy or another NetworkPolicy allows will "
+		                "continue to work");
+	if (exposure_opens_access(&wanted->settings, planner->existing))
+		strv_add(risks, "anyone who can reach the UI's address can read and write everything without a token");
+	if (wanted->removes_schedule)
+		strv_add(risks, "no more backups are taken");
+}
+
 /*
  * Returns whether the stage changes the cluster. Saving a snapshot does not count as a change. Updating the record
  * ConfigMap does not count either, because that ConfigMap holds only a copy of the StatefulSet.
@@ -245,6 +266,8 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
                 const struct deploy_history *history, struct deploy_plan *ret, struct err *err)
 {
 	const struct deploy_existing *existing = &observed->existing;
+	/* The clients are listed first, because the predictions change the observed state. */
+	_cleanup_(client_modes_release) struct client_modes clients = client_modes_of(&observed->servers);
 	struct stage_planner planner = {
 		.request = &wanted->request,
 		.wanted = wanted,
@@ -260,8 +283,11 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	if (judge_version(&planner, err) < 0)
 		return -1;
 	/* A script can roll back without --yes. On a terminal, every rollback is confirmed. */
-	if (!wanted->request.rollback)
+	if (!wanted->request.rollback) {
 		strv_add_all(&ret->questions, &wanted->losses);
+		if (wanted->adds_network_policy)
+			strv_add(&ret->questions, "add a NetworkPolicy");
+	}
 
 	plan_issuer(&planner);
 	if (plan_recreation(&planner, err) < 0)
@@ -279,6 +305,8 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	plan_schedule(&planner);
 	plan_renewal(&planner);
 
+	list_risks(&planner);
+	plan_clients(&planner, &clients);
 	check_waiting(&planner);
 	ARRAY_FOR_EACH (stage, ret->stages, ret->count)
 		ret->differs |= differs(stage);

@@ -3,6 +3,7 @@
 #define CONSUL_DEPLOY_PLANNER_H
 
 #include "consul/deploy/plan/plan.h"
+#include "consul/model/inventory/client_modes.h"
 #include "consul/plan/plan.h"
 
 struct stage_planner {
@@ -84,5 +85,8 @@ void plan_volume_warning(struct stage_planner *planner);
  */
 int plan_recreation(struct stage_planner *planner, struct err *err) __attribute__((warn_unused_result));
 int plan_object_stages(struct stage_planner *planner, struct err *err) __attribute__((warn_unused_result));
+
+/* Names the clients that each of the planned stages cuts off, and decides where the run pauses. Defined in clients.c. */
+void plan_clients(struct stage_planner *planner, const struct client_modes *clients);
 
 #endif

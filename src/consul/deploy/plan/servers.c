@@ -20,7 +20,7 @@ static void add_losses(struct stage_planner *planner, struct deploy_stage *stage
 {
 	const struct cluster_state *state = &planner->observed->servers;
 
-	applications_goal_notes(state, goal, &stage->losses);
+	applications_goal_notes(state, goal, &stage->losses, &stage->notes);
 	start_guard_notes(state, goal, &planner->plan->doubts);
 }
 

@@ -10,12 +10,15 @@ void deploy_plan_release(struct deploy_plan *plan)
 		strv_release(&stage->writes);
 		strv_release(&stage->restarts);
 		strv_release(&stage->losses);
+		strv_release(&stage->notes);
 		deploy_objects_release(&stage->objects);
 	}
 	free(plan->stages);
 	strv_release(&plan->questions);
 	strv_release(&plan->warnings);
 	strv_release(&plan->doubts);
+	strv_release(&plan->risks);
+	strv_release(&plan->client_steps);
 	strv_release(&plan->old_claims);
 	upgrade_release(&plan->upgrade);
 	err_release(&plan->refusal);

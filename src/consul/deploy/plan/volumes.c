@@ -114,7 +114,7 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	 */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);
-	strv_add(&stage->losses,
+	strv_add(&stage->notes,
 	         "a PVC is replaced if it cannot be expanded, or if its StorageClass differs from the requested one");
 	stage->needs = NEED_NEW_VOLUMES | NEED_RESTART;
 	if (err_is_set(&observed->new_volumes_err)) {

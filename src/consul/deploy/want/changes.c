@@ -49,10 +49,8 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 		values_list_removed(before, request->values, &removed);
 	for (size_t i = 0; i < removed.count; i++)
 		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
-	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
-	    !json_get(before, VALUES_NETWORK_POLICY))
-		strv_add(&wanted->losses, VALUES_NETWORK_POLICY
-		         ": only connections that this policy or another NetworkPolicy allows will continue to work");
+	wanted->adds_network_policy = existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
+	                              !json_get(before, VALUES_NETWORK_POLICY);
 	network_policies_warn(request->values, &wanted->warnings);
 	if (!request->extra)
 		settings->extra = wanted->extra = values_config(before, request->values, existing->extra);
@@ -106,8 +104,7 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 	wanted->definition = deploy_definition(request, existing);
 	if (!existing->set)
 		return;
-	wanted->affects_jobs = !str_equal(present.image, definition->image) || present.tls != definition->tls ||
-	                       present.acls != definition->acls;
+	wanted->affects_jobs = !str_equal(present.image, definition->image);
 	if (manifest_same_quantity(of_new.storage_size, definition->storage_size))
 		of_new.storage_size = definition->storage_size;
 	FOR_EACH_OPTION_SETTING (setting) {
@@ -124,6 +121,8 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		if (str_equal(before, after))
 			continue;
 		strv_addf(&wanted->changes, "%s: %s -> %s", key, before, after);
+		if (str_equal(before, setting->strong_text))
+			strv_addf(&wanted->weakenings, "%s: %s", key, setting->weakening);
 		/*
 		 * A change that weakens a setting needs confirmation only if it comes from the values file. A
 		 * command-line option is deliberate, but a line in a file is easily overlooked.

@@ -26,9 +26,9 @@ void deploy_objects_release(struct deploy_objects *objects)
 
 void deploy_wanted_release(struct deploy_wanted *wanted)
 {
-	struct strv *const lists[] = { &wanted->warnings,       &wanted->losses,  &wanted->kept,
-		                       &wanted->unsaid,         &wanted->changes, &wanted->renewal.added,
-		                       &wanted->renewal.dropped };
+	struct strv *const lists[] = { &wanted->warnings,        &wanted->losses,    &wanted->kept,
+		                       &wanted->unsaid,          &wanted->changes,   &wanted->renewal.added,
+		                       &wanted->renewal.dropped, &wanted->weakenings };
 
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
 		strv_release(lists[i]);

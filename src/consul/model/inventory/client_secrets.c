@@ -2,8 +2,10 @@
 
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
+#include "kube/objects/template.h"
 #include "util/format.h"
 #include "util/json.h"
+#include "util/mem.h"
 
 #define KIND_PATH "metadata.labels|" CLIENT_LABEL_KIND
 #define NAME_PATH "metadata.annotations|" CLIENT_ANNOTATION_NAME
@@ -90,4 +92,42 @@ void client_secret_add_sources(const cJSON *secret, struct known_sources *known)
 	for (size_t i = 0; i < ARRAY_SIZE(token_keys); i++)
 		if (json_get(json_get(secret, "data"), token_keys[i]))
 			known_sources_add(known, namespace_name, "secret", name, token_keys[i], true);
+}
+
+static const cJSON *find_used(const cJSON *secrets, const cJSON *spec, const char *namespace_name)
+{
+	_cleanup_(kube_needs_release) struct kube_needs needs = { 0 };
+
+	kube_needs_of(spec, &needs);
+	JSON_FOR_EACH (secret, secrets)
+		ARRAY_FOR_EACH (need, needs.items, needs.count)
+			if (str_equal(need->kind, "secret") &&
+			    str_equal(need->name, json_string_at(secret, "metadata.name")) &&
+			    str_equal(namespace_name, json_string_at(secret, "metadata.namespace")))
+				return secret;
+	return NULL;
+}
+
+struct client_secret_use client_secret_use_of(const cJSON *secrets, const cJSON *spec, const char *namespace_name)
+{
+	struct client_secret_use use = { .secret =
+		                             json_first(secrets) ? find_used(secrets, spec, namespace_name) : NULL };
+	const char *name = json_string_at(use.secret, "metadata.name");
+
+	if (!name)
+		return use;
+	JSON_FOR_EACH (container, json_get(spec, "containers"))
+		JSON_FOR_EACH (source, json_get(container, "envFrom"))
+			if (str_equal(json_string_at(source, "secretRef.name"), name) &&
+			    json_string_at(container, "name"))
+				strv_add_once(&use.containers, json_string_at(container, "name"));
+	JSON_FOR_EACH (volume, json_get(spec, "volumes")) {
+		if (!str_equal(json_string_at(volume, "secret.secretName"), name))
+			continue;
+		use.is_mounted = true;
+		JSON_FOR_EACH (item, json_at(volume, "secret.items"))
+			use.needs_ca |= str_equal(json_string_at(item, "key"), MANIFEST_KEY_AUTHORITY) &&
+			                !json_bool_at(volume, "secret.optional", false);
+	}
+	return use;
 }

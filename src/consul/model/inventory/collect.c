@@ -196,6 +196,7 @@ static struct inventory_workload *add_workload(struct collector *collector, cons
 		                                     collector->state->namespace_name),
 		.template = component < COMPONENT_MESH ? template_of(pod) : NULL,
 		.credentials = credentials_read(json_get(pod, "spec"), namespace_name, &collector->known),
+		.secret_use = client_secret_use_of(inventory->secrets, json_get(pod, "spec"), namespace_name),
 	};
 	return workload;
 }
@@ -228,6 +229,9 @@ static void add_controller(struct collector *collector, const struct kube_statef
 	workload->selector = xstrdup_null(controller->selector);
 	workload->failure = failure ? redact_quote(failure) : NULL;
 	workload->created_at = controller->created_at;
+	workload->is_on_delete = str_equal(json_string_at(json, "spec.updateStrategy.type"), "OnDelete");
+	workload->is_updating = json_int_at(json, "status.updatedNumberScheduled", 0) <
+	                        json_int_at(json, "status.currentNumberScheduled", 0);
 }
 
 void collect_controllers(struct collector *collector, enum kube_workload kind, const cJSON *list)
@@ -335,8 +339,11 @@ static bool uses_known_source(const struct collector *collector, const cJSON *po
 {
 	_cleanup_(credentials_release) struct held_credentials credentials =
 	    credentials_read(json_get(pod, "spec"), namespace_name, &collector->known);
+	struct client_secret_use use =
+	    client_secret_use_of(collector->state->inventory.secrets, json_get(pod, "spec"), namespace_name);
 
-	return credentials_are_known(&credentials, namespace_name, &collector->known);
+	strv_release(&use.containers);
+	return use.secret || credentials_are_known(&credentials, namespace_name, &collector->known);
 }
 
 static bool classify_pod(const struct collector *collector, const cJSON *pod, const char *namespace_name,

@@ -221,6 +221,7 @@ static void workload_release(struct inventory_workload *workload)
 	free(workload->failure);
 	json_free_secret(workload->template);
 	credentials_release(&workload->credentials);
+	strv_release(&workload->secret_use.containers);
 	inventory_event_release(&workload->event);
 }
 

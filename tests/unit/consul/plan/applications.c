@@ -34,7 +34,7 @@ static bool says(const struct goal *goal, const char *part)
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
-	applications_goal_notes(&state, goal, &notes);
+	applications_goal_notes(&state, goal, &notes, &notes);
 	text = strv_join(&notes, "\n", "\n");
 	return strstr(text, part) != NULL;
 }

@@ -1,0 +1,13 @@
+/* This module tells the user how to update the clients that a change of TLS or ACLs cuts off. */
+#ifndef CMD_DEPLOY_PAUSE_H
+#define CMD_DEPLOY_PAUSE_H
+
+#include "run.h"
+
+/* Prints the steps of run->client_steps as messages, below the heading. Prints nothing if there are no steps. */
+void deploy_print_client_steps(const struct deploy_run *run, const char *heading);
+
+/* Prints why the run has stopped before the round's first stage, and how to continue. */
+void deploy_print_pause(const struct deploy_run *run, const struct deploy_round *round);
+
+#endif

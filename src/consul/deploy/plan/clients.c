@@ -1,0 +1,110 @@
+/* This file determines how the changes of TLS and ACLs affect the clients. */
+#include "consul/deploy/read/last_run.h"
+#include "consul/model/inventory/client_steps.h"
+#include "planner.h"
+
+/* Returns only the requirements that are new after the change. */
+static struct client_requirements new_requirements(const struct deploy_step *from, const struct deploy_step *to)
+{
+	struct client_requirements required = { .has_acls = to->acls && !from->acls,
+		                                .denies = to->acls == MANIFEST_ACLS_DENY && from->acls != to->acls };
+
+	if (to->tls != from->tls && !manifest_tls_is_changing(to->tls))
+		required.tls = tristate_of(to->tls == MANIFEST_TLS_ON);
+	return required;
+}
+
+static void describe_requirements(const struct client_requirements *required, struct deploy_stage *stage)
+{
+	if (required->tls == TRISTATE_YES)
+		strv_add(&stage->losses,
+		         "plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
+	if (required->tls == TRISTATE_NO)
+		strv_add(&stage->losses, "HTTPS is refused: clients need plain HTTP on port 8500");
+	if (required->denies) {
+		strv_add(&stage->losses,
+		         "requests without a token are refused, and so are requests that their token does not allow");
+		strv_add(&stage->notes, "to allow all requests again, use --acl-default-policy allow");
+	}
+}
+
+static void name_clients(const struct stage_planner *planner, const struct client_modes *clients,
+                         const struct client_requirements *required, struct deploy_stage *stage)
+{
+	/* No client can get a token before ACLs are enabled, so a pause before that stage would not help. */
+	const struct client_requirements in_advance = { .tls = required->tls, .denies = required->denies };
+	_cleanup_strv_ struct strv doubtful = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (client, clients->items, clients->count) {
+		const char *fault = client_mode_fault(client, required);
+		const bool is_updated = client->kind == CLIENT_SCHEDULE && planner->request->has_schedule;
+
+		if (fault)
+			strv_addf(&stage->losses, "%s%s %s, and is cut off until %s it",
+			          client->kind == CLIENT_AGENTS ? "the client agents' " : "", client->name, fault,
+			          is_updated ? "a later stage updates" : "you update");
+		else if (!client_mode_meets(client, required))
+			strv_add(&doubtful, client->name);
+		stage->cuts_off_clients |= !is_updated && client_mode_fault(client, &in_advance);
+	}
+	list = strv_join(&doubtful, ", ", " and ");
+	stage->may_cut_off_clients = doubtful.count > 0;
+	if (stage->may_cut_off_clients)
+		strv_addf(&stage->losses,
+		          "these clients may be cut off, because the settings that they run with are unknown: %s",
+		          list);
+}
+
+static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage)
+{
+	const bool is_resumed = last_run_is_unfinished(planner->existing->set) &&
+	                        stage == deploy_find_stage(planner->plan, STAGE_OBJECTS) &&
+	                        !deploy_has_started(planner->history, STAGE_OBJECTS);
+
+	if (is_resumed)
+		return planner->request->pause == PAUSE_ASKED && stage->cuts_off_clients;
+	return planner->request->pause != PAUSE_NEVER && (stage->cuts_off_clients || stage->may_cut_off_clients);
+}
+
+static void list_steps(struct stage_planner *planner, const struct client_modes *clients,
+                       struct client_requirements required)
+{
+	_cleanup_free_ struct client_mode *manual = NULL;
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (client, clients->items, clients->count)
+		if (client->kind != CLIENT_SCHEDULE || !planner->request->has_schedule)
+			*ARRAY_PUSH(manual, count) = *client;
+	required.has_acls = planner->step.acls != MANIFEST_ACLS_OFF;
+	client_steps_lines(&(struct client_modes){ manual, count }, &required, planner->step.tls != MANIFEST_TLS_OFF,
+	                   deploy_target(planner->request), &planner->plan->client_steps);
+}
+
+void plan_clients(struct stage_planner *planner, const struct client_modes *clients)
+{
+	const struct inventory *inventory = &planner->observed->servers.inventory;
+	const cJSON *config = planner->existing->config;
+	struct deploy_plan *plan = planner->plan;
+	struct deploy_step from = { .tls = manifest_tls_of(config), .acls = manifest_acls_of(config) };
+	const struct client_requirements all = new_requirements(&from, &planner->step);
+
+	if (!planner->existing->set || (all.tls == TRISTATE_UNSET && !all.has_acls && !all.denies))
+		return;
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count) {
+		const struct client_requirements required = new_requirements(&from, &stage->step);
+
+		describe_requirements(&required, stage);
+		name_clients(planner, clients, &required, stage);
+		stage->pauses = pauses_before(planner, stage);
+		if (stage->pauses)
+			strv_add(&stage->notes, "the run pauses before this stage, so that you can update the clients");
+		from = stage->step;
+	}
+	plan->knows_clients = inventory->has_holders;
+	if (!plan->knows_clients)
+		strv_add(&plan->risks,
+		         "not checked: which clients are cut off, because the StatefulSet does not exist");
+	inventory_describe_gaps(inventory, &plan->risks);
+	list_steps(planner, clients, all);
+}
