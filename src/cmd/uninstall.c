@@ -13,8 +13,11 @@
 #include "consul/backup/schedule.h"
 #include "consul/deploy/read/record_configmap.h"
 #include "consul/health/remedies/snapshot_advice.h"
+#include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/run/poller.h"
+#include "consul/uninstall/execute.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
@@ -58,7 +61,6 @@ struct uninstall {
 	struct change_run base;
 	const struct uninstall_options *options;
 	struct uninstall_plan plan;
-	bool is_recorded; /* Whether the record ConfigMap is known to have the StatefulSet's latest settings. */
 };
 
 /* ----------------------------------------------------------------------------------------- what there is */
@@ -134,60 +136,49 @@ static int save(struct uninstall *uninstall, struct err *err)
 	                        base->context->output, err);
 }
 
-/*
- * Saves the cluster's settings in the record ConfigMap. A user with an outdated RBAC role may not be allowed to write
- * it. In that case, the previous record is deleted, so that the next deploy does not rely on it.
- */
-static int save_record(struct uninstall *uninstall, struct err *err)
+static int save_record(void *context, bool has_stopped, struct err *err)
 {
-	const struct change_run *base = &uninstall->base;
-	_cleanup_err_ struct err failure = ERR_INIT;
+	const struct uninstall *uninstall = context;
+	const struct consul_cluster *cluster = uninstall->base.cluster;
+	const int64_t deadline_ms = uninstall->base.deadline_ms;
 
-	if (!uninstall->plan.set || uninstall->options->data)
-		return 0;
-	uninstall->is_recorded = record_is_current(uninstall->plan.record, uninstall->plan.set) ||
-	                         record_save(base->cluster->client, base->cluster->namespace_name, base->cluster->name,
-	                                     base->deadline_ms, NULL, &failure) == 0;
-	if (uninstall->is_recorded)
-		return 0;
-	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)
-		return err_move(err, &failure);
-	cmd_notify(base->context,
-	           "Warning: the cluster's settings were not recorded, so you must pass them to the next deploy: %s",
-	           failure.message);
-	for (size_t i = 0; i < uninstall->plan.count; i++)
-		if (uninstall->plan.objects[i].kind->resource == KUBE_CONFIGMAPS &&
-		    str_ends_with(uninstall->plan.objects[i].name, RECORD_SUFFIX))
-			uninstall->plan.objects[i].is_deleted = true;
-	return 0;
+	if (has_stopped)
+		return record_save_stopped(cluster->client, cluster->namespace_name, cluster->name, uninstall->plan.set,
+		                           deadline_ms, err);
+	return record_save(cluster->client, cluster->namespace_name, cluster->name, deadline_ms, NULL, err);
 }
 
-static int save_schedule(const struct uninstall *uninstall, struct err *err)
+static int save_schedule(void *context, struct err *err)
 {
-	const struct change_run *base = &uninstall->base;
-	_cleanup_err_ struct err failure = ERR_INIT;
+	const struct uninstall *uninstall = context;
 
-	if (!uninstall->plan.schedule || uninstall_deletes(&uninstall->plan.request, PART_BACKUPS) ||
-	    schedule_keep_copy(base->cluster, uninstall->plan.schedule, base->deadline_ms, &failure) == 0)
-		return 0;
-	if (failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
-	cmd_notify(base->context,
-	           "Warning: the schedule's settings were not recorded, so you must pass them to the next `snapshot "
-	           "schedule`: %s",
-	           failure.message);
-	return 0;
+	return schedule_keep_copy(uninstall->base.cluster, uninstall->plan.schedule, uninstall->base.deadline_ms, err);
 }
 
-static int delete_object(struct uninstall *uninstall, const struct uninstall_object *object, struct err *err)
+static int protect_claims(void *context, struct err *err)
 {
+	const struct uninstall *uninstall = context;
+	const struct change_run *base = &uninstall->base;
+
+	return keep_claims(base->context, base->cluster, uninstall->plan.set, base->deadline_ms, err);
+}
+
+static void warn(void *context, const char *text, const struct err *cause)
+{
+	const struct uninstall *uninstall = context;
+
+	cmd_notify(uninstall->base.context, "Warning: %s: %s", text, cause->message);
+}
+
+static int delete_object(void *context, const struct uninstall_object *object, bool is_alone, struct err *err)
+{
+	const struct uninstall *uninstall = context;
 	_cleanup_free_ char *path =
 	    kube_object_path(object->kind->resource, uninstall->base.cluster->namespace_name, object->name);
 	bool deleted = false;
 	int status;
 
-	/* A normal deletion of the StatefulSet would also delete the PVCs that it owns. */
-	if (object->kind->resource == KUBE_STATEFULSETS && uninstall->plan.owns_claims && !uninstall->options->data)
+	if (is_alone)
 		status = kube_start_deleting_alone(uninstall->base.cluster->client, path, object->uid,
 		                                   uninstall->base.deadline_ms, err);
 	else
@@ -221,15 +212,10 @@ static int delete_orphan(struct uninstall *uninstall, const struct uninstall_kin
 	return 0;
 }
 
-/*
- * Deletes the orphaned ControllerRevisions, because a later cluster with the same name would adopt them as its own
- * history. It is not an error if the user's RBAC role does not allow deleting them.
- *
- * The caller skips this step if the data is kept but the record ConfigMap is not known to be current. The revisions
- * may then be the best remaining description of the cluster's settings.
- */
-static int delete_revisions(struct uninstall *uninstall, struct err *err)
+/* It is not an error if the user's RBAC role does not allow deleting the revisions. */
+static int delete_revisions(void *context, struct err *err)
 {
+	struct uninstall *uninstall = context;
 	const struct uninstall_kind revisions = { KUBE_REVISIONS, "controllerrevision.apps", PART_CLUSTER,
 		                                  IF_POSSIBLE };
 	_cleanup_free_ char *path = uninstall_list_path(&uninstall->plan.request, &revisions);
@@ -282,8 +268,9 @@ static int fail_with_pods(const struct uninstall *uninstall, int count, struct e
  * Waits until the server pods have terminated. The servers need time to leave the cluster and write their data, and
  * Kubernetes would not remove a PVC before its pod anyway.
  */
-static int wait_for_pods(struct uninstall *uninstall, struct err *err)
+static int wait_for_pods(void *context, struct err *err)
 {
+	struct uninstall *uninstall = context;
 	struct change_run *base = &uninstall->base;
 	_cleanup_(poller_release) struct poller poller =
 	    poller_on(base->cluster, INTERVAL_MS, base->deadline_ms - INTERVAL_MS);
@@ -293,55 +280,13 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to terminate", count, PLURAL(count));
 
 		if (count == 0)
-			return uninstall->is_recorded || uninstall->options->data ? delete_revisions(uninstall, err)
-			                                                          : 0;
+			return 0;
 		if (poller_wait(&poller, line))
 			fprintf(base->context->messages, "%s\n", line);
 		if (poller_is_last(&poller))
 			return fail_with_pods(uninstall, count, err);
 	}
 	return -1;
-}
-
-static int delete_all(struct uninstall *uninstall, struct err *err)
-{
-	bool has_waited = false;
-
-	for (size_t i = 0; i < uninstall->plan.count; i++) {
-		const struct uninstall_object *object = &uninstall->plan.objects[i];
-
-		if (!object->is_deleted)
-			continue;
-		/*
-		 * The StatefulSet is deleted first. Wait for its pods to terminate before deleting anything else. The
-		 * wait also protects PVCs that are used by pods that `deploy` did not create: those pods keep running,
-		 * so the wait times out before any PVC is deleted.
-		 */
-		if (!has_waited && object->kind->resource != KUBE_STATEFULSETS) {
-			if (wait_for_pods(uninstall, err) < 0)
-				return -1;
-			has_waited = true;
-		}
-		if (delete_object(uninstall, object, err) < 0)
-			return -1;
-	}
-	return has_waited ? 0 : wait_for_pods(uninstall, err);
-}
-
-/*
- * Records the time at which the servers stopped. The next deploy also works without this time, so the function fails
- * only when interrupted.
- */
-static int record_stop(const struct uninstall *uninstall, struct err *err)
-{
-	const struct consul_cluster *cluster = uninstall->base.cluster;
-	_cleanup_err_ struct err failure = ERR_INIT;
-
-	if (!uninstall->is_recorded ||
-	    record_save_stopped(cluster->client, cluster->namespace_name, cluster->name, uninstall->plan.set,
-	                        uninstall->base.deadline_ms, &failure) == 0)
-		return 0;
-	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
 /* Deletes the objects, and finally the Lease. The caller must hold the Lease. */
@@ -351,19 +296,19 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
 	_cleanup_free_ char *path = kube_object_path(KUBE_LEASES, base->cluster->namespace_name, name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
+	const struct uninstall_ops ops = { .context = uninstall,
+		                           .save_record = save_record,
+		                           .save_schedule = save_schedule,
+		                           .keep_claims = protect_claims,
+		                           .delete_object = delete_object,
+		                           .stop_pods = wait_for_pods,
+		                           .delete_revisions = delete_revisions,
+		                           .warn = warn };
 	int status = uninstall->options->snapshot_path ? save(uninstall, err) : 0;
 
 	change_renew_clock(base, 0);
 	if (status == 0)
-		status = save_record(uninstall, err);
-	if (status == 0)
-		status = save_schedule(uninstall, err);
-	if (status == 0 && uninstall->plan.owns_claims && !uninstall->options->data)
-		status = keep_claims(base->context, base->cluster, uninstall->plan.set, base->deadline_ms, err);
-	if (status == 0)
-		status = delete_all(uninstall, err);
-	if (status == 0)
-		status = record_stop(uninstall, err);
+		status = uninstall_execute(&ops, &uninstall->plan, err);
 	change_give_lease_back(base);
 	if (status < 0 || kube_client_try(base->cluster->client, &call, base->deadline_ms, err) < 0)
 		return -1;
@@ -409,6 +354,25 @@ static int make_plan(struct uninstall *uninstall, struct err *err)
 	return uninstall_plan_check(&uninstall->plan, err) < 0 ? -1 : read_volumes(uninstall, err);
 }
 
+/* Without the StatefulSet, only the agents of `client agent` can be attributed to the cluster. */
+static int find_own_agents(const struct uninstall *uninstall, struct cluster_state *state, struct err *err)
+{
+	const struct consul_cluster *cluster = uninstall->base.cluster;
+	_cleanup_free_ char *selector =
+	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", cluster->name);
+	_cleanup_free_ char *path = kube_selector_path(KUBE_DAEMONSETS, cluster->namespace_name, selector);
+	_cleanup_collector_ struct collector collector = { 0 };
+	_cleanup_json_ cJSON *list = NULL;
+
+	if (kube_client_get(cluster->client, path, uninstall->base.deadline_ms, &list, err) < 0)
+		return -1;
+	state->namespace_name = xstrdup(cluster->namespace_name);
+	state->set.name = xstrdup(cluster->name);
+	collector_init(&collector, state);
+	collect_controllers(&collector, KUBE_DAEMONSET, list);
+	return 0;
+}
+
 /* Looks for the client agents, and prints the plan. A cluster that cannot be observed can still be deleted. */
 static int print_plan(const struct uninstall *uninstall, struct err *err)
 {
@@ -416,10 +380,11 @@ static int print_plan(const struct uninstall *uninstall, struct err *err)
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
+	const int status = uninstall->plan.set ? cluster_observe(uninstall->base.cluster, OBSERVE_INVENTORY,
+	                                                         CLUSTER_OBSERVE_MS, &state, &failure)
+	                                       : find_own_agents(uninstall, &state, &failure);
 
-	if (uninstall->plan.set &&
-	    cluster_observe(uninstall->base.cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, &failure) < 0 &&
-	    failure.kind == ERR_INTERRUPTED)
+	if (status < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	inventory_add_gap(&state.inventory, "client agents", &failure);
 	uninstall_screen(&uninstall->plan, &state.inventory, &context->output_term, &out);

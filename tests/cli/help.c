@@ -28,7 +28,8 @@ Test(help, hidden_options_of_deploy_are_only_in_the_manual)
 
 	cr_expect_leq(plugin_count(help, "\n"), 160);
 	for (const struct option *option = deploy_option_table; option->name; option++) {
-		_cleanup_free_ char *in_help = xasprintf(" --%s=", option->name);
+		_cleanup_free_ char *in_help =
+		    xasprintf(" --%s%s", option->name, str_equal(option->shown_default, OPTION_VARIES) ? ":" : "=");
 		_cleanup_free_ char *in_completion = xasprintf("--%s\t", option->name);
 		_cleanup_free_ char *in_table = xasprintf("\n| `deploy --%s", option->name);
 

@@ -206,6 +206,7 @@ static const char *const of_one_run[] = {
 	"force-conflicts",
 	"skip-preflight",
 	"rollback",
+	"pause",
 	"via-versions",
 	"force",
 	"rotate-certs",

@@ -91,9 +91,12 @@ Test(stages, diff_lists_every_stage_in_order)
 		"configmap/consul-record\n",
 		"consul-2, consul-1, then consul-0\n",
 		"2. create the ACL tokens\n",
-		"3. restart the servers to use TLS (step 2 of 3), and to set the default ACL policy to deny\n",
-		"4. restart the servers to require TLS (step 3 of 3)\n",
+		"3. restart the servers to use TLS (step 2 of 3)\n",
+		"4. restart the servers to require TLS (step 3 of 3), and to set the default ACL policy to deny\n",
 		"5. add servers, one at a time: consul-3 and consul-4\n",
+		"At risk:\n",
+		"stage 4: plain HTTP is refused",
+		"not checked: the DaemonSets",
 	};
 	_cleanup_free_ char *output = NULL;
 	const char *rest;
@@ -107,6 +110,14 @@ Test(stages, diff_lists_every_stage_in_order)
 	}
 	/* The objects are shown as they are after the last stage. */
 	cr_expect(strstr(output, "\"verify_server_hostname\": true") && strstr(output, "\"default_policy\": \"deny\""));
+}
+
+Test(stages, diff_ends_with_weaker_security)
+{
+	begin("acls: true");
+	expect_no_write(RUN_ARGV("diff", "--acl-default-policy", "allow"), NULL, 1,
+	                "At risk: aclDefaultPolicy: requests without a token");
+	expect_no_write(RUN_ARGV("diff", "--no-tls"), NULL, 1, "At risk: stage 3: HTTPS is refused");
 }
 
 Test(stages, diff_reports_a_missing_record)

@@ -50,3 +50,23 @@ reaps_all() { runs=$((runs + 1)) && reap && [ "$code" = 0 ] && has dead 0; }
 check 'reap removes the dead instances' until_true 1200 reaps_all
 echo "#   runs: $runs; $(tail -n 1 <<<"$out")"
 check 'the instance of the new pod is kept' has early 1
+
+# The lab's nodes assign the address after the one in this file. The file is restored, so that other tests see no reuse.
+last_address() { lab_node "$node" exec sh -c 'for file in /run/cni/*/last_reserved_ip.0; do cat "$file"; printf %s "$0" >"$file"; done' "$1"; }
+registers_at_the_same_address() {
+	local former
+	kube delete pod successor --ignore-not-found && former=$(last_address "${address%.*}.$((${address##*.} - 1))") || return
+	pod successor 'exec sleep 86400' ".nodeName = \"$node\"" && kube wait --for condition=Ready --timeout 5m pod successor
+	last_address "$former"
+	[ "$(kube get pod successor -o 'jsonpath={.status.podIP}')" = "$address" ] &&
+		kube exec successor -- consul services register -http-addr "$server:8500" -name early -address "$address"
+}
+reuse_address() { until_true 600 registers_at_the_same_address; }
+is_dead() { reap --dry-run -o json && jq -e '.entries[] | select(.id == "early").verdict == "dead"' <<<"$out"; }
+
+node=$(node_of early) address=$(kube get pod early -o 'jsonpath={.status.podIP}')
+kube delete pod early >/dev/null
+check 'the instance is dead without its pod' until_true 1200 is_dead
+answered reuse_address reap -n "$namespace" --services --pod-cidr "$network.0.0/16"
+check 'a new pod has reused the address before the confirmation' test "$(kube get pod successor -o 'jsonpath={.status.podIP}')" = "$address"
+check 'the instance at the reused address is kept' has early 1

@@ -43,6 +43,7 @@ static void add_revision(struct api *api, const cJSON *set)
 	revision->annotations = cJSON_Duplicate(json_at(set, "metadata.annotations"), true);
 	if (manifest_configuration(revision->template, &config, &extra, &err) < 0)
 		rules_violation(api->model->rules, "deploy", "the pod template is invalid: %s", err.message);
+	revision->number = ++api->last_number;
 	revision->tls = manifest_tls_of(config);
 	revision->acls = manifest_acls_of(config);
 }
@@ -52,7 +53,11 @@ static void update_set(struct api *api, cJSON *set)
 {
 	const struct set_truth *truth = &api->model->set;
 	cJSON *spec = json_member(set, "spec");
+	int of_current = 0;
 
+	ARRAY_FOR_EACH (server, api->model->servers, ORDINALS)
+		of_current += server->pod.phase != PHASE_NONE && !server->pod.deleting &&
+		              server->pod.revision == truth->current_revision;
 	while (api->known_revisions < truth->revisions) {
 		json_set(template_annotations(set), RESTARTED, json_stringf("%d", api->known_revisions + 1));
 		add_revision(api, set);
@@ -64,7 +69,8 @@ static void update_set(struct api *api, cJSON *set)
 	json_set(set, "status",
 	         json_object("observedGeneration", json_int(truth->observed), "replicas",
 	                     json_int(truth->status_replicas), "updatedReplicas", json_int(truth->updated_replicas),
-	                     "currentRevision", string_taking(view_revision(truth->current_revision)), "updateRevision",
+	                     "currentReplicas", json_int(of_current), "currentRevision",
+	                     string_taking(view_revision(truth->current_revision)), "updateRevision",
 	                     string_taking(view_revision(truth->revision)), NULL));
 }
 
@@ -146,20 +152,18 @@ static void add_pods(const struct api *api, cJSON *items)
 	}
 }
 
-/* Only the newest revision is listed, because `deploy` uses no other one. */
 static void add_revisions(const struct api *api, cJSON *items)
 {
-	const int newest = api->model->set.revision;
-	const struct api_revision *revision = &api->revisions[newest];
-	cJSON *metadata, *spec;
+	for (int i = 1; i <= api->known_revisions; i++) {
+		const struct api_revision *revision = &api->revisions[i];
+		cJSON *metadata = metadata_of(view_revision(i), false);
+		cJSON *spec = json_object("template", cJSON_Duplicate(revision->template, true), NULL);
 
-	if (!revision->template)
-		return;
-	metadata = metadata_of(view_revision(newest), false);
-	json_set(metadata, "annotations", cJSON_Duplicate(revision->annotations, true));
-	spec = json_object("template", cJSON_Duplicate(revision->template, true), NULL);
-	cJSON_AddItemToArray(items, json_object("metadata", metadata, "revision", json_int(newest), "data",
-	                                        json_object("spec", spec, NULL), NULL));
+		json_set(metadata, "annotations", cJSON_Duplicate(revision->annotations, true));
+		json_set(metadata, "ownerReferences", json_array(json_object("uid", json_string(API_SET_PATH), NULL)));
+		cJSON_AddItemToArray(items, json_object("metadata", metadata, "revision", json_int(revision->number),
+		                                        "data", json_object("spec", spec, NULL), NULL));
+	}
 }
 
 /* Returns NULL if the path is not a list. */
@@ -242,6 +246,7 @@ static void take_set(struct api *api, const cJSON *set)
 	}
 	kubernetes_set_template(model, find_revision(api, set),
 	                        str_equal(json_string_at(set, "spec.updateStrategy.type"), "OnDelete"));
+	api->revisions[model->set.template].number = ++api->last_number;
 }
 
 /* Returns the object as it would be stored. */
@@ -261,12 +266,16 @@ static cJSON *stored_form(struct api *api, const char *path, const cJSON *object
 	}
 	json_set(stored, "stringData", NULL);
 	json_set(json_member(stored, "metadata"), "managedFields", cJSON_Parse(managers));
+	json_set(json_member(stored, "metadata"), "uid", json_string(path));
 	if (!live || !str_equal(path, API_SET_PATH))
 		return stored;
 	/* An apply keeps the number of replicas, and the other user's annotation. */
 	json_set(json_member(stored, "spec"), "replicas", json_int(api->model->set.replicas));
 	json_set(json_member(stored, "metadata"), "generation", json_int(api->model->set.generation));
 	json_set(stored, "status", cJSON_Duplicate(json_get(live, "status"), true));
+	/* This stands for the patch with which a rollback restores a template exactly. */
+	if (json_at(stored, "metadata.annotations|" MANIFEST_ANNOTATION_BACK))
+		return stored;
 	json_set(template_annotations(stored), RESTARTED,
 	         json_string(json_string_at(live, "spec.template.metadata.annotations|" RESTARTED)));
 	return stored;

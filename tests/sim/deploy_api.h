@@ -12,12 +12,14 @@
 #define API_SET_PATH    "/apis/apps/v1/namespaces/sim/statefulsets/consul"
 #define API_CONFIG_PATH "/api/v1/namespaces/sim/configmaps/consul-server"
 #define API_RECORD_PATH "/api/v1/namespaces/sim/configmaps/consul-record"
+#define API_POLICY_PATH "/apis/networking.k8s.io/v1/namespaces/sim/networkpolicies/consul-servers"
 #define API_SECRET_PATH "/api/v1/namespaces/sim/secrets/consul"
 
 struct api_revision {
 	cJSON *template, *annotations;
 	enum manifest_tls tls;
 	enum manifest_acls acls;
+	int number; /* a template that is applied again gets the highest number */
 };
 
 /* Starts as zeros, except for model. */
@@ -25,7 +27,7 @@ struct api {
 	struct model *model;
 	cJSON *objects; /* by their paths */
 	struct api_revision revisions[REVISIONS_MAX];
-	int known_revisions;
+	int known_revisions, last_number;
 };
 
 void api_release(struct api *api);

@@ -78,10 +78,11 @@ static int observe_servers(void *context, unsigned wants, struct cluster_state *
 	struct story *story = ((struct deploy_story *)context)->story;
 	int status;
 
-	(void)wants;
 	story->sim.hides_claims = hides_claims_from_plan(context);
 	status = story->world.observe(&story->sim, ret, err);
 	story->sim.hides_claims = false;
+	if (status == 0)
+		deploy_clients_view(context, wants, ret);
 	return status;
 }
 
@@ -169,7 +170,10 @@ static void announce(void *context, const struct deploy_round *round, const stru
 {
 	struct deploy_story *deploy = context;
 
-	(void)round;
+	deploy->trail.is_unchecked = false;
+	ARRAY_FOR_EACH (risk, round->plan.risks.items, round->plan.risks.count)
+		deploy->trail.is_unchecked |=
+		    deploy->story->model.set.is_deleted && str_starts_with(*risk, "not checked");
 	deploy->trail.stage = stage;
 	deploy->trail.announced_stages += is_counted(stage);
 	deploy->story->deadline_ms = deploy->story->model.now + STAGE_MS;
@@ -197,13 +201,17 @@ static int apply_one(struct deploy_story *deploy, const struct apply_object *obj
 		return -1;
 	previous = set->template;
 	api_apply(&deploy->api, object->path, object->json);
+	deploy->has_applied_set |= apply_is_kind(object, "StatefulSet");
 	if (apply_is_kind(object, "StatefulSet"))
-		deploy_rules_template(deploy, set->template != previous);
+		deploy_rules_template(deploy, previous);
 	return world_answer(&deploy->story->sim, err);
 }
 
 static int delete_one(struct deploy_story *deploy, const struct apply_object *object, unsigned need, struct err *err)
 {
+	if (!strv_contains(&deploy->trail.stage->writes, object->resource))
+		rules_violation(&deploy->story->rules, "deletion", "%s is deleted, but the plan does not list it",
+		                object->resource);
 	if (begin_write(deploy, object->resource, need, err) < 0)
 		return -1;
 	api_delete(&deploy->api, object->path);
@@ -225,6 +233,18 @@ static int apply(void *context, struct deploy_objects *objects, bool begins_roll
 static int apply_set(void *context, struct deploy_objects *objects, struct err *err)
 {
 	return apply_one(context, apply_list_find(&objects->applied, "StatefulSet", NULL), err);
+}
+
+static int mark_pause(void *context, bool is_paused, struct err *err)
+{
+	struct deploy_story *deploy = context;
+	cJSON *metadata = json_member(json_member(deploy->api.objects, API_SET_PATH), "metadata");
+
+	if (begin_write(deploy, NULL, 0, err) < 0)
+		return -1;
+	json_set(json_member(metadata, "annotations"), MANIFEST_ANNOTATION_PAUSED,
+	         json_string(is_paused ? "true" : NULL));
+	return world_answer(&deploy->story->sim, err);
 }
 
 static int write_record(struct deploy_story *deploy, struct err *err)
@@ -425,6 +445,7 @@ struct deploy_ops deploy_sim_ops(struct deploy_story *deploy)
 		.apply = apply,
 		.apply_set = apply_set,
 		.record = record,
+		.mark_pause = mark_pause,
 		.replace_pods = replace_pods,
 		.pursue = pursue,
 		.wait = wait_for_servers,

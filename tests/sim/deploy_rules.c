@@ -79,12 +79,31 @@ static void check_strategy(struct deploy_story *deploy, int ordinal, bool is_new
 		violation(deploy, "Kubernetes is left to replace server %d", ordinal);
 }
 
-void deploy_rules_template(struct deploy_story *deploy, bool is_new)
+static int strength_of(enum manifest_acls acls)
+{
+	static const int strengths[] = { [MANIFEST_ACLS_ALLOW] = 1, [MANIFEST_ACLS_DENY] = 2 };
+
+	return strengths[acls];
+}
+
+/* A rollback asks for the values from before the last run. Nothing can ask for disabled ACLs. */
+static void check_security(struct deploy_story *deploy, const struct api_revision *from, const struct api_revision *to)
+{
+	if (to->tls < from->tls && deploy->new.tls)
+		rules_violation(&deploy->story->rules, "security", "TLS is weakened unasked");
+	if (strength_of(to->acls) < strength_of(from->acls) && (!to->acls || to->acls != deploy->new.acls))
+		rules_violation(&deploy->story->rules, "security", "ACLs are weakened unasked");
+}
+
+void deploy_rules_template(struct deploy_story *deploy, int previous)
 {
 	const struct model *model = &deploy->story->model;
 	const struct api_revision *next = api_revision(&deploy->api, model->set.template);
 	const int minor = model->set.minors[model->set.template];
+	const bool is_new = model->set.template != previous;
 
+	check_security(deploy, api_revision(&deploy->api, previous), next);
+	deploy_clients_check(deploy, api_revision(&deploy->api, previous), next);
 	for (int i = 0; i < ORDINALS; i++) {
 		const struct pod *pod = &model->servers[i].pod;
 
@@ -180,6 +199,8 @@ void deploy_rules_result(struct deploy_story *deploy)
 	if (model->set.replicas != deploy->new.replicas || model->set.on_delete ||
 	    model->set.volume.size != deploy->new.volume.size || model->set.volume.class != deploy->new.volume.class)
 		violation(deploy, "the run is done, but the StatefulSet is not as wanted");
+	if (deploy->new.has_policy != (api_get(&deploy->api, API_POLICY_PATH) != NULL))
+		violation(deploy, "the run is done, but the NetworkPolicy is not as wanted");
 	if (deploy->new.acls && !deploy->has_tokens)
 		violation(deploy, "the run is done, but the servers have no tokens");
 	for (int i = 0; i < model->set.replicas; i++)

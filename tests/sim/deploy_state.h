@@ -1,7 +1,7 @@
 /*
  * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and executor (consul/deploy/execute.h).
- * deploy_ops.c stands in for the operations of cmd/deploy. Issuers, snapshot schedules, the renewal of certificates and
- * rollbacks are not simulated.
+ * deploy_ops.c stands in for the operations of cmd/deploy. A deploy can be followed by a rollback, and by
+ * `uninstall`. Issuers, the renewal of certificates and a schedule in the values file are not simulated.
  */
 #ifndef SIM_DEPLOY_STATE_H
 #define SIM_DEPLOY_STATE_H
@@ -17,6 +17,14 @@ struct deploy_values {
 	enum manifest_acls acls;
 	struct volume_kind volume;
 	int priority; /* the number in priorityClassName, a key without an option */
+	bool has_policy; /* networkPolicy, a key that does not change the pods */
+};
+
+enum sim_client_kind { SIM_AGENTS, SIM_SECRET, SIM_SCHEDULE, SIM_MACHINE, SIM_CLIENTS };
+
+/* How a client is set up. Clients take no part in the model's gossip. */
+struct sim_client {
+	bool exists, uses_tls, has_token;
 };
 
 /* What one run has done so far. */
@@ -28,6 +36,7 @@ struct deploy_trail {
 	struct strv agreed;    /* the keys of those questions */
 	const struct deploy_stage *stage; /* that is running */
 	struct strv listed, written; /* the objects of the first plan, and of the run */
+	bool is_unchecked;           /* the plan has said that it could not check the clients */
 	size_t listed_restarts, listed_stages, announced_stages;
 	bool is_midway; /* a restart has begun, or old pods cannot be observed: that plan may list too much */
 };
@@ -46,19 +55,37 @@ struct deploy_story {
 	int kills;            /* how many more runs are killed after a write */
 	bool must_repeat;     /* a plan has said that the next deploy changes a PVC */
 	bool is_done;
+	bool has_applied_set; /* since the user chose the request */
+	struct sim_client clients[SIM_CLIENTS];
 	struct deploy_trail trail;
 };
 
 /* deploy_ops.c. Valid for one run. */
 struct deploy_ops deploy_sim_ops(struct deploy_story *deploy);
 
+/* story_uninstall.c. Runs `uninstall` with random options until it ends. */
+void deploy_uninstall(struct deploy_story *deploy);
+
+/* -------------------------------------------------------------------------------------- deploy_clients.c */
+
+void deploy_clients_choose(struct deploy_story *deploy);
+
+/* Adds the clients that an observation with these wants would find. */
+void deploy_clients_view(const struct deploy_story *deploy, unsigned wants, struct cluster_state *state);
+
+/* Runs the commands that a plan has printed. */
+void deploy_clients_follow(struct deploy_story *deploy, const struct strv *lines);
+
+/* Checks that the change of the pod template cuts off no client that the running stage has not named. */
+void deploy_clients_check(struct deploy_story *deploy, const struct api_revision *from, const struct api_revision *to);
+
 /* ---------------------------------------------------------------------------------------- deploy_rules.c */
 
 /* Checks a write before it is sent. resource is NULL for pods and for Consul. need is a set of enum preflight_need. */
 void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsigned need);
 
-/* Checks the pod template that was just applied. is_new: it differs from the previous one. */
-void deploy_rules_template(struct deploy_story *deploy, bool is_new);
+/* Checks the pod template that was just applied. previous is the revision that it has replaced. */
+void deploy_rules_template(struct deploy_story *deploy, int previous);
 
 void deploy_rules_run(struct deploy_story *deploy, int status, const struct err *err);
 

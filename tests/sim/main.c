@@ -150,6 +150,9 @@ static int run_many(const struct options *options)
 	       totals.orders, totals.minutes / 60);
 	if (options->first != story_kind("deploy"))
 		print_goals(&totals);
+	else
+		printf("sim: %" PRId64 " rollbacks, %" PRId64 " pauses, %" PRId64 " uninstalls\n", totals.rollbacks,
+		       totals.pauses, totals.uninstalls);
 	return fine && totals.violations == 0 ? 0 : 1;
 }
 

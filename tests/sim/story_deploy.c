@@ -1,5 +1,6 @@
 /* A cluster with random values gets other random values. See deploy_state.h. */
 #include "consul/deploy/read/record_configmap.h"
+#include "consul/deploy/read/last_run.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/preflight/preflight.h"
 #include "deploy_state.h"
@@ -33,6 +34,7 @@ static struct deploy_values choose_old(struct model *model)
 	old.acls = random_chance(random, 600) ? MANIFEST_ACLS_OFF : (enum manifest_acls)random_int(random, 1, 2);
 	old.mesh = random_chance(random, 300);
 	old.metrics = random_chance(random, 300);
+	old.has_policy = random_chance(random, 100);
 	return old;
 }
 
@@ -55,11 +57,11 @@ static struct deploy_values choose_new(struct random *random, const struct deplo
 	new.mesh ^= random_chance(random, CHANGE_PERMILLE / 3);
 	new.metrics ^= random_chance(random, CHANGE_PERMILLE / 3);
 	new.priority += random_chance(random, CHANGE_PERMILLE / 3);
+	new.has_policy = random_chance(random, 100);
 	return new;
 }
 
-static struct deploy_request request_for(const struct deploy_values *values, bool has_policy,
-                                         struct request_memory *ret)
+static struct deploy_request request_for(const struct deploy_values *values, struct request_memory *ret)
 {
 	static const enum acl_policy policies[] = {
 		[MANIFEST_ACLS_DENY] = ACL_POLICY_DENY, [MANIFEST_ACLS_ALLOW] = ACL_POLICY_ALLOW
@@ -67,7 +69,7 @@ static struct deploy_request request_for(const struct deploy_values *values, boo
 
 	ret->image = view_image(values->minor);
 	ret->values = json_object("priorityClassName", json_stringf("class-%d", values->priority),
-	                          VALUES_NETWORK_POLICY, has_policy ? cJSON_CreateObject() : NULL, NULL);
+	                          VALUES_NETWORK_POLICY, values->has_policy ? cJSON_CreateObject() : NULL, NULL);
 	return (struct deploy_request){
 		.namespace_name = "sim",
 		.name = "consul",
@@ -114,7 +116,7 @@ static void create_cluster(struct deploy_story *deploy)
 	struct model *model = &deploy->story->model;
 	const struct deploy_source source = api_source(&deploy->api);
 	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
-	const struct deploy_request request = request_for(&deploy->old, random_chance(&model->random, 100), &memory);
+	const struct deploy_request request = request_for(&deploy->old, &memory);
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_json_ cJSON *record = NULL;
@@ -228,12 +230,47 @@ static bool is_right(const struct story *story, const struct err *err)
 
 /* ------------------------------------------------------------------------------------------------ the runs */
 
+static void end_trail(struct deploy_story *deploy)
+{
+	strv_release(&deploy->trail.agreed);
+	strv_release(&deploy->trail.listed);
+	strv_release(&deploy->trail.written);
+	deploy->trail = (struct deploy_trail){ 0 };
+}
+
+static int execute(struct deploy_story *deploy, struct deploy_round *round, struct err *err)
+{
+	const struct deploy_ops ops = deploy_sim_ops(deploy);
+	struct deploy_history history = { 0 };
+	int status;
+
+	end_trail(deploy);
+	rules_count_anew(&deploy->story->rules);
+	status = deploy_execute(&ops, &deploy->request, &history, round, err);
+	strv_release(&history.steps);
+	return status;
+}
+
+/* At a pause, the user runs the printed commands, and then the same command again. */
+static int execute_with_pause(struct deploy_story *deploy, struct deploy_round *round, struct err *err)
+{
+	for (int pauses = 0; execute(deploy, round, err) == 0; pauses++) {
+		if (!round->plan.stages[0].pauses)
+			return 0;
+		if (pauses > 0 || deploy->request.pause == PAUSE_NEVER) {
+			rules_violation(&deploy->story->rules, "clients", "the run pauses unasked, or a second time");
+			return 0;
+		}
+		deploy->story->totals->pauses++;
+		deploy_clients_follow(deploy, &round->plan.client_steps);
+	}
+	return -1;
+}
+
 static int run_deploy(struct story *story, const struct goal *goal, struct err *err)
 {
 	struct deploy_story *deploy = story->deploy;
-	const struct deploy_ops ops = deploy_sim_ops(deploy);
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
-	struct deploy_history history = { 0 };
 	int status;
 
 	(void)goal;
@@ -242,8 +279,7 @@ static int run_deploy(struct story *story, const struct goal *goal, struct err *
 		story->sim.last_write =
 		    random_int(&story->model.random, 1, random_chance(&story->model.random, 500) ? 8 : 40);
 	}
-	rules_count_anew(&story->rules);
-	status = deploy_execute(&ops, &deploy->request, &history, &round, err);
+	status = execute_with_pause(deploy, &round, err);
 	deploy_rules_run(deploy, status, err);
 	deploy->is_done = status == 0;
 	/* Whether a refusal in advance is right depends on what the refused stage is for. */
@@ -252,11 +288,10 @@ static int run_deploy(struct story *story, const struct goal *goal, struct err *
 			                           .rollout = round.plan.refused != STAGE_SCALE,
 			                           .replace = round.plan.refused == STAGE_VOLUMES,
 			                           .replicas = deploy->new.replicas };
-	strv_release(&history.steps);
-	strv_release(&deploy->trail.agreed);
-	strv_release(&deploy->trail.listed);
-	strv_release(&deploy->trail.written);
-	deploy->trail = (struct deploy_trail){ 0 };
+	/* Another rollback would undo a complete one, so the user then continues with a deploy without options. */
+	if (deploy->has_applied_set && !last_run_is_unfinished(api_get(&deploy->api, API_SET_PATH)))
+		deploy->request.rollback = false;
+	end_trail(deploy);
 	return status;
 }
 
@@ -282,6 +317,7 @@ static void choose_user(struct deploy_story *deploy)
 
 	deploy->request.via_versions = deploy->new.minor != deploy->old.minor &&random_chance(random, 600);
 	deploy->request.saves_snapshot = random_chance(random, 100);
+	deploy->request.pause = (enum deploy_pause)random_int(random, PAUSE_NEVER, PAUSE_ASKED);
 	deploy->kills = random_int(random, 0, 2);
 	if (random_chance(random, 500))
 		omit_unchanged(deploy);
@@ -303,12 +339,82 @@ static void tell(const struct model *model, const char *label, const struct depl
 	      values->priority, view_size(values->volume.size), view_class(values->volume.class));
 }
 
-static void change_cluster(struct deploy_story *deploy)
+/* Runs the request until it is done or rightly refused. `same` asks for the expected result explicitly. */
+static void pursue_request(struct deploy_story *deploy, struct deploy_request same)
 {
 	static const struct pursuit pursuit = { run_deploy, is_right };
 	struct story *story = deploy->story;
+
+	story->rules.wish = (struct wish){ .rollout = true, .replicas = story->model.set.replicas };
+	story_pursue(story, NULL, &pursuit);
+	repeat(deploy, &pursuit);
+	if (deploy->is_done && story->rules.violations == 0) {
+		model_advance(&story->model, deploy->request.does_not_wait ? MINUTES(1) : 0);
+		story_begin_run(story);
+		deploy->request = same;
+		deploy_rules_result(deploy);
+	}
+}
+
+/* Kills one run. Returns whether that has left a change unfinished that a rollback can undo. */
+static bool abandon(struct deploy_story *deploy)
+{
+	struct story *story = deploy->story;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	if (deploy->old.minor != deploy->new.minor || deploy->old.replicas != deploy->new.replicas ||
+	    deploy->old.acls != deploy->new.acls || story->model.traits.disturbance > 0)
+		return false;
+	deploy->kills++;
+	story_begin_run(story);
+	story_end_run(story, run_deploy(story, NULL, &err), &err);
+	model_advance(&story->model, SECONDS(random_between(&story->model.random, 5, 60)));
+	return last_run_is_unfinished(api_get(&deploy->api, API_SET_PATH));
+}
+
+static bool has_other_values(const struct deploy_values *old, const struct deploy_values *new)
+{
+	return old->minor != new->minor || old->tls != new->tls || old->acls != new->acls || old->mesh != new->mesh ||
+	       old->metrics != new->metrics || old->priority != new->priority || old->has_policy != new->has_policy;
+}
+
+static void roll_back(struct deploy_story *deploy)
+{
+	struct model *model = &deploy->story->model;
+	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
+	struct deploy_values earlier = deploy->old;
+	struct deploy_request same;
+
+	earlier.replicas = deploy->new.replicas;
+	earlier.volume = deploy->new.volume;
+	deploy->old = deploy->new;
+	deploy->new = earlier;
+	tell(model, "GOAL rollback", &deploy->new);
+	deploy->request = (struct deploy_request){ .namespace_name = "sim",
+		                                   .name = "consul",
+		                                   .now_s = deploy->request.now_s,
+		                                   .rollback = true,
+		                                   .pause = deploy->request.pause };
+	deploy->obstacle = find_obstacle(deploy);
+	deploy->has_applied_set = false;
+	deploy->kills = random_int(&model->random, 0, 2);
+	/* A rollback does not ask for a number of servers, so another user's scaling would change the result. */
+	model->traits.has_operator = false;
+	model->wiped |= deploy->obstacle != NULL;
+	model->servers_spared = find_version_obstacle(deploy) != NULL;
+	deploy->story->totals->rollbacks++;
+	same = request_for(&deploy->new, &memory);
+	/* With these options, diff would also list the cleanup after a lost disk, which a rollback does not do. */
+	same.given.storage_size = same.given.storage_class = NULL;
+	pursue_request(deploy, same);
+}
+
+static void change_cluster(struct deploy_story *deploy)
+{
+	struct story *story = deploy->story;
 	struct model *model = &story->model;
 	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
+	bool rolls_back, is_abandoned;
 
 	deploy->old = choose_old(model);
 	deploy->new = choose_new(&model->random, &deploy->old);
@@ -316,7 +422,8 @@ static void change_cluster(struct deploy_story *deploy)
 	tell(model, "OLD", &deploy->old);
 	tell(model, "GOAL deploy", &deploy->new);
 	create_cluster(deploy);
-	deploy->request = request_for(&deploy->new, random_chance(&model->random, 100), &memory);
+	deploy_clients_choose(deploy);
+	deploy->request = request_for(&deploy->new, &memory);
 	choose_user(deploy);
 	change_by_hand(deploy);
 	deploy->obstacle = find_obstacle(deploy);
@@ -327,14 +434,14 @@ static void change_cluster(struct deploy_story *deploy)
 	model->servers_spared = find_version_obstacle(deploy) != NULL;
 	if (model->traits.disturbance > 0 && random_chance(&model->random, 50))
 		silence_all(model);
-	story->rules.wish = (struct wish){ .rollout = true, .replicas = model->set.replicas };
-	story_pursue(story, NULL, &pursuit);
-	repeat(deploy, &pursuit);
-	if (deploy->is_done && story->rules.violations == 0) {
-		model_advance(model, deploy->request.does_not_wait ? MINUTES(1) : 0);
-		story_begin_run(story);
-		deploy_rules_result(deploy);
-	}
+	rolls_back = has_other_values(&deploy->old, &deploy->new) && random_chance(&model->random, 400);
+	is_abandoned = rolls_back && abandon(deploy);
+	if (!is_abandoned)
+		pursue_request(deploy, deploy->request);
+	if (rolls_back && (is_abandoned || deploy->is_done) && story->rules.violations == 0)
+		roll_back(deploy);
+	if (story->rules.violations == 0 && random_chance(&model->random, 300))
+		deploy_uninstall(deploy);
 }
 
 void story_deploy(struct story *story)

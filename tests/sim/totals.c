@@ -15,6 +15,9 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->recovered += from->recovered;
 	to->forced += from->forced;
 	to->drills += from->drills;
+	to->rollbacks += from->rollbacks;
+	to->pauses += from->pauses;
+	to->uninstalls += from->uninstalls;
 	to->minutes += from->minutes;
 	for (int i = 0; i < LEADERLESS_MAX; i++)
 		to->leaderless[i] += from->leaderless[i];

@@ -66,6 +66,9 @@
 #define MANIFEST_ANNOTATION_PREVIOUS   "kubectl-consul/previous-values"
 #define MANIFEST_ANNOTATION_UNFINISHED "kubectl-consul/unfinished-run"
 
+/* This annotation is on the StatefulSet from the pause of a deploy until the next rollout. */
+#define MANIFEST_ANNOTATION_PAUSED "kubectl-consul/paused-for-clients"
+
 /*
  * The plugin disables autopilot's upgrade migration while it replaces the servers. This annotation records that the
  * feature was enabled before, and must be enabled again afterward.

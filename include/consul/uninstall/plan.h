@@ -49,6 +49,8 @@ struct uninstall_object {
 	const struct uninstall_kind *kind;
 	enum uninstall_part part;
 	bool is_deleted;
+	/* This record ConfigMap is deleted if it cannot be updated, so that the next deploy does not rely on it. */
+	bool is_outdated;
 	char *name;
 	char *uid;
 	char *volume; /* The PersistentVolume of a PVC, or NULL. */

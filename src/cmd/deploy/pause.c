@@ -2,7 +2,20 @@
 
 #include "cmd/common/ca_notes.h"
 #include "cmd/common/resume.h"
-#include "consul/deploy/read/last_run.h"
+#include "consul/run/state_annotations.h"
+#include "kube/rest/resource.h"
+
+int deploy_mark_pause(void *context, bool is_paused, struct err *err)
+{
+	const struct deploy_run *run = context;
+	_cleanup_free_ char *path =
+	    kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, run->cluster->name);
+
+	if (cluster_check_lease(run->cluster, err) < 0)
+		return -1;
+	return state_annotation_set(run->cluster->client, path, MANIFEST_ANNOTATION_PAUSED, is_paused ? "true" : NULL,
+	                            deploy_deadline_ms(run), err);
+}
 
 void deploy_print_client_steps(const struct deploy_run *run, const char *heading)
 {
@@ -18,12 +31,9 @@ void deploy_print_pause(const struct deploy_run *run, const struct deploy_round 
 {
 	static const char *const omitted[] = { "pause", "snapshot", NULL };
 	const struct deploy_stage *stage = &round->plan.stages[0];
-	_cleanup_free_ char *words = resume_arguments(run->context, omitted), *command = NULL;
+	_cleanup_free_ char *words = resume_arguments(run->context, omitted);
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
 
-	/* The next run could tell neither that this run has paused, nor that the clients were updated. */
-	if (stage->may_cut_off_clients && !last_run_is_unfinished(round->observed.existing.set))
-		replace_string(&words, xasprintf("%s --pause=false", words));
-	command = printed_command(cluster_target(run->cluster), words);
 	cmd_print(run->context, "paused: the next stage %s cut off clients: %s",
 	          stage->cuts_off_clients ? "would" : "may", stage->title);
 	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);

@@ -319,6 +319,7 @@ int deploy_run_stages(struct deploy_run *run, struct err *err)
 	ops.apply = deploy_apply_stage;
 	ops.apply_set = deploy_apply_set;
 	ops.record = record;
+	ops.mark_pause = deploy_mark_pause;
 	ops.replace_pods = deploy_replace_pods;
 	ops.pursue = deploy_pursue;
 	ops.wait = wait_for_servers;

@@ -103,6 +103,11 @@ void uninstall_screen(const struct uninstall_plan *plan, const struct inventory 
 {
 	add_objects(plan, true, "To be deleted:", out);
 	add_objects(plan, false, "Kept, for the next deploy:", out);
+	ARRAY_FOR_EACH (object, plan->objects, plan->count)
+		if (object->is_outdated)
+			cmd_add_linef(out, term, "",
+			              "ConfigMap %s is outdated, and will be deleted if it cannot be updated.",
+			              object->name);
 	if (plan->set)
 		buf_adds(out, "Applications will lose their locks, and their access to services and keys.\n");
 	if (claim_retention_deletes(plan->set) && !plan->request.deletes_data)

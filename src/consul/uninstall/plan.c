@@ -185,6 +185,9 @@ void uninstall_plan_add(struct uninstall_plan *plan, const struct uninstall_kind
 		};
 		object->part = part_of(plan, object);
 		object->is_deleted = goes_anyway(item) || uninstall_deletes(&plan->request, object->part);
+		object->is_outdated = !object->is_deleted && plan->set &&
+		                      is_named(plan, object, KUBE_CONFIGMAPS, RECORD_SUFFIX) &&
+		                      !record_is_current(item, plan->set);
 		take_contents(plan, object, item);
 	}
 }

@@ -1,5 +1,4 @@
 /* This file determines how the changes of TLS and ACLs affect the clients. */
-#include "consul/deploy/read/last_run.h"
 #include "consul/model/inventory/client_steps.h"
 #include "planner.h"
 
@@ -58,11 +57,7 @@ static void name_clients(const struct stage_planner *planner, const struct clien
 
 static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage)
 {
-	const bool is_resumed = last_run_is_unfinished(planner->existing->set) &&
-	                        stage == deploy_find_stage(planner->plan, STAGE_OBJECTS) &&
-	                        !deploy_has_started(planner->history, STAGE_OBJECTS);
-
-	if (is_resumed)
+	if (deploy_is_paused(planner->existing) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
 		return planner->request->pause == PAUSE_ASKED && stage->cuts_off_clients;
 	return planner->request->pause != PAUSE_NEVER && (stage->cuts_off_clients || stage->may_cut_off_clients);
 }

@@ -39,8 +39,10 @@ static char *record_text(const cJSON *live)
 	_cleanup_json_ cJSON *set = claim_retention_original(live);
 	cJSON *annotations = copy_at(set, "metadata.annotations"), *spec = copy_at(set, "spec");
 
-	if (annotations)
+	if (annotations) {
 		json_set(annotations, "kubectl.kubernetes.io/last-applied-configuration", NULL);
+		json_set(annotations, MANIFEST_ANNOTATION_PAUSED, NULL);
+	}
 	if (spec)
 		json_set(spec, "updateStrategy", NULL);
 	return json_text_take(
