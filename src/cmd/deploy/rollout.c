@@ -138,26 +138,6 @@ static int wait_until_observed(struct deploy_run *run, char **ret_revision, stru
 	return -1;
 }
 
-/*
- * Prepares the StatefulSet for the apply that ends the rollout. If another user has scaled it meanwhile, the planned
- * number of replicas would cause a conflict, or remove servers if the apply is forced.
- */
-static int adopt_replicas(const struct deploy_run *run, struct apply_object *set, struct err *err)
-{
-	_cleanup_json_ cJSON *live = NULL;
-	long long replicas;
-
-	if (deploy_check_not_reverted(run, &live, err) < 0)
-		return -1;
-	replicas = json_int_at(live, "spec.replicas", 1);
-	if (!live || json_int_at(set->json, "spec.replicas", replicas) == replicas)
-		return 0;
-	cmd_notify(run->context, "Warning: another user or tool has scaled %s to %lld during the rollout",
-	           set->resource, replicas);
-	json_set(json_member(set->json, "spec"), "replicas", json_int(replicas));
-	return 0;
-}
-
 int deploy_replace_pods(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err)
 {
 	struct deploy_run *run = context;
@@ -175,5 +155,5 @@ int deploy_replace_pods(void *context, const struct deploy_round *round, struct 
 	goal.applied_revision = revision;
 	if (deploy_pursue(run, &goal, err) < 0)
 		return hint_to_go_back(run, err);
-	return deploy_switch_migration(run, set, true, err) < 0 ? -1 : adopt_replicas(run, set, err);
+	return deploy_switch_migration(run, set, true, err);
 }

@@ -675,7 +675,10 @@ static int patch_as_read(struct kube_client *client, struct apply_object *object
 		         json_string(json_string_at(object->live, "metadata.resourceVersion")));
 		status = patch(client, object, options, ret_after, err);
 		json_set(metadata, "resourceVersion", NULL);
-		if (status == 0 || err->kind != ERR_CONFLICT || is_field_conflict(err) || tries == KUBE_UPDATE_TRIES)
+		if (status == 0 || err->kind != ERR_CONFLICT || tries == KUBE_UPDATE_TRIES)
+			return status;
+		/* The API server reports a conflict over the replicas before it checks the resourceVersion. */
+		if (is_field_conflict(err) && !strstr(err->message, ".spec.replicas"))
 			return status;
 		err_release(err);
 		json_free_secret(TAKE(object->live));
