@@ -69,8 +69,8 @@ static void update_set(struct api *api, cJSON *set)
 	json_set(set, "status",
 	         json_object("observedGeneration", json_int(truth->observed), "replicas",
 	                     json_int(truth->status_replicas), "updatedReplicas", json_int(truth->updated_replicas),
-	                     "currentReplicas", json_int(of_current), "currentRevision",
-	                     string_taking(view_revision(truth->current_revision)), "updateRevision",
+	                     "readyReplicas", json_int(truth->ready_replicas), "currentReplicas", json_int(of_current),
+	                     "currentRevision", string_taking(view_revision(truth->current_revision)), "updateRevision",
 	                     string_taking(view_revision(truth->revision)), NULL));
 }
 

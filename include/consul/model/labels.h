@@ -66,7 +66,7 @@
 #define MANIFEST_ANNOTATION_PREVIOUS   "kubectl-consul/previous-values"
 #define MANIFEST_ANNOTATION_UNFINISHED "kubectl-consul/unfinished-run"
 
-/* This annotation is on the StatefulSet from the pause of a deploy until the next rollout. */
+/* This annotation is on the StatefulSet from the pause of a deploy until the objects are applied again. */
 #define MANIFEST_ANNOTATION_PAUSED "kubectl-consul/paused-for-clients"
 
 /*

@@ -37,6 +37,6 @@ void deploy_print_pause(const struct deploy_run *run, const struct deploy_round 
 	cmd_print(run->context, "paused: the next stage %s cut off clients: %s",
 	          stage->cuts_off_clients ? "would" : "may", stage->title);
 	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);
-	cmd_print(run->context, "when the clients are updated, continue:");
+	cmd_print(run->context, "when the clients are updated, continue; this command does not pause again:");
 	cmd_print(run->context, "  %s", command);
 }

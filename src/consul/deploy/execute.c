@@ -201,7 +201,7 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 	if (stage->replaces_pods && find_whether_to_roll(ops, &rolls, err) < 0)
 		return -1;
-	if (stage->replaces_pods && deploy_is_paused(existing) && ops->mark_pause(ops->context, false, err) < 0)
+	if (deploy_is_paused(existing) && ops->mark_pause(ops->context, false, err) < 0)
 		return -1;
 	if (rolls)
 		return roll(ops, round, stage, err);

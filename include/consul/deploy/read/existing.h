@@ -129,7 +129,7 @@ static inline bool deploy_has_servers(const struct deploy_existing *existing)
 /* Returns whether an earlier run has paused, so that the user can update the clients. */
 static inline bool deploy_is_paused(const struct deploy_existing *existing)
 {
-	return json_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
+	return existing->state == DEPLOY_LIVE && json_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
 }
 
 /* Returns whether the servers use TLS and the request moves their certificate to a different Secret. */

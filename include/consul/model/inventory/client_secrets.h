@@ -65,7 +65,7 @@ void client_secret_add_sources(const cJSON *secret, struct known_sources *known)
 struct client_secret_use {
 	const cJSON *secret;    /* Borrowed. NULL if the pod uses no client Secret. */
 	struct strv containers; /* The containers that get all its keys as variables. The caller releases this list. */
-	bool is_mounted;
+	bool mounts_ca;
 	bool needs_ca; /* The pod cannot start unless the Secret has a CA. */
 };
 

@@ -64,14 +64,16 @@ struct cluster_settings deploy_definition(const struct deploy_request *request, 
 	const bool has_clients = deploy_has_servers(existing) || deploy_starts_unchanged(request, existing);
 	struct cluster_settings definition = request->given;
 
-	/* ACLs are never disabled: deploy_check_existing refuses that. */
-	if (definition.acl_policy || present.acls == TRISTATE_YES)
+	/* deploy_check_existing refuses to disable ACLs, except to undo their unfinished rollout. */
+	if (definition.acl_policy || (present.acls == TRISTATE_YES && !request->rollback))
 		definition.acls = TRISTATE_YES;
 	if (!definition.cluster_domain)
 		definition.cluster_domain = existing->certified_domain;
 	settings_complete(&definition, &present);
 	settings_complete(&definition, &defaults);
-	if (definition.acls == TRISTATE_YES && !definition.acl_policy)
+	if (definition.acls != TRISTATE_YES)
+		definition.acl_policy = ACL_POLICY_UNSET;
+	else if (!definition.acl_policy)
 		definition.acl_policy = has_clients ? ACL_POLICY_ALLOW : ACL_POLICY_DENY;
 	if (present.storage_size && manifest_same_quantity(present.storage_size, definition.storage_size))
 		definition.storage_size = present.storage_size;

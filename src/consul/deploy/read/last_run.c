@@ -69,6 +69,12 @@ static const char *annotation(const cJSON *set, const char *key)
 	return cJSON_GetStringValue(json_get(json_at(set, "metadata.annotations"), key));
 }
 
+/* Returns whether the StatefulSet still has the run values that were applied together with the record. */
+static bool is_current(const cJSON *record, const struct deploy_existing *existing)
+{
+	return record && json_int_at(record, "applied", -1) == checksum_of(existing->set, existing->config);
+}
+
 bool last_run_is_unfinished(const cJSON *set)
 {
 	return annotation(set, MANIFEST_ANNOTATION_UNFINISHED) != NULL;
@@ -78,8 +84,7 @@ cJSON *last_run_previous(const struct deploy_existing *existing)
 {
 	_cleanup_json_ cJSON *record = cJSON_Parse(annotation(existing->set, MANIFEST_ANNOTATION_PREVIOUS));
 
-	if (!cJSON_IsObject(json_at(record, "before.values")) ||
-	    json_int_at(record, "applied", -1) != checksum_of(existing->set, existing->config))
+	if (!cJSON_IsObject(json_at(record, "before.values")) || !is_current(record, existing))
 		return NULL;
 	return cJSON_Duplicate(json_get(record, "before"), true);
 }
@@ -96,7 +101,7 @@ static cJSON *unfinished_goal(const struct deploy_existing *existing, bool only_
 	_cleanup_json_ cJSON *mark = cJSON_Parse(annotation(existing->set, MANIFEST_ANNOTATION_UNFINISHED));
 	cJSON *goal;
 
-	if (!mark || (only_of_rollback && !json_bool_at(mark, "rollback", false)))
+	if (!is_current(mark, existing) || (only_of_rollback && !json_bool_at(mark, "rollback", false)))
 		return NULL;
 	goal = run_values_of(existing->set, existing->config);
 	copy_staged(mark, goal);
@@ -156,7 +161,11 @@ bool last_run_record(const struct deploy_existing *existing, const cJSON *final,
 
 	if (!changes && !last_run_is_unfinished(existing->set))
 		return false;
-	previous = changes && !continues(existing, goal) ? TAKE(present) : last_run_previous(existing);
+	/* The values of a failed rollout are never worth returning to, whichever tool applied them. */
+	if (changes && existing->earlier.template)
+		previous = TAKE(goal);
+	else
+		previous = changes && !continues(existing, goal) ? TAKE(present) : last_run_previous(existing);
 	if (previous)
 		text = json_text_take(
 		    json_object("before", previous, "applied", json_int(checksum_of(set, existing->config)), NULL));
@@ -167,7 +176,8 @@ bool last_run_record(const struct deploy_existing *existing, const cJSON *final,
 void last_run_begin(const cJSON *final, bool is_rollback, cJSON *set)
 {
 	_cleanup_json_ cJSON *goal = run_values_of(final, NULL);
-	_cleanup_json_ cJSON *mark = json_object("rollback", json_bool(is_rollback), NULL);
+	_cleanup_json_ cJSON *mark =
+	    json_object("rollback", json_bool(is_rollback), "applied", json_int(checksum_of(set, NULL)), NULL);
 	_cleanup_free_ char *text = NULL;
 
 	copy_staged(goal, mark);

@@ -147,19 +147,26 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
 	_cleanup_json_ cJSON *values = last_run_previous(existing);
 	const bool is_rolling = manifest_is_rolling(existing->set);
+	const bool has_failed = is_rolling || json_int_at(existing->set, "status.readyReplicas", 0) <
+	                                          json_int_at(existing->set, "status.replicas", 0);
 
-	if (!values)
-		values = find_earlier_values(existing, list, present);
-	/* Like every deploy, a rollback keeps an edit, unless the edit is the change that has failed, or the only one.
+	/* The last run has paused before its first change. */
+	if (deploy_is_paused(existing) && !last_run_is_unfinished(existing->set)) {
+		existing->earlier.values = TAKE(present);
+		return;
+	}
+	/*
+	 * Like every deploy, a rollback keeps a working edit that has followed the last run. Without a record of that
+	 * run, the edit may itself be the last run: `deploy -f`.
 	 */
-	if ((is_rolling || !values) && was_edited(existing, &previous, present)) {
+	if ((has_failed || !values) && was_edited(existing, &previous, present)) {
 		existing->earlier.values = TAKE(present);
 		restore_exactly(existing, &previous);
-	} else if (values) {
-		existing->earlier.values = TAKE(values);
-		if (is_rolling && !has_values(existing, &previous, present))
-			restore_exactly(existing, &previous);
+		return;
 	}
+	existing->earlier.values = values ? TAKE(values) : find_earlier_values(existing, list, present);
+	if (existing->earlier.values && is_rolling && !has_values(existing, &previous, present))
+		restore_exactly(existing, &previous);
 }
 
 int deploy_read_earlier(const struct deploy_source *source, const struct deploy_request *request,

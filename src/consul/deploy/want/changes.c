@@ -105,6 +105,11 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 	if (!existing->set)
 		return;
 	wanted->affects_jobs = !str_equal(present.image, definition->image);
+	if (present.acls == TRISTATE_YES && definition->acls != TRISTATE_YES)
+		strv_add(&wanted->weakenings, "acls: their unfinished rollout is undone, so ACLs are disabled");
+	if (present.tls == TRISTATE_NO && definition->tls == TRISTATE_NO &&
+	    manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
+		strv_addf(&wanted->weakenings, "tls: %s", settings_find("tls")->weakening);
 	if (manifest_same_quantity(of_new.storage_size, definition->storage_size))
 		of_new.storage_size = definition->storage_size;
 	FOR_EACH_OPTION_SETTING (setting) {

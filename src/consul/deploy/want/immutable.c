@@ -67,12 +67,15 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
-static int refuse_without_acls(const struct deploy_request *request, struct err *err)
+static int refuse_without_acls(const struct deploy_request *request, const struct deploy_existing *existing,
+                               struct err *err)
 {
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
 	        request->rollback ? "a rollback" : "deploy");
 	if (request->rollback)
 		err_hint(err, "to undo the other changes of the last run, pass their earlier values to deploy");
+	if (request->rollback && manifest_acls_of(existing->config) == MANIFEST_ACLS_ALLOW)
+		return -1;
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }
@@ -290,6 +293,16 @@ int deploy_check_objects(const struct deploy_request *request, const struct appl
 	return check_owners(objects, err) < 0 ? -1 : check_address(request, objects, err);
 }
 
+/*
+ * Returns whether a rollback undoes the unfinished rollout that has begun to enable ACLs. They do not protect anything
+ * yet, because their default policy is "allow", and the tokens are created after that rollout.
+ */
+static bool undoes_first_rollout(const struct deploy_existing *existing)
+{
+	return existing->earlier.template && manifest_acls_of(existing->config) == MANIFEST_ACLS_ALLOW &&
+	       str_equal(json_string_at(existing->set, "spec.updateStrategy.type"), "OnDelete");
+}
+
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
@@ -310,8 +323,8 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 		return refuse_datacenter(request, existing, datacenter, err);
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
-	if (request->given.acls == TRISTATE_NO && has_acls)
-		return refuse_without_acls(request, err);
+	if (request->given.acls == TRISTATE_NO && has_acls && !undoes_first_rollout(existing))
+		return refuse_without_acls(request, existing, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG,
 		        "--values: the file is empty, so applying it would remove all values that were previously set "

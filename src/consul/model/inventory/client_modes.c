@@ -59,7 +59,7 @@ static void read_application(const struct inventory_workload *workload, struct c
 	read_secret(workload->secret_use.secret, client);
 	if (started_before(workload, workload->secret_use.secret))
 		client->uses_tls = client->has_token = TRISTATE_UNSET;
-	else if (client->uses_tls == TRISTATE_YES && !workload->secret_use.is_mounted)
+	else if (client->uses_tls == TRISTATE_YES && !workload->secret_use.mounts_ca)
 		client->uses_tls = TRISTATE_UNSET;
 }
 

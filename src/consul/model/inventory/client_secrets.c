@@ -124,10 +124,13 @@ struct client_secret_use client_secret_use_of(const cJSON *secrets, const cJSON 
 	JSON_FOR_EACH (volume, json_get(spec, "volumes")) {
 		if (!str_equal(json_string_at(volume, "secret.secretName"), name))
 			continue;
-		use.is_mounted = true;
-		JSON_FOR_EACH (item, json_at(volume, "secret.items"))
-			use.needs_ca |= str_equal(json_string_at(item, "key"), MANIFEST_KEY_AUTHORITY) &&
-			                !json_bool_at(volume, "secret.optional", false);
+		use.mounts_ca |= !json_at(volume, "secret.items");
+		JSON_FOR_EACH (item, json_at(volume, "secret.items")) {
+			if (!str_equal(json_string_at(item, "key"), MANIFEST_KEY_AUTHORITY))
+				continue;
+			use.mounts_ca = true;
+			use.needs_ca |= !json_bool_at(volume, "secret.optional", false);
+		}
 	}
 	return use;
 }

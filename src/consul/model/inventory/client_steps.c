@@ -34,13 +34,13 @@ static char *mount_patch(const struct client_secret_use *use)
 	ARRAY_FOR_EACH (name, use->containers.items, use->containers.count)
 		cJSON_AddItemToArray(containers, json_object(
 			"name", json_string(*name),
-			"volumeMounts", json_array(json_object("name", json_string("consul-ca"),
+			"volumeMounts", json_array(json_object("name", json_string("consul-app-ca"),
 							       "mountPath", json_string(CLIENT_CA_DIRECTORY), NULL)),
 			NULL));
 	text = json_text_take(json_object("spec", json_object("template", json_object("spec", json_object(
 		"containers", containers,
 		"volumes", json_array(json_object(
-			"name", json_string("consul-ca"),
+			"name", json_string("consul-app-ca"),
 			"secret", json_object(
 				"secretName", json_string(json_string_at(use->secret, "metadata.name")),
 				"optional", json_bool(true),
@@ -57,7 +57,7 @@ static void add_application(const struct client_mode *client, bool has_tls, stru
                             struct restart_step *step)
 {
 	const struct client_secret_use *use = &client->workload->secret_use;
-	const bool changes_volumes = has_tls ? !use->is_mounted : use->needs_ca;
+	const bool changes_volumes = has_tls ? !use->mounts_ca : use->needs_ca;
 	_cleanup_free_ char *word = shell_quote(client->workload->name), *patch = mount_patch(use);
 
 	if (!inventory_can_restart(client->workload) || use->containers.count == 0 || (changes_volumes && !has_tls)) {
@@ -78,7 +78,9 @@ static void add_client(const struct client_mode *client, bool has_tls, struct co
 
 	if (client->command)
 		strv_add(&step->commands, client->command);
-	if (client->kind == CLIENT_OTHER) {
+	if (client->kind == CLIENT_SECRET && !client->uses_agent && client->uses_tls == TRISTATE_UNSET) {
+		strv_addf(&step->notes, "the edited address in %s is kept, so check it yourself", client->name);
+	} else if (client->kind == CLIENT_OTHER) {
 		strv_add(&step->notes, client->name);
 	} else if (client->kind == CLIENT_APPLICATION) {
 		target.namespace_name = client->workload->namespace_name;

@@ -212,7 +212,7 @@ Test(deploy_back, a_changed_specification_is_a_conflict)
 	cr_expect_eq(world.err.kind, ERR_CONFLICT);
 }
 
-Test(deploy_back, acls_are_never_disabled)
+Test(deploy_back, acls_are_disabled_only_while_their_rollout_is_unfinished)
 {
 	struct deploy_request plain = usual, with_acls = usual;
 	_cleanup_json_ cJSON *earlier = NULL;
@@ -228,7 +228,9 @@ Test(deploy_back, acls_are_never_disabled)
 	cr_expect_eq(world.err.kind, ERR_REFUSED);
 	cr_expect(strstr(world.err.message, "a rollback cannot disable"), "%s", world.err.message);
 	manifest_set_rolling(fixture_kept(&world, SET_PATH), false);
-	cr_expect_eq(plan_back(&world), -1);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_eq(world.stage->step.acls, MANIFEST_ACLS_OFF);
+	cr_expect_eq(world.round.plan.risks.count, 1);
 }
 
 /* Deploys one stage, and adds its revision as the controller would. */
@@ -297,4 +299,36 @@ Test(deploy_back, an_image_that_another_tool_has_set_is_the_last_change)
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	cr_expect_str_eq(world.round.wanted.settings.image, MANIFEST_IMAGE);
 	cr_expect(world.round.wanted.settings.metrics);
+}
+
+Test(deploy_back, a_run_that_paused_before_its_first_change_leaves_nothing_to_undo)
+{
+	_cleanup_json_ cJSON *items = cJSON_CreateArray();
+
+	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO }, items);
+	deploy_with_revision((struct cluster_settings){ .metrics = TRISTATE_YES }, items);
+	json_set(json_member(json_member(fixture_kept(&world, SET_PATH), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_PAUSED, json_string("true"));
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_eq(world.round.wanted.changes.count, 0);
+}
+
+Test(deploy_back, an_edit_is_undone_instead_of_the_last_run_only_if_a_server_is_not_ready)
+{
+	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *earlier = NULL;
+	cJSON *set;
+
+	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO }, items);
+	deploy_with_revision((struct cluster_settings){ .metrics = TRISTATE_YES }, items);
+	earlier = cJSON_Duplicate(kept_template(&world), true);
+	set = fixture_kept(&world, SET_PATH);
+	json_set(json_member(json_member(json_member(set, "spec"), "template"), "spec"), "hostNetwork",
+	         json_bool(true));
+	fixture_keep_revisions(&world, earlier);
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect(json_equal(planned_template(&world), earlier));
+	json_set(json_member(set, "status"), "readyReplicas", json_int(3));
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_null(world.round.observed.existing.earlier.template);
+	cr_expect_not(world.round.wanted.settings.metrics);
 }
