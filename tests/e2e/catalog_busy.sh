@@ -42,7 +42,8 @@ for ((i = 0; ; i++)); do
 	pod "brief-$i" true && sleep 2 || break
 	kube delete pod "brief-$((i - 3))" --ignore-not-found --wait=false >/dev/null
 done &
-at_exit "kill $!"
+starter=$!
+at_exit "kill $starter 2>/dev/null"
 
 # A pod of another test can have several containers, and then postpones the verdict.
 runs=0
@@ -50,6 +51,7 @@ reaps_all() { runs=$((runs + 1)) && reap && [ "$code" = 0 ] && has dead 0; }
 check 'reap removes the dead instances' until_true 1200 reaps_all
 echo "#   runs: $runs; $(tail -n 1 <<<"$out")"
 check 'the instance of the new pod is kept' has early 1
+kill "$starter"
 
 # The lab's nodes assign the address after the one in this file. The file is restored, so that other tests see no reuse.
 last_address() { lab_node "$node" exec sh -c 'for file in /run/cni/*/last_reserved_ip.0; do cat "$file"; printf %s "$0" >"$file"; done' "$1"; }
@@ -62,7 +64,7 @@ registers_at_the_same_address() {
 		kube exec successor -- consul services register -http-addr "$server:8500" -name early -address "$address"
 }
 reuse_address() { until_true 600 registers_at_the_same_address; }
-is_dead() { reap --dry-run -o json && jq -e '.entries[] | select(.id == "early").verdict == "dead"' <<<"$out"; }
+is_dead() { reap --dry-run -o json && jq -e '.entries[] | select(.id == "early").state == "dead"' <<<"$out"; }
 
 node=$(node_of early) address=$(kube get pod early -o 'jsonpath={.status.podIP}')
 kube delete pod early >/dev/null
