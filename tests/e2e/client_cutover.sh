@@ -7,6 +7,7 @@ PATH=$(dirname "$KUBECTL_CONSUL"):$PATH
 
 ours() { plugin "$@" -n "$namespace" --timeout 15m; }
 job_completes() { kube create job "$1" --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m "job/$1"; }
+health_advises() { plugin health -n "$namespace" -o json && jq -r '.findings[].command' <<<"$out" | grep -F "$1"; }
 refuses_http() { fails_with refused in_pod consul-0 consul members -http-addr "consul-0.consul.$namespace.svc:8500"; }
 
 # Runs the commands after the line that matches. The steps tell users to add the prefix of their keys.
@@ -52,6 +53,7 @@ expect 'diff ends with the clients' 1 daemonset/consul-agent secret/consul-app-{
 ours deploy --tls --acl-default-policy deny --pause
 expect 'deploy pauses' 0 '^paused'
 applications_write 'during the pause'
+check 'health knows how to finish the run' health_advises 'deploy --acl-default-policy deny'
 ours deploy --tls --acl-default-policy deny --pause
 expect 'it pauses again while the clients are outdated' 0 '^paused'
 check 'the printed commands update the clients, and finish the change' follow '^paused' "$out"
@@ -68,8 +70,6 @@ ours diff --tls --acl-default-policy deny
 expect 'nothing is left to change' 0
 
 # ------------------------------------------------------------------------------------ a script without --pause
-
-health_advises() { plugin health -n "$namespace" -o json && jq -r '.findings[].command' <<<"$out" | grep -F "$1"; }
 
 ours deploy --no-tls
 expect 'a script does not pause' 0 daemonset/consul-agent

@@ -49,10 +49,14 @@ rolls_back 'the run before the edit'
 check 'the edit is kept' grep -q COLLEAGUE <(template)
 check 'the NetworkPolicies are deleted' prints_nothing kube get networkpolicies -o name
 
-deploy_again --acl-default-policy deny
+deploy_again --acl-default-policy deny --metrics
 expect 'ACLs are enabled in two stages' 0
 roll_back
 expect 'a rollback neither disables ACLs nor stops at the first stage' 4
+read -ra words < <(grep -o 'deploy --metrics=.*' <<<"$err")
+plugin "${words[@]}"
+expect 'the printed command undoes the rest' 0
+check 'metrics are disabled again' grep -qx 'metrics: false' <(all_values)
 check 'a request without a token is still refused' until_true 120 is_closed
 read_token
 check 'the keys are kept' until_true 120 has_keys consul-0

@@ -176,6 +176,7 @@ struct cluster_state {
 	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
 	bool is_disabling_tls; /* See manifest_is_disabling_tls. */
+	bool awaits_deny;      /* See manifest_awaits_deny. */
 	/*
 	 * True if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
 	 * should get it too (see injector_shares_label). The label exempts a pod from the mesh injector's webhook.

@@ -109,6 +109,9 @@ bool manifest_is_ours(const cJSON *object);
  */
 bool manifest_is_disabling_tls(const cJSON *set);
 
+/* Returns whether an unfinished deploy has asked for the default ACL policy "deny", and has not applied it yet. */
+bool manifest_awaits_deny(const cJSON *set);
+
 /*
  * Returns the metadata (namespace, name and labels) for the object NAME+SUFFIX of the cluster NAME. The caller owns the
  * result.

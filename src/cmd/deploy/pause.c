@@ -34,7 +34,7 @@ void deploy_print_pause(const struct deploy_run *run, const struct deploy_round 
 	_cleanup_free_ char *words = resume_arguments(run->context, omitted);
 	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
 
-	cmd_print(run->context, "paused: the next stage %s cut off clients: %s",
+	cmd_print(run->context, "paused: clients %s be cut off by the next stage, \"%s\"",
 	          stage->cuts_off_clients ? "would" : "may", stage->title);
 	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);
 	cmd_print(run->context, "when the clients are updated, continue; this command does not pause again:");

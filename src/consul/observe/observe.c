@@ -183,6 +183,7 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
 	state->is_disabling_tls = manifest_is_disabling_tls(call->json);
+	state->awaits_deny = manifest_awaits_deny(call->json);
 	state->shares_injector_label = injector_shares_label(call->json);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }

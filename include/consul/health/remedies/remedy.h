@@ -269,4 +269,7 @@ void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *er
 /* Suggests making these servers reload their configuration and certificate files. */
 void remedy_reload(const struct group *group, struct finding *finding);
 
+/* Suggests the deploy that finishes an interrupted or paused run. */
+void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding);
+
 #endif

@@ -67,13 +67,40 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
+/* Tells how to undo the changes of the last run other than the ACLs. */
+static void hint_other_changes(const struct deploy_request *request, const struct deploy_existing *existing,
+                               struct err *err)
+{
+	const struct cluster_settings present =
+	    deploy_settings_of(existing->set, existing->config, existing->annotated);
+	_cleanup_free_ char *words = NULL;
+	_cleanup_buf_ struct buf options = BUF_TEXT;
+
+	FOR_EACH_OPTION_SETTING (setting) {
+		_cleanup_json_ cJSON *now = setting_value(setting, &present),
+		                     *then = setting_value(setting, &request->given);
+		_cleanup_free_ char *word = NULL;
+
+		if (!then || json_equal(now, then) || setting == settings_find("acls"))
+			continue;
+		word = cJSON_IsString(then) ? shell_quote(then->valuestring) : json_text(then);
+		buf_addf(&options, " --%s=%s", setting->field.option->name, word);
+	}
+	if (!user_config_is_same(request->extra, existing->extra) ||
+	    !json_equal(json_first(request->values) ? request->values : NULL, existing->values))
+		err_hint(err, "to restore the earlier values file or Consul settings, pass them to deploy");
+	words = xasprintf("deploy%s", buf_text(&options));
+	if (options.len > 0)
+		printed_hint_command(err, deploy_target(request), "to undo the other options of the last run", words);
+}
+
 static int refuse_without_acls(const struct deploy_request *request, const struct deploy_existing *existing,
                                struct err *err)
 {
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
 	        request->rollback ? "a rollback" : "deploy");
 	if (request->rollback)
-		err_hint(err, "to undo the other changes of the last run, pass their earlier values to deploy");
+		hint_other_changes(request, existing, err);
 	if (request->rollback && manifest_acls_of(existing->config) == MANIFEST_ACLS_ALLOW)
 		return -1;
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",

@@ -146,7 +146,7 @@ static void check_rollout(struct diagnosis *diagnosis)
 		    "changes to the StatefulSet are not applied to its pods: its updateStrategy is OnDelete");
 	finding_set_cause(finding, "a deploy is in progress, or was interrupted; run `deploy` to continue it, or "
 	                           "`upgrade --rollback` to revert it");
-	remedy_plugin(diagnosis, "deploy", finding);
+	remedy_resume_deploy(diagnosis, finding);
 }
 
 /* Returns the node that runs the most servers, or NULL, and sets *ret_most to the number of those servers. */

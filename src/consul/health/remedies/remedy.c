@@ -506,3 +506,9 @@ void remedy_reload(const struct group *group, struct finding *finding)
 	words = shell_quote_all(&pods);
 	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
 }
+
+void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	remedy_plugin(diagnosis, diagnosis->state->awaits_deny ? "deploy --acl-default-policy deny" : "deploy",
+	              finding);
+}

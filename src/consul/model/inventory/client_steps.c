@@ -11,7 +11,8 @@ static const char *title_of(enum client_kind kind, const struct client_requireme
 	static const char *const titles[CLIENT_KINDS] = {
 		[CLIENT_AGENTS] = "update the client agents, which restarts them",
 		[CLIENT_SECRET] = "update the Secrets of applications",
-		[CLIENT_APPLICATION] = "restart the applications with their updated Secret",
+		[CLIENT_APPLICATION] = "restart the applications; a patch below already includes the pod settings that "
+		                       "the previous step prints",
 		[CLIENT_SCHEDULE] = "update the snapshot jobs",
 		[CLIENT_MACHINE] = "regenerate each machine's configuration directory, copy the files to the machine, "
 		                   "and restart its Consul agent",
