@@ -44,8 +44,8 @@ before=$(versions) || exit 1
 with_file diff --as operator
 expect 'diff lists every stage' 1 '1\. delete statefulset.apps/consul' '2\. create statefulset.apps/consul again' \
 	'3\. delete data-consul-0' "4\. restart the servers to accept TLS .*enable ACLs.*run ${E2E_IMAGE#docker.io/}" \
-	'5\. create the ACL tokens' '6\. restart the servers to use TLS .* policy to deny' \
-	'7\. restart the servers to require TLS' '8\. add servers'
+	'5\. create the ACL tokens' '6\. restart the servers to use TLS' \
+	'7\. restart the servers to require TLS .* policy to deny' '8\. add servers'
 expect 'diff shows the objects after the last stage' 1 '^\+ +replicas: 5' '^\+ +storage: 2Gi' '^\+.*default_policy.*deny' \
 	'^\+.*verify_incoming.*true'
 shown=$out

@@ -50,6 +50,7 @@ ARGUMENTS = {
     "kubectl describe %s %s": [("pod", NAME), ("statefulset", NAME)],
     "to correct the pod template: kubectl edit": [("", "statefulset", NAME)],
     "kubectl edit %s %s": [("statefulset", NAME)],
+    "kubectl patch %s {namespace} -p %s": [("statefulset/" + NAME, "{}")],
     "kubectl rollout status %s %s": [("statefulset", NAME), ("deployment", NAME)],
     "kubectl rollout restart %s {namespace}": [("statefulset/" + NAME,)],
     "kubectl set image %s/%s": [("statefulset", NAME, NAME, NAME)],

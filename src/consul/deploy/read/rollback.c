@@ -66,7 +66,7 @@ static bool has_values(const struct deploy_existing *existing, const struct revi
 
 /*
  * Returns the values of the newest revision that was not a stage of the last run, or NULL. The policy "allow" between
- * no ACLs and "deny" may have been a stage or a run of its own. It counts as a stage, so that a guess never opens the
+ * no ACLs and "deny" may have been a stage or a separate run. It counts as a stage, so that a guess never opens the
  * cluster to requests without a token.
  */
 static cJSON *find_earlier_values(const struct deploy_existing *existing, const cJSON *list, const cJSON *present)
