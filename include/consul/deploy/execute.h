@@ -70,8 +70,8 @@ struct deploy_ops {
 	 * (consul/deploy/read/record_configmap.h). A failure only causes a warning, unless is_required is true.
 	 */
 	int (*record)(void *context, bool is_required, struct err *err);
-	/* Adds or removes MANIFEST_ANNOTATION_PAUSED. */
-	int (*mark_pause)(void *context, bool is_paused, struct err *err);
+	/* Sets MANIFEST_ANNOTATION_PAUSED, or removes it if value is NULL. */
+	int (*mark_pause)(void *context, const char *value, struct err *err);
 	/* Replaces the outdated pods (GOAL_ROLLOUT) of the StatefulSet that the stage has applied. */
 	int (*replace_pods)(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err);
 	int (*pursue)(void *context, const struct goal *goal, struct err *err);

@@ -68,6 +68,8 @@
 
 /* This annotation is on the StatefulSet from the pause of a deploy until the objects are applied again. */
 #define MANIFEST_ANNOTATION_PAUSED "kubectl-consul/paused-for-clients"
+#define MANIFEST_PAUSED_DEPLOY     "deploy" /* Its values tell which command has paused. */
+#define MANIFEST_PAUSED_ROLLBACK   "rollback"
 
 /*
  * The plugin disables autopilot's upgrade migration while it replaces the servers. This annotation records that the

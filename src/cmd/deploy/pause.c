@@ -5,7 +5,7 @@
 #include "consul/run/state_annotations.h"
 #include "kube/rest/resource.h"
 
-int deploy_mark_pause(void *context, bool is_paused, struct err *err)
+int deploy_mark_pause(void *context, const char *value, struct err *err)
 {
 	const struct deploy_run *run = context;
 	_cleanup_free_ char *path =
@@ -13,7 +13,7 @@ int deploy_mark_pause(void *context, bool is_paused, struct err *err)
 
 	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;
-	return state_annotation_set(run->cluster->client, path, MANIFEST_ANNOTATION_PAUSED, is_paused ? "true" : NULL,
+	return state_annotation_set(run->cluster->client, path, MANIFEST_ANNOTATION_PAUSED, value,
 	                            deploy_deadline_ms(run), err);
 }
 

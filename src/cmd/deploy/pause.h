@@ -5,7 +5,7 @@
 #include "run.h"
 
 /* Implements mark_pause of struct deploy_ops. context is the run. */
-int deploy_mark_pause(void *context, bool is_paused, struct err *err) __attribute__((warn_unused_result));
+int deploy_mark_pause(void *context, const char *value, struct err *err) __attribute__((warn_unused_result));
 
 /* Prints the steps of run->client_steps as messages, below the heading. Prints nothing if there are no steps. */
 void deploy_print_client_steps(const struct deploy_run *run, const char *heading);

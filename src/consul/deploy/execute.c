@@ -201,7 +201,7 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 	if (stage->replaces_pods && find_whether_to_roll(ops, &rolls, err) < 0)
 		return -1;
-	if (deploy_is_paused(existing) && ops->mark_pause(ops->context, false, err) < 0)
+	if (deploy_is_paused(existing) && ops->mark_pause(ops->context, NULL, err) < 0)
 		return -1;
 	if (rolls)
 		return roll(ops, round, stage, err);
@@ -317,7 +317,8 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 		    approve(&executor, &is_current, err) < 0)
 			return -1;
 		if (is_current && plan->stages[0].pauses)
-			return ops->mark_pause(ops->context, true, err);
+			return ops->mark_pause(
+			    ops->context, request->rollback ? MANIFEST_PAUSED_ROLLBACK : MANIFEST_PAUSED_DEPLOY, err);
 		if (is_current && plan->stages[0].is_final)
 			break;
 		if (is_current && run_stage(&executor, &plan->stages[0], err) < 0)

@@ -146,12 +146,13 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	    revision_of(existing, kube_revision_previous(list, existing->set));
 	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
 	_cleanup_json_ cJSON *values = last_run_previous(existing);
+	const char *paused = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
 	const bool is_rolling = manifest_is_rolling(existing->set);
 	const bool has_failed = is_rolling || json_int_at(existing->set, "status.readyReplicas", 0) <
 	                                          json_int_at(existing->set, "status.replicas", 0);
 
-	/* The last run has paused before its first change. */
-	if (deploy_is_paused(existing) && !last_run_is_unfinished(existing->set)) {
+	/* The last deploy has paused before its first change. */
+	if (str_equal(paused, MANIFEST_PAUSED_DEPLOY) && !last_run_is_unfinished(existing->set)) {
 		existing->earlier.values = TAKE(present);
 		return;
 	}

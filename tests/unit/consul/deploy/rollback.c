@@ -308,9 +308,14 @@ Test(deploy_back, a_run_that_paused_before_its_first_change_leaves_nothing_to_un
 	deploy_with_revision((struct cluster_settings){ .tls = TRISTATE_NO }, items);
 	deploy_with_revision((struct cluster_settings){ .metrics = TRISTATE_YES }, items);
 	json_set(json_member(json_member(fixture_kept(&world, SET_PATH), "metadata"), "annotations"),
-	         MANIFEST_ANNOTATION_PAUSED, json_string("true"));
+	         MANIFEST_ANNOTATION_PAUSED, json_string(MANIFEST_PAUSED_DEPLOY));
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	cr_expect_eq(world.round.wanted.changes.count, 0);
+	/* A paused rollback continues. */
+	json_set(json_member(json_member(fixture_kept(&world, SET_PATH), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_PAUSED, json_string(MANIFEST_PAUSED_ROLLBACK));
+	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
+	cr_expect_not(world.round.wanted.settings.metrics);
 }
 
 Test(deploy_back, an_edit_is_undone_instead_of_the_last_run_only_if_a_server_is_not_ready)
