@@ -121,7 +121,9 @@ void volumes_plan_replace(struct volumes_plan *plan, size_t index)
 void volumes_plan_uids(const struct volumes_plan *plan, const struct cluster_state *state, struct strv *uids)
 {
 	for (size_t i = 0; i < plan->replaced.count; i++) {
-		const char *uid = cluster_state_claim_by_name(state, plan->replaced.items[i])->uid;
+		/* In a predicted state, a PVC that was already being deleted has gone with its pod. */
+		const struct kube_claim *claim = cluster_state_claim_by_name(state, plan->replaced.items[i]);
+		const char *uid = claim ? claim->uid : NULL;
 
 		strv_add(uids, uid ? uid : "");
 	}
