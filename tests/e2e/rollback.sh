@@ -7,7 +7,7 @@ source "$(dirname "$0")/formats/lib.sh"
 the_rest_is_long 'rollbacks'
 use_release 998cf7e5 || exit 0
 
-roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m "$@"; }
+roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m; }
 all_values() { "$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all; }
 has_first_values() { is_still "$(<"$file")" all_values && "$KUBECTL_CONSUL" diff -n "$namespace" --values "$file"; }
 template() { kube get statefulset consul -o 'jsonpath={.spec.template}'; }
