@@ -896,7 +896,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	ca_copies_take(&run->diagnostics, state);
 	if (run->schedules && (options->wants & OBSERVE_PLAIN_CLIENTS) && run->schedules->err.kind != ERR_NOT_FOUND)
 		inventory_add_gap(&state->inventory, "the snapshot schedule", &run->schedules->err);
-	if (run->jobs)
+	if (run->schedules && run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (run->schedules && run->schedules->json)
 		cronjob_read_copy(run->records->json, state);
