@@ -17,6 +17,9 @@ bool str_equal_nocase(const char *a, const char *b);
 bool str_starts_with(const char *text, const char *prefix) __attribute__((nonnull));
 bool str_ends_with(const char *text, const char *suffix) __attribute__((nonnull));
 
+/* Builds a NULL-terminated list that lives until the end of the enclosing block. */
+#define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
 /* Returns true if the text is in the NULL-terminated list. */
 bool str_is_one_of(const char *text, const char *const *list);
 

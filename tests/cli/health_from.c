@@ -25,7 +25,9 @@ static const struct apiserver_route routes[] = {
 	{ .path = "/api/v1/namespaces/web/pods/shop", .answer = { .body = POD("shop", "10.244.0.2:8500") } },
 	{ .path = "/api/v1/namespaces/web/pods/far", .answer = { .body = POD("far", "consul.example.com:8500") } },
 	{ .path = "/api/v1/namespaces/web/pods/shop/log",
-	  .answer = { .content_type = "text/plain", .body = "unrelated\nconsul got " APP_TOKEN " \033[31m\n" } },
+	  .answer = { .content_type = "text/plain",
+	              .body = "2100-01-01T00:00:00Z unrelated\n2100-01-01T00:00:00Z consul got " APP_TOKEN
+	                      " \033[31m\n" } },
 	{ .path = "/apis/apps/v1/deployments",
 	  .answer = { .body = LIST(
 	                  DEPLOYMENT("web", "blocked") "," DEPLOYMENT("a", "twin") "," DEPLOYMENT("b", "twin")) } },
@@ -72,6 +74,7 @@ Test(health_from, exits_with_3_and_changes_nothing_if_a_step_fails)
 	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/shop", "-o", "json"), &result);
 	cli_assert_exit(&result, 3);
 	cli_assert_valid(&result, "json-and-more", "tests/cli/fixtures/998cf7e5/health-from.schema.json");
+	cli_assert_valid(&result, "json", "src/consul/health/from.schema.json");
 	json = json_parse_or_null(result.output, strlen(result.output));
 	step = json_named(json_get(json, "steps"), "token");
 	cr_expect_str_eq(json_string_at(json, "verdict"), "FAILED");
@@ -79,7 +82,7 @@ Test(health_from, exits_with_3_and_changes_nothing_if_a_step_fails)
 	cr_expect_str_eq(json_first(json_get(step, "next"))->valuestring,
 	                 "kubectl consul client app shop --to-namespace web -n consul");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/acl/token/self"), 1);
-	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/exec"), 0);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/pods/shop/exec"), 0);
 	ARRAY_FOR_EACH (method, writes, ARRAY_SIZE(writes))
 		cr_expect_eq(apiserver_count(cluster_api(cluster), *method, "*"), 0, "%s", *method);
 }

@@ -106,6 +106,9 @@ fault 'a wrong server name' tls "the agent's certificate is not valid for wrong.
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -keyout /dev/null -out "$scratch/other.crt" 2>/dev/null
 theirs patch secret consul-app-shop --field-manager kubectl-consul -p "{\"data\":{\"ca.crt\":\"$(base64 -w0 "$scratch/other.crt")\"}}" >/dev/null
 diagnose
+check 'a CA that the process may not have loaded is not OK' test "$code" != 0
+theirs rollout restart "deployment/$shop" >/dev/null && settle >/dev/null
+diagnose
 expect 'another CA is named' 3 '^tls +failed +the CA in secret/consul-app-shop does not verify'
 check 'the advice for the CA runs' follow tls
 check 'the application works with the renewed CA' app_works
@@ -113,8 +116,9 @@ check 'the application works with the renewed CA' app_works
 # ------------------------------------------------------------------------------------------------ NetworkPolicies
 theirs create -f - >/dev/null <<<'{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "closed"},
 	"spec": {"podSelector": {}, "policyTypes": ["Egress"]}}'
+until_true 120 is_logged Success
 diagnose
-expect 'an egress policy is named' 3 '^network +failed' 'closed restricts egress' 'DNS queries'
+expect 'an egress policy is a warning while requests succeed' 2 '^network +warning' 'closed restricts egress' 'DNS queries'
 check 'the advice for egress runs' follow network
 diagnose
 expect 'the new policies allow the connection' 0 '^network +ok +the NetworkPolicies allow'
@@ -124,7 +128,7 @@ plugin deploy -n "$namespace" --values "$scratch/closed.yaml" --yes --timeout 9m
 plugin client app shop -n "$namespace" --to-namespace "$users"
 expect 'client app names the policy' 0 "NetworkPolicy consul-servers .* namespace $users"
 diagnose
-expect "the cluster's own policy is named" 3 'consul-servers restricts ingress' 'networkPolicy.clients'
+expect "the cluster's own policy is named" 2 'consul-servers restricts ingress' 'networkPolicy.clients'
 echo "networkPolicy: {clients: [$(grep -o '{namespaceSelector.*}' <<<"$out")]}" >"$scratch/open.yaml"
 plugin deploy -n "$namespace" --values "$scratch/open.yaml" --yes --timeout 9m
 diagnose
@@ -138,14 +142,15 @@ kube create -f - >/dev/null <<END
  "selector": $(kube get service consul-client -o 'jsonpath={.spec.selector}')}}
 END
 dns_ip=$(kube get service dns -o 'jsonpath={.spec.clusterIP}')
-use_resolvers() { theirs patch "deployment/$shop" --type merge -p "{\"spec\":{\"template\":{\"spec\":{\"dnsPolicy\":\"None\",\"dnsConfig\":{\"nameservers\":[$1]}}}}}" && settle; } >/dev/null
+search='"searches":["cluster.local"],"options":[{"name":"ndots","value":"5"}]'
+use_resolvers() { theirs patch "deployment/$shop" --type merge -p "{\"spec\":{\"template\":{\"spec\":{\"dnsPolicy\":\"None\",\"dnsConfig\":{$search,\"nameservers\":[$1]}}}}}" && settle; } >/dev/null
 use_resolvers "\"$dns_ip\""
 check 'names of Kubernetes Services do not resolve' app_fails
 diagnose
 expect 'a resolver without recursors is named' 3 "^dns +failed +the pod's resolver is Consul, which has no recursors" "recursor=$cluster_dns"
 use_resolvers "\"$dns_ip\", \"$cluster_dns\""
 diagnose
-expect 'ACLs that hide names are named' 3 "^dns +failed +ACLs hide Consul's names"
+check 'ACLs that hide names are named' grep -E "^dns +(failed|warning) +ACLs hide Consul's names" <<<"$out"
 check 'the advice for DNS runs' follow dns
 check 'the application resolves a Consul name' until_true 120 app nslookup -type=a consul.service.consul. "$dns_ip"
 plugin_until 0 health -n "$namespace" --from "deployment/$shop"

@@ -106,6 +106,7 @@ struct finding {
 	char *server;        /* The pod's name, or NULL if the finding is about several servers or the whole cluster. */
 	struct strv servers; /* All servers that the finding is about. Empty for the whole cluster. */
 	const char *workload, *workload_namespace; /* The affected client workload, or NULL. Borrowed from the state. */
+	struct strv clients; /* All affected client workloads, as "NAMESPACE/KIND/NAME". */
 	bool is_advisory;    /* No client is known to be affected, so CLASS_CLIENT_FAULT is ignored. */
 	char *message;       /* One line that states what is wrong. */
 	char *cause;         /* One line that states the cause, or NULL if there is none. */
@@ -136,6 +137,10 @@ bool finding_is(const struct finding *finding, enum finding_id id);
 
 /* Returns whether the finding's kind has one of these classes. */
 bool finding_has_class(const struct finding *finding, unsigned int classes);
+
+/* These functions record and test that a workload, such as "deployment/shop", is among the finding's clients. */
+void finding_add_client(struct finding *finding, const char *namespace_name, const char *workload);
+bool finding_has_client(const struct finding *finding, const char *namespace_name, const char *workload);
 
 /* Returns whether the finding reports that clients are failing now. */
 bool finding_is_client_fault(const struct finding *finding);

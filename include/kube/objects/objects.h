@@ -32,12 +32,10 @@ struct kube_env {
 	char *secret_key;
 };
 
-/*
- * This struct holds an envFrom entry, which turns all keys of a ConfigMap into environment variables. config_map is
- * NULL if the entry refers to a Secret.
- */
+/* This struct holds an envFrom entry, which turns all keys of a ConfigMap or a Secret into environment variables. */
 struct kube_env_from {
 	char *config_map;
+	char *secret;
 	char *prefix; /* The prefix for the variable names, or NULL. */
 };
 
@@ -261,6 +259,11 @@ int kube_workload_decode(const cJSON *json, enum kube_workload workload, struct 
 int kube_claim_decode(const cJSON *json, struct kube_claim *ret, struct err *err) __attribute__((warn_unused_result));
 int kube_budget_decode(const cJSON *json, struct kube_budget *ret, struct err *err) __attribute__((warn_unused_result));
 
+/* Decodes only the command, the arguments and the environment of a container. */
+int kube_container_decode_process(const cJSON *json, struct kube_container *ret, struct err *err)
+    __attribute__((warn_unused_result));
+
+void kube_container_release(struct kube_container *container);
 void kube_pod_release(struct kube_pod *pod);
 void kube_statefulset_release(struct kube_statefulset *set);
 void kube_claim_release(struct kube_claim *claim);

@@ -1,6 +1,7 @@
 #include "cmd/health/from.h"
 
 #include "cmd/common/connect.h"
+#include "cmd/common/examine.h"
 #include "cmd/screen/app.h"
 #include "consul/discovery/all_namespaces.h"
 #include "consul/observe/app.h"
@@ -10,9 +11,8 @@
 /* This is the default of --timeout. */
 #define TIMEOUT_MS ((int64_t)90 * 1000)
 
-#define WANTS                                                                                                          \
-	(OBSERVE_ANY_WORKLOAD | OBSERVE_COMMITS | OBSERVE_STATUS | OBSERVE_INVENTORY | OBSERVE_DIAGNOSTICS |           \
-	 OBSERVE_CLIENTS)
+/* The verdict takes every finding of `health --deep` into account. */
+#define WANTS (OBSERVE_FOR_HEALTH | OBSERVE_DEEP | OBSERVE_HOLDERS)
 
 enum { CHOICES_MAX = 8 };
 
@@ -119,18 +119,17 @@ static int observe_servers(const struct cmd_context *context, struct consul_clus
 }
 
 static int print_report(const struct cmd_context *context, const struct health_output *output, const struct app *app,
-                        const struct cluster_state *state, int *ret_exit_code, struct err *err)
+                        const struct cluster_state *state, const struct assessment *assessment, int *ret_exit_code,
+                        struct err *err)
 {
 	static const int codes[] = { [APP_VERDICT_OK] = CMD_EXIT_FINE,
 		                     [APP_VERDICT_FAILED] = CMD_EXIT_DEGRADED,
 		                     [APP_VERDICT_UNKNOWN] = CMD_EXIT_CRITICAL };
-	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(app_report_release) struct app_report report = { 0 };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_json_ cJSON *json = NULL;
 
-	assess(state, &assessment);
-	app_judge(app, state, &assessment, &report);
+	app_judge(app, state, assessment, &report);
 	if (health_output_is_screen(output)) {
 		app_screen(&report, app, !option_was_given(context->words, "no-headers"), &context->output_term, &out);
 	} else {
@@ -149,6 +148,7 @@ int health_from(const struct cmd_context *context, const char *workload, const s
 	_cleanup_(found_clusters_release) struct found_clusters found = FOUND_CLUSTERS_INIT;
 	_cleanup_(cluster_release) struct consul_cluster other = { 0 };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(app_release) struct app app = { 0 };
 	struct consul_cluster *cluster;
 
@@ -164,7 +164,9 @@ int health_from(const struct cmd_context *context, const char *workload, const s
 		return -1;
 	app.has_named_servers = !other.client && option_was_given(context->words, "namespace");
 	connect_notify_found(context, &state);
-	if (app_observe(other.client ? &other : cluster, &state, &app, err) < 0)
+	if (other.client)
+		cluster = &other;
+	if (examine(cluster, &state, &assessment, err) < 0 || app_observe(cluster, &state, &app, err) < 0)
 		return -1;
-	return print_report(context, output, &app, &state, ret_exit_code, err);
+	return print_report(context, output, &app, &state, &assessment, ret_exit_code, err);
 }

@@ -76,16 +76,16 @@ static void add_log(const struct app_report *report, const struct app *app, cons
 {
 	_cleanup_free_ char *heading = NULL;
 
-	if (!app->log_container)
+	if (!report->log_container)
 		return;
 	if (app->log_err.kind == ERR_FORBIDDEN)
 		heading = xstrdup("The log was not checked: permission denied for pods/log.");
 	else if (err_is_set(&app->log_err))
 		heading = xasprintf("The log was not checked: %s", app->log_err.message);
 	else if (report->log.count > 0)
-		heading = xasprintf("Recent log lines about Consul, from container %s:", app->log_container);
+		heading = xasprintf("Recent log lines about Consul, from container %s:", report->log_container);
 	else
-		heading = xasprintf("Container %s has logged nothing about Consul recently.", app->log_container);
+		heading = xasprintf("Container %s has logged nothing about Consul recently.", report->log_container);
 	buf_addc(out, '\n');
 	add_wrapped(out, term, "", heading, "");
 	ARRAY_FOR_EACH (line, report->log.items, report->log.count)
@@ -96,6 +96,8 @@ void app_screen(const struct app_report *report, const struct app *app, bool has
                 struct buf *out)
 {
 	add_verdict(report, app, term, out);
+	if (report->is_brief)
+		return;
 	buf_adds(out, has_headers ? "\nSTEP      RESULT       DETAIL\n" : "\n");
 	for (enum app_step_id id = APP_POD; id < APP_STEPS; id++)
 		add_row(id, &report->steps[id], term, out);

@@ -59,6 +59,18 @@ bool finding_has_class(const struct finding *finding, unsigned int classes)
 	return finding->kind->classes & classes;
 }
 
+void finding_add_client(struct finding *finding, const char *namespace_name, const char *workload)
+{
+	strv_addf(&finding->clients, "%s/%s", namespace_name, workload);
+}
+
+bool finding_has_client(const struct finding *finding, const char *namespace_name, const char *workload)
+{
+	_cleanup_free_ char *name = xasprintf("%s/%s", namespace_name, workload);
+
+	return strv_contains(&finding->clients, name);
+}
+
 bool finding_is_client_fault(const struct finding *finding)
 {
 	return finding_has_class(finding, CLASS_CLIENT_FAULT) && !finding->is_advisory;
@@ -81,6 +93,7 @@ void findings_release(struct findings *findings)
 		free(finding->evidence);
 		strv_release(&finding->servers);
 		strv_release(&finding->addresses);
+		strv_release(&finding->clients);
 		free(finding->server);
 		free(finding->message);
 		free(finding->cause);

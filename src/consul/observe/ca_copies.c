@@ -51,7 +51,7 @@ void ca_copies_request(struct kube_batch *batch, const struct cluster_state *sta
 			continue;
 		if (owner)
 			strv_add(&owners, owner);
-		held = credentials_read(json_get(pod, "spec"), state->namespace_name, &none);
+		held = credentials_read(pod, state->namespace_name, &none);
 		if (held.ca.kind == CREDENTIAL_OBJECT)
 			request(batch, state->namespace_name, held.ca.source.kind, held.ca.source.name);
 		if (component == COMPONENT_AGENT)

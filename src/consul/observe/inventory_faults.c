@@ -83,7 +83,7 @@ bool inventory_has_questions(const struct cluster_state *state)
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (needs_investigation(state, workload))
 			return true;
-	return inventory_own_webhook(&state->inventory, state->namespace_name) != NULL;
+	return state->inventory.unfinished_job.pod || inventory_own_webhook(&state->inventory, state->namespace_name);
 }
 
 static size_t request_suspects(struct kube_batch *batch, const struct cluster_state *state, struct suspect *suspects)

@@ -88,7 +88,7 @@ static int read_mesh_pods(const struct holders_run *run, struct err *err)
 	if (read_pods(run, NULL, INJECTOR_MESH_PODS, "mesh pods", err) < 0)
 		return -1;
 	inventory->misses_mesh_pods = inventory->gap_count > gaps;
-	return 0;
+	return read_pods(run, NULL, INJECTOR_GATEWAY_PODS, "API gateways", err);
 }
 
 static int read_namespaces(const struct holders_run *run, struct err *err)

@@ -119,8 +119,8 @@ static void collect_workloads(const struct inventory_run *run, const cJSON *pods
 
 	collector_init(&collector, state);
 	collect_neighbors(pods, run->set, state);
-	collect_controllers(&collector, KUBE_DAEMONSET, run->daemon_sets->json);
 	collect_controllers(&collector, KUBE_DEPLOYMENT, run->deployments->json);
+	collect_controllers(&collector, KUBE_DAEMONSET, run->daemon_sets->json);
 	collect_pods(&collector, pods);
 	collect_jobs(&collector, pods);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)

@@ -5,7 +5,11 @@
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
 #include "kube/objects/secret.h"
+#include "kube/rest/resource.h"
 #include "util/json_stream.h"
+
+/* If this many workloads have really lost a token, the cause is not a rollout, and no further pods are read again. */
+enum { CONFIRMED_MAX = 8 };
 
 /* Holds a token that is stored in a Secret created by the `client` command. */
 struct stored_token {
@@ -189,8 +193,39 @@ static int note_failure(struct token_holders *holders, struct err *err)
 	return 0;
 }
 
-static int read_logins(struct holders_check *check, struct token_holders *holders, struct err *err)
+/*
+ * Reads the pods again that seem to have no token. A pod logs out when it stops, which may have happened between the
+ * list of pods and the list of tokens. Returns 1 at the first pod that still runs, and 0 if there is none.
+ */
+static int confirm_pods(const struct holders_check *check, struct inventory_workload *workload, int64_t now_s,
+                        struct err *err)
 {
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		_cleanup_(kube_pod_release) struct kube_pod current = KUBE_POD_INIT;
+		_cleanup_json_secret_ cJSON *list = NULL;
+		_cleanup_free_ char *query = NULL, *path = NULL;
+		const cJSON *json;
+
+		if (!fact_is_no(login_tokens_cover(check->logins, workload, pod, now_s)))
+			continue;
+		query = xasprintf("fieldSelector=metadata.name%%3D%s", pod->name);
+		path = kube_list_path(KUBE_PODS, workload->namespace_name, query);
+		if (kube_client_get(check->client, path, check->deadline_ms, &list, err) < 0)
+			return -1;
+		json = kube_find_named(json_get(list, "items"), pod->name);
+		if (json && kube_pod_decode(json, &current, err) < 0)
+			return -1;
+		if (current.ready && !current.deleting && str_equal(current.uid, pod->uid))
+			return 1;
+		pod->deleting = true;
+	}
+	return 0;
+}
+
+static int read_logins(struct holders_check *check, struct cluster_state *state, struct err *err)
+{
+	struct token_holders *holders = &state->diagnostics.tokens;
+	int confirmed = 0;
 	const char *version = check->server->view.self.version;
 
 	if (version && strstr(version, "+ent"))
@@ -200,6 +235,13 @@ static int read_logins(struct holders_check *check, struct token_holders *holder
 	if (list_tokens(check, err) < 0)
 		return -1;
 	login_tokens_sort(&holders->logins);
+	for (size_t i = 0; i < state->inventory.count && confirmed < CONFIRMED_MAX; i++) {
+		const int status = confirm_pods(check, &state->inventory.workloads[i], state->taken_at, err);
+
+		if (status < 0)
+			return -1;
+		confirmed += status;
+	}
 	holders->are_logins_known = true;
 	return 0;
 }
@@ -230,7 +272,7 @@ int token_holders_read(struct kube_client *client, const struct access *access, 
 		err_set(err, ERR_UNAVAILABLE, "this check needs port forwarding");
 		return note_failure(holders, err);
 	}
-	if (read_logins(&check, holders, err) < 0) {
+	if (read_logins(&check, state, err) < 0) {
 		if (err->kind != ERR_INTERRUPTED && !has_logins(&state->inventory))
 			err_release(err);
 		else if (note_failure(holders, err) < 0)

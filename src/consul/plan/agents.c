@@ -76,13 +76,13 @@ static bool runs_in(const struct inventory *inventory, const struct inventory_wo
 			return true;
 	/* A pod in the node's network does not have to declare its ports. */
 	return str_equal(pod->ip, pod->host_ip) && inventory_pod_has_name(pod, member) &&
-	       workload->servers != ADDRESS_ELSEWHERE && !is_ambiguous(inventory, workload, member);
+	       !fact_is_no(workload->uses_servers) && !is_ambiguous(inventory, workload, member);
 }
 
 /* Returns whether `client agent` or the servers' Helm release has created the workload for these servers. */
 static bool was_installed_for(const struct cluster_state *state, const struct inventory_workload *workload)
 {
-	if (!str_equal(workload->namespace_name, state->namespace_name) || workload->servers == ADDRESS_ELSEWHERE)
+	if (!str_equal(workload->namespace_name, state->namespace_name) || fact_is_no(workload->uses_servers))
 		return false;
 	return workload->is_ours || (workload->release && str_equal(workload->release, state->inventory.release));
 }

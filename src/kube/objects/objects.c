@@ -286,6 +286,7 @@ static const struct json_field env_fields[] = {
 
 static const struct json_field env_from_fields[] = {
 	JSON_FIELD(struct kube_env_from, config_map, JSON_STRING, "configMapRef.name", false),
+	JSON_FIELD(struct kube_env_from, secret, JSON_STRING, "secretRef.name", false),
 	JSON_FIELD(struct kube_env_from, prefix, JSON_STRING, "prefix", false),
 	{ 0 },
 };
@@ -318,14 +319,20 @@ static int decode_env(const cJSON *json, struct kube_container *container, struc
 	return 0;
 }
 
+int kube_container_decode_process(const cJSON *json, struct kube_container *ret, struct err *err)
+{
+	if (add_strings(json, "command", NULL, &ret->command, err) < 0 ||
+	    add_strings(json, "args", NULL, &ret->args, err) < 0 || decode_env(json, ret, err) < 0)
+		return -1;
+	return decode_list(json, "envFrom", env_from_fields, sizeof(*ret->env_from), &ret->env_from,
+	                   &ret->env_from_count, err);
+}
+
 static int decode_spec(const cJSON *json, struct kube_container *container, struct err *err)
 {
 	container->always = str_equal(json_string_at(json, "restartPolicy"), "Always");
 	if (json_decode(json, spec_fields, container, err) < 0 ||
-	    add_strings(json, "command", NULL, &container->command, err) < 0 ||
-	    add_strings(json, "args", NULL, &container->args, err) < 0 || decode_env(json, container, err) < 0 ||
-	    decode_list(json, "envFrom", env_from_fields, sizeof(*container->env_from), &container->env_from,
-	                &container->env_from_count, err) < 0)
+	    kube_container_decode_process(json, container, err) < 0)
 		return -1;
 	if (add_strings(json, "lifecycle.preStop.exec.command", NULL, &container->stop_command, err) < 0 ||
 	    decode_list(json, "volumeMounts", mount_fields, sizeof(*container->mounts), &container->mounts,
@@ -385,7 +392,7 @@ static int decode_containers(const cJSON *json, const char *path, const char *st
 	return 0;
 }
 
-static void release_container(struct kube_container *container)
+void kube_container_release(struct kube_container *container)
 {
 	for (size_t i = 0; i < container->env_count; i++)
 		json_release(env_fields, &container->env[i]);
@@ -409,7 +416,7 @@ static void release_container(struct kube_container *container)
 static void release_containers(struct kube_container *containers, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		release_container(&containers[i]);
+		kube_container_release(&containers[i]);
 	free(containers);
 }
 

@@ -31,18 +31,21 @@ struct app_step {
 	 * fail because another step failed.
 	 */
 	bool is_independent;
+	bool has_error; /* A logged error has changed the result. */
 };
 
 enum app_verdict {
 	APP_VERDICT_OK,
 	APP_VERDICT_FAILED,  /* At least one step failed. */
-	APP_VERDICT_UNKNOWN, /* No step failed, but the address could not be checked. */
+	APP_VERDICT_UNKNOWN, /* No step failed, but there may be a fault, or too little could be checked. */
 };
 
 struct app_report {
 	enum app_verdict verdict;
 	char *summary;
+	bool is_brief; /* The workload is not a client of Consul, so the steps say nothing useful. */
 	struct app_step steps[APP_STEPS];
+	const char *log_container;
 	struct strv log; /* The last few distinct log lines about Consul. They are safe to print. */
 };
 

@@ -12,7 +12,7 @@
  * address. Names that indicate another purpose, such as "bind" or "token", are skipped. The result is a new string, or
  * NULL.
  */
-char *app_guess_address_name(const struct app_container *scope) __attribute__((warn_unused_result));
+char *app_guess_address_name(const struct kube_scope *scope) __attribute__((warn_unused_result));
 
 /*
  * If the pod spec does not contain Consul's address, takes the address from the newest line of app->log that shows a

@@ -10,7 +10,10 @@
 #include "consul/model/app/reference.h"
 #include "consul/model/app/route.h"
 #include "consul/model/app/settings.h"
+#include "consul/model/logs/app_log.h"
 #include "consul/model/logs/container_log.h"
+
+#define APP_INJECT_ANNOTATION "metadata.annotations|consul.hashicorp.com/connect-inject"
 
 /*
  * This is the response of Consul's HTTP API to one request. If neither status nor err is set, the request was not sent.
@@ -50,7 +53,8 @@ enum dns_path {
 struct app_dns {
 	char *name; /* a name in Consul's domain from the pod's address setting, log, spec or ConfigMaps, or NULL */
 	bool uses_cluster_dns;
-	bool knows_cluster_dns; /* True if the configuration of the cluster DNS could be read. */
+	struct fact is_forwarded; /* Whether the cluster DNS has a rule for Consul's domain. */
+	bool has_other_domain;    /* The address ends in a domain that the cluster DNS is not known to serve. */
 	/*
 	 * The ClusterIP of the Service kube-dns, or NULL if it is unknown. The plugin looks it up only if the pod
 	 * specifies a custom nameserver.
@@ -76,14 +80,14 @@ struct app {
 	struct kube_pod status; /* The decoded form of pod. */
 	struct inventory_event event;
 
-	struct app_objects objects;
+	struct kube_contents objects;
 	struct app_settings settings;
 	bool has_address_from_log; /* The address was found in the log, because the pod spec does not contain it. */
 	bool has_named_servers;    /* the user has selected the servers' namespace with -n */
 
 	char *log_container;
-	struct strv log; /* Recent lines about Consul from `log_container`, oldest first, redacted for printing. */
-	struct err log_err;
+	struct app_log log;
+	struct err log_err, agent_log_err; /* Why a log of the pod, or of an agent, could not be used. */
 	struct container_quote last_words; /* A log excerpt from the container that keeps the pod unready. */
 
 	/* The Services in the namespaces of the servers, the application and its Consul address. */
@@ -105,6 +109,8 @@ struct app {
 
 	struct app_response token; /* the application's token, or the anonymous token if the application has none */
 	struct app_response auth_method, binding_rules;
+	struct fact has_permission; /* Whether the token now has the permission that the log reports as missing. */
+	struct strv denied_upstreams, unchecked_upstreams;
 
 	struct strv service_names; /* The names under which the pod might be registered, most likely first. */
 	cJSON *instances;          /* An array of the entries for these names in /v1/health/service. */
@@ -117,18 +123,15 @@ struct app {
  * Returns the Secret from which `value` is read, provided that it is one of the plugin's client Secrets (see
  * client_secret_is_well_formed). Otherwise returns NULL. The result is borrowed.
  */
-const cJSON *app_client_secret(const struct app *app, const struct app_value *value);
+const cJSON *app_client_secret(const struct app *app, const struct kube_value *value);
 
 /* Returns the status of the container in which the application's Consul settings were found, or NULL. */
 const struct kube_container *app_container_status(const struct app *app);
 
-/* Returns whether the workload's controller has not been able to create all its pods. */
-bool app_lacks_pods(const struct app *app);
-
 /* Returns whether a Kubernetes Service selects the application's pod. */
 bool app_is_selected_by(const struct app *app, const cJSON *service);
 
-/* Returns whether the service mesh injector has added its containers to the pod. */
+/* Returns whether the service mesh injector has added its containers to the pod, or is asked to by the template. */
 bool app_is_in_mesh(const struct app *app);
 
 /*
@@ -155,6 +158,12 @@ const struct kube_container *app_failing_container(const struct app *app);
 
 /* Returns the leader, or else any server that has responded, or NULL. */
 const struct server *app_server_to_ask(const struct cluster_state *state);
+
+/* Returns the name of a mesh pod's service, or NULL if the pod has none or several. */
+const char *app_mesh_service(const struct app *app);
+
+/* Returns whether an entry of /v1/health/service has the pod's name in its metadata, or else the pod's address. */
+bool app_instance_is_of(const cJSON *instance, const cJSON *pod);
 
 void app_response_release(struct app_response *response);
 void app_release(struct app *app);

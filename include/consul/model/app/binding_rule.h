@@ -2,12 +2,12 @@
 #ifndef CONSUL_MODEL_APP_BINDING_RULE_H
 #define CONSUL_MODEL_APP_BINDING_RULE_H
 
-enum binding_match { BINDING_NO, BINDING_UNKNOWN, BINDING_YES };
+#include "util/fact.h"
 
 /*
  * Evaluates comparisons of serviceaccount.name and serviceaccount.namespace with == and !=, joined by "and". An empty
- * selector, or NULL, matches every ServiceAccount. The result for any other selector is BINDING_UNKNOWN.
+ * selector, or NULL, matches every ServiceAccount. The result for any other selector is unknown.
  */
-enum binding_match binding_selector_match(const char *selector, const char *namespace_name, const char *account);
+struct fact binding_selector_match(const char *selector, const char *namespace_name, const char *account);
 
 #endif

@@ -8,6 +8,7 @@
 #include <cjson/cJSON.h>
 
 #include "kube/rest/resource.h"
+#include "kube/objects/objects.h"
 #include "util/err.h"
 
 struct app_kind {
@@ -39,11 +40,14 @@ bool app_pod_is_ready(const cJSON *pod);
 /* Returns whether the pod has neither terminated nor been marked for deletion. */
 bool app_pod_is_active(const cJSON *pod);
 
+/* Returns whether the pod is new, and Kubernetes reports no problem for it. */
+bool app_pod_is_starting(const struct kube_pod *pod, int64_t now_s);
+
 /*
- * Returns the workload's pod that is most likely to show a fault, or NULL. A pod that is not ready is preferred. The
- * next choice is the oldest ready pod, because it has the oldest credentials. The last choice is the newest terminated
- * pod, except for a Deployment, StatefulSet or DaemonSet.
+ * Returns the workload's pod that is most likely to show a fault, or NULL. The order is: a pod that is not ready; the
+ * oldest ready pod, because it has the oldest credentials; a starting pod; and the newest terminated pod, except for a
+ * Deployment, StatefulSet or DaemonSet.
  */
-const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods);
+const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods, int64_t now_s);
 
 #endif

@@ -51,6 +51,9 @@ struct app_route {
 /* Interprets host as the DNS name of a Service, and returns its namespace as a new string, or NULL. */
 char *route_namespace_of(const char *host) __attribute__((warn_unused_result));
 
+/* Returns whether the pod uses the resolver of its node instead of the cluster DNS. */
+bool route_uses_node_resolver(const cJSON *pod);
+
 /* Returns Consul's DNS domain without the final dot, usually "consul", as a new string. */
 char *route_consul_domain(const struct cluster_state *state) __attribute__((warn_unused_result));
 

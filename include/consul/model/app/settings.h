@@ -2,7 +2,7 @@
 #ifndef CONSUL_MODEL_APP_SETTINGS_H
 #define CONSUL_MODEL_APP_SETTINGS_H
 
-#include "consul/model/app/values.h"
+#include "consul/model/settings/process.h"
 #include "util/str.h"
 
 struct app_settings {
@@ -11,8 +11,10 @@ struct app_settings {
 	 * second one if the first runs a Consul agent.
 	 */
 	const cJSON *container;
+	struct fact is_complete; /* Unknown if the program may have other settings than the following ones. */
+	bool is_guess;           /* The plugin does not know the name of the address setting. */
 
-	struct app_value address; /* Unset if the pod spec contains no address. */
+	struct kube_value address; /* Unset if the pod spec contains no address. */
 	char *host;               /* NULL if unknown. Defaults to 127.0.0.1 if the pod runs an agent. */
 	int64_t port;             /* 0 if the address is unknown or invalid */
 	bool uses_tls;
@@ -20,14 +22,13 @@ struct app_settings {
 	bool uses_grpc;
 	bool is_full_url;   /* The client takes the scheme, host and port from a URL in the address setting. */
 
-	struct app_value ca_path;
-	struct app_value ca; /* PEM */
-	struct app_value server_name;
+	struct kube_value ca_path;
+	struct kube_value ca; /* PEM */
+	struct kube_value server_name;
 	bool skips_verification;
 	bool has_client_certificate;
-	bool has_own_trust_store; /* The client library ignores CAs in the pod spec. */
 
-	struct app_value token;
+	struct kube_value token;
 	char *auth_method; /* The auth method with which the pod logs in, or NULL. */
 
 	char *service;  /* The service name that the application registers, if the spec shows it. */
@@ -39,7 +40,7 @@ struct app_settings {
  * setting refers to a Secret or ConfigMap that is not in `objects`, adds an entry for that object. The caller must then
  * read the added objects, release the settings, and call this function again.
  */
-void app_settings_read(const cJSON *pod, struct app_objects *objects, struct app_settings *ret_settings);
+void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct app_settings *ret_settings);
 void app_settings_release(struct app_settings *settings);
 
 #endif

@@ -128,6 +128,7 @@ struct catalog_entry {
 	bool is_shared;                   /* The token is global, and the cluster may have other datacenters. */
 
 	enum entry_reason reason;
+	bool is_stray; /* The address is in the network of this cluster's pods, but no pod has it. This proves nothing. */
 	enum entry_outcome outcome;
 	const char *change; /* For OUTCOME_CHANGED, why the entry was skipped (a static string). */
 };
@@ -157,6 +158,12 @@ struct catalog {
 	size_t pending_checks;
 };
 
+/* This is an instance that lookups return, although it is dead or stray. */
+struct stray_instance {
+	char *service, *address;
+	char *name; /* NODE/ID, which `reap --dead` needs. NULL if the instance is proven to be dead. */
+};
+
 /* This struct summarizes the verdicts of the service instances for `health`. */
 struct instance_counts {
 	bool known;
@@ -164,7 +171,7 @@ struct instance_counts {
 	size_t dead_passing;
 	/*
 	 * The number of instances that might be dead. These instances have the verdict "unknown", and either have a
-	 * failing check or refer to a pod that was not found in this Kubernetes cluster.
+	 * failing check, are stray, or refer to a pod that was not found in this Kubernetes cluster.
 	 */
 	size_t doubtful;
 	/*
@@ -173,6 +180,8 @@ struct instance_counts {
 	 */
 	struct strv dead_services;
 	struct strv doubtful_services;
+	struct stray_instance *strays;
+	size_t stray_count;
 	struct err err; /* Why the counts are unknown or may be too low. */
 };
 

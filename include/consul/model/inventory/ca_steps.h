@@ -33,4 +33,11 @@ char *ca_steps_copy_command(const struct cluster_state *state, const struct inve
  */
 char *ca_steps_copy_text(const struct inventory_workload *workload) __attribute__((warn_unused_result));
 
+/* The injector does not update the CA in an API gateway's Deployment (consul-k8s 2.0.3, gatekeeper/deployment.go). */
+#define CA_GATEWAY_STEP "delete the API gateways' Deployments, which interrupts their traffic until the injector recreates them"
+
+/* Returns the command for that step as a new string. */
+char *ca_steps_gateway_command(const struct inventory_workload *workload, struct command_target target)
+	__attribute__((warn_unused_result));
+
 #endif

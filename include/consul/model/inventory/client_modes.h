@@ -33,7 +33,7 @@ struct client_mode {
 	char *name;    /* "daemonset/consul-agent" */
 	char *command; /* The command that updates the client, or NULL if it has no single command. */
 	const struct inventory_workload *workload; /* Borrowed from the state, or NULL. */
-	enum tristate uses_tls, has_token;         /* TRISTATE_UNSET means unknown. */
+	struct fact uses_tls, has_token;
 	bool uses_agent;                           /* The servers' TLS mode does not matter to this client. */
 };
 

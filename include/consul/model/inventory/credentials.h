@@ -11,8 +11,11 @@
 
 #include <cjson/cJSON.h>
 
-#include "kube/objects/pod_sources.h"
+#include "kube/objects/pod_spec.h"
 #include "util/str.h"
+
+/* The injector copies the CA into this variable of an init container. */
+#define COPIED_CA_VARIABLE "CONSUL_CACERT_PEM"
 
 enum credential_kind {
 	CREDENTIAL_UNKNOWN, /* The spec shows no credential, but the pod may still have one, for example in its image. */
@@ -57,7 +60,7 @@ void known_sources_release(struct known_sources *known);
  * init containers. If these do not specify a credential, any Secret or ConfigMap in `known` that the pod references is
  * assumed to be its source. The caller releases the result.
  */
-struct held_credentials credentials_read(const cJSON *spec, const char *namespace_name, const struct known_sources *known)
+struct held_credentials credentials_read(const cJSON *pod, const char *namespace_name, const struct known_sources *known)
 	__attribute__((warn_unused_result));
 
 /* Returns whether either credential comes from one of the known sources. */
@@ -66,11 +69,8 @@ bool credentials_are_known(const struct held_credentials *credentials, const cha
 
 void credentials_release(struct held_credentials *credentials);
 
-/*
- * Returns the CA's PEM text from a literal CONSUL_CACERT_PEM in a pod spec, such as the injector adds, or NULL. The
- * result is borrowed.
- */
-const char *credentials_copied_ca(const cJSON *spec);
+/* Returns the auth method with which the pod logs in as a new string, or NULL. An unknown name contains "$". */
+char *credentials_auth_method(const struct kube_spec *spec) __attribute__((warn_unused_result));
 
 /*
  * Returns a new string that describes the credential's source, such as "secret/consul-tls", "pod spec" or "login".

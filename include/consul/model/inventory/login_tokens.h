@@ -4,7 +4,8 @@
  *
  * The only link between a token and a pod is the metadata of the login, which Consul copies into the token's
  * description. Some clients do not name their pod in that metadata: the sidecars of Deployments before consul-k8s
- * 1.0.10, and catalog sync. Their tokens can belong to any pod whose namespace, component and age match.
+ * 1.0.10, and catalog sync. Their tokens can belong to any pod whose namespace, component and age match. An API gateway
+ * names its Gateway, and the owner of its token is "gateway NAMESPACE/NAME".
  *
  * Sources: Consul's agent/consul/auth/login.go, and the tokens of consul-k8s 1.0.9.
  */
@@ -43,11 +44,11 @@ void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
  */
 void login_tokens_sort(struct login_tokens *tokens);
 
-/*
- * Counts the workload's ready pods that should have a token from a login but have none. Tokens that a planned change
- * removes (`is_lost`) are treated as already gone. Pods that have only just become ready are skipped. Returns 0 for a
- * workload that uses other Consul servers.
- */
+/* Returns whether the pod has a token from a login. Tokens that a planned change removes (`is_lost`) do not count. */
+struct fact login_tokens_cover(const struct login_tokens *tokens, const struct inventory_workload *workload,
+			       const struct inventory_pod *pod, int64_t now_s);
+
+/* Counts the workload's pods for which login_tokens_cover answers no. */
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
 				  int64_t now_s);
 

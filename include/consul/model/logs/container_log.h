@@ -25,4 +25,6 @@ struct container_quote {
 void container_quote_read(const char *text, struct container_quote *quote);
 void container_quote_release(struct container_quote *quote);
 
+bool container_line_is_error(const char *line);
+
 #endif

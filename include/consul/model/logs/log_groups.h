@@ -127,6 +127,9 @@ struct log_context {
 void recent_log_read(const char *text, const struct log_context *context, struct recent_log *ret_log);
 void recent_log_release(struct recent_log *log);
 
+/* Counts one line. The lines must be added in the order of their times. */
+void log_times_add(struct log_times *times, int64_t at);
+
 /*
  * Returns true if the log lines are still recurring. This is the case if they came in several bursts or in very large
  * numbers, and have not stopped since (see log_times_are_over).

@@ -23,6 +23,10 @@
 #define INJECTOR_STATUS_LABEL "consul.hashicorp.com/connect-inject-status"
 #define INJECTOR_MESH_PODS    INJECTOR_STATUS_LABEL "=injected"
 
+/* The pods of API gateways have this label, and neither the chart's labels nor the status label. */
+#define INJECTOR_GATEWAY_LABEL "gateway.consul.hashicorp.com/managed"
+#define INJECTOR_GATEWAY_PODS  INJECTOR_GATEWAY_LABEL "=true"
+
 /* Returns true if name is the name of the injector's webhook. name may be NULL. */
 bool injector_is_webhook(const char *name);
 

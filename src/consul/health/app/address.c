@@ -7,13 +7,13 @@
 static void judge_no_address(const struct judge *judge)
 {
 	const struct app *app = judge->app;
-	const struct app_value *address = &app->settings.address;
+	const struct kube_value *address = &app->settings.address;
 
-	if (address->state == VALUE_UNKNOWN) {
+	if (!address->text && !fact_is_no(address->is_set)) {
 		step_unknown_value(judge, address);
 		return;
 	}
-	if (address->state == VALUE_KNOWN) {
+	if (address->text) {
 		step_set(judge, APP_NOT_CHECKED,
 		         "%s does not specify a known network address; it may be a Unix socket, an exec= command, or "
 		         "HOST_IP in a pod that has no node yet",
@@ -33,9 +33,8 @@ static void judge_no_address(const struct judge *judge)
 		return;
 	}
 	step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no address for Consul's API");
-	step_cause(judge, "The address may be configured in the application's image. If it is not, Consul's client "
-	                  "libraries connect to 127.0.0.1:8500, but this pod has no Consul agent.");
-	next_client_app(judge, address);
+	if (app_is_in_mesh(app))
+		step_set(judge, APP_NOT_CHECKED, "the injector adds the address when the pod is created");
 }
 
 static void judge_invalid_address(const struct judge *judge)

@@ -21,24 +21,26 @@ void step_next(const struct judge *judge, struct command_target target, const ch
 	strv_take(&judge->step->next, PRINTED_ARGUMENTS(target, format));
 }
 
-void step_unread(const struct judge *judge, const char *subject, const struct err *reason)
+enum app_result result_without_address(const struct judge *judge)
 {
-	if (reason->kind == ERR_FORBIDDEN)
-		step_set(judge, APP_NOT_CHECKED, "cannot read %s: permission denied", subject);
-	else
-		step_set(judge, APP_NOT_CHECKED, "cannot read %s: %s", subject,
-		         reason->message ? reason->message : "no response");
+	return judge->report->steps[APP_ADDRESS].result == APP_NOT_USED ? APP_NOT_USED : APP_NOT_CHECKED;
 }
 
-void step_unknown_value(const struct judge *judge, const struct app_value *value)
+void step_unread(const struct judge *judge, const char *subject, const struct err *reason)
 {
-	const struct app_object *object = app_objects_find(&judge->app->objects, &value->source);
+	step_set(judge, APP_NOT_CHECKED, "cannot read %s: %s", subject, fact_why(fact_unread(reason)));
+}
+
+void step_unknown_value(const struct judge *judge, const struct kube_value *value)
+{
+	const struct kube_content *object = kube_contents_find(&judge->app->objects, &value->source);
 	_cleanup_free_ char *origin = value_origin(value);
 
 	if (object && err_is_set(&object->err))
 		step_unread(judge, origin, &object->err);
 	else
-		step_set(judge, APP_NOT_CHECKED, "the value of %s is known only inside the container", value->name);
+		step_set(judge, APP_NOT_CHECKED, "the value of %s is not visible in the pod's spec",
+		         value->name ? value->name : origin);
 }
 
 void next_restart(const struct judge *judge)
@@ -54,7 +56,7 @@ void next_restart(const struct judge *judge)
 		step_cause(judge, "The pod has no controller, so you must recreate it yourself.");
 }
 
-void next_edit(const struct judge *judge, const struct app_value *value)
+void next_edit(const struct judge *judge, const struct kube_value *value)
 {
 	_cleanup_free_ char *name = value && value->source.kind ? shell_quote(value->source.name) : NULL;
 
@@ -68,7 +70,7 @@ void next_edit(const struct judge *judge, const struct app_value *value)
 	}
 }
 
-void next_client_app(const struct judge *judge, const struct app_value *value)
+void next_client_app(const struct judge *judge, const struct kube_value *value)
 {
 	const struct app *app = judge->app;
 	const cJSON *secret = app_client_secret(app, value);
@@ -101,27 +103,20 @@ bool next_set_variable(const struct judge *judge, const char *name, const char *
 	return true;
 }
 
-char *value_origin(const struct app_value *value)
+char *value_origin(const struct kube_value *value)
 {
 	if (value->source.kind)
 		return xasprintf("%s/%s", value->source.kind, value->source.name);
 	return xstrdup(value->name ? value->name : "the default settings");
 }
 
-bool value_is_newer_than_container(const struct judge *judge, const struct app_value *value, const char **ret_manager)
+bool value_is_newer_than_container(const struct judge *judge, const struct kube_value *value)
 {
 	const struct kube_container *container = app_container_status(judge->app);
-	const int64_t written_at = app_source_written_at(&judge->app->objects, &value->source, ret_manager);
+	const struct kube_content *object = kube_contents_find(&judge->app->objects, &value->source);
 
-	return container && container->running && container->started_at > 0 && written_at > container->started_at;
-}
-
-bool log_has(const struct judge *judge, const char *const *words)
-{
-	ARRAY_FOR_EACH (line, judge->app->log.items, judge->app->log.count)
-		if (str_has_any_nocase(*line, words))
-			return true;
-	return false;
+	return object && value->source.key && container && container->running && container->started_at > 0 &&
+	       kube_key_written_at(object->json, value->source.key) > container->started_at;
 }
 
 struct command_target target_of_object(const struct judge *judge, const cJSON *object)

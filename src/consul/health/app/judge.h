@@ -9,11 +9,14 @@
 #include "util/format.h"
 #include "util/json.h"
 
+/* Older log lines count only if a step explains them. */
+#define APP_RECENT_S ((int64_t)10 * 60)
+
 struct judge {
 	const struct app *app;
 	const struct cluster_state *state;
 	const struct assessment *assessment;
-	const struct app_report *report; /* The report so far, with the results of the earlier steps. */
+	struct app_report *report; /* The report so far, with the results of the earlier steps. */
 	struct app_step *step;
 	/*
 	 * The `command_target` values for suggested commands: `servers` for the servers' namespace, and `own` for the
@@ -35,6 +38,8 @@ void step_cause(const struct judge *judge, const char *format, ...) __attribute_
 void step_next(const struct judge *judge, struct command_target target, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
+enum app_result result_without_address(const struct judge *judge);
+
 /* Sets APP_NOT_CHECKED because subject, such as "the Services", could not be read. */
 void step_unread(const struct judge *judge, const char *subject, const struct err *reason);
 
@@ -42,7 +47,7 @@ void step_unread(const struct judge *judge, const char *subject, const struct er
  * Sets APP_NOT_CHECKED because the value is known only inside the container, or because the object that contains the
  * value could not be read.
  */
-void step_unknown_value(const struct judge *judge, const struct app_value *value);
+void step_unknown_value(const struct judge *judge, const struct kube_value *value);
 
 /*
  * next_restart adds the command that restarts the application.
@@ -51,16 +56,13 @@ void step_unknown_value(const struct judge *judge, const struct app_value *value
  * restarts the application follows. If value is NULL or has no separate source, the command edits the workload.
  */
 void next_restart(const struct judge *judge);
-void next_edit(const struct judge *judge, const struct app_value *value);
+void next_edit(const struct judge *judge, const struct kube_value *value);
 
 /*
  * Suggests commands that fix `value` with `client app`. If `value` comes from a Secret that `client app` created, the
  * commands renew that Secret and restart the application. Otherwise, the command creates such a Secret.
  */
-void next_client_app(const struct judge *judge, const struct app_value *value);
-
-/* Adds advice and a command for granting an additional permission to the application's token. */
-void advise_permission(const struct judge *judge);
+void next_client_app(const struct judge *judge, const struct kube_value *value);
 
 /*
  * Adds the `kubectl set env` command that sets an environment variable. Returns false, and adds nothing, if that
@@ -72,27 +74,26 @@ bool next_set_variable(const struct judge *judge, const char *name, const char *
  * Returns the object that the value comes from, such as "secret/NAME". If there is no such object, returns the value's
  * name, such as "CONSUL_HTTP_TOKEN". The caller frees the string.
  */
-char *value_origin(const struct app_value *value) __attribute__((warn_unused_result));
+char *value_origin(const struct kube_value *value) __attribute__((warn_unused_result));
 
-/*
- * Returns whether the object that contains the value was modified after the running container started. Sets ret_manager
- * to the field manager that modified the object.
- */
-bool value_is_newer_than_container(const struct judge *judge, const struct app_value *value, const char **ret_manager);
+/* Returns whether the object that contains the value was modified after the running container started. */
+bool value_is_newer_than_container(const struct judge *judge, const struct kube_value *value);
 
-/* Returns whether one of the application's recent log lines about Consul contains one of the words. */
-bool log_has(const struct judge *judge, const char *const *words);
+/* Returns the newest logged error of a kind, unless it has ended. */
+struct app_error logged_error(const struct judge *judge, enum app_line_kind kind);
 
-#define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+/* Returns whether the application has recently logged a successful request. */
+bool has_succeeded(const struct judge *judge);
 
 /* Checks the token of a pod that logs in with an auth method. It is defined in login.c. */
 judge_function judge_login;
 
-/*
- * Replaces the step's result if a server or an agent has recently denied requests from the pod. It is defined in
- * denials.c.
- */
-judge_function judge_denials;
+/* Sets the step's result, and returns true, if a log names a permission that the token lacks. Defined in denials.c. */
+bool judge_denial(const struct judge *judge);
+
+/* These functions in evidence.c correct one step with the logs, and the report with the findings of `health`. */
+void weigh_logs(const struct judge *judge, enum app_step_id id);
+void weigh_findings(struct judge judge);
 
 /* Adds the suggested commands that change the application's Consul address. This function is defined in route.c. */
 void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port);

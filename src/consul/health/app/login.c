@@ -10,40 +10,18 @@ static const char *account_of(const struct app *app)
 	return str_is_empty(name) ? "default" : name;
 }
 
-/* Returns the name of a mesh pod's service, or NULL if the pod has none or several. */
-static const char *mesh_service_of(const struct app *app)
-{
-	const char *name = json_string_at(app->pod, "metadata.annotations|consul.hashicorp.com/connect-service");
-
-	if (!app_is_in_mesh(app))
-		return NULL;
-	if (!str_is_empty(name))
-		return strchr(name, ',') ? NULL : name;
-	name = NULL;
-	JSON_FOR_EACH (service, app->services) {
-		if (!app_is_selected_by(app, service))
-			continue;
-		if (name)
-			return NULL;
-		name = json_string_at(service, "metadata.name");
-	}
-	return name;
-}
-
-static enum binding_match rule_match(const struct app *app, const cJSON *rule, const char *account)
+static struct fact rule_match(const struct app *app, const cJSON *rule, const char *account)
 {
 	return binding_selector_match(json_string_at(rule, "Selector"), app->reference.namespace_name, account);
 }
 
-static enum binding_match best_match(const struct app *app, const char *account)
+static struct fact best_match(const struct app *app, const char *account)
 {
-	enum binding_match best = cJSON_IsArray(app->binding_rules.json) ? BINDING_NO : BINDING_UNKNOWN;
+	struct fact best =
+	    cJSON_IsArray(app->binding_rules.json) ? fact_of(false) : fact_unread(&app->binding_rules.err);
 
-	JSON_FOR_EACH (rule, app->binding_rules.json) {
-		const enum binding_match match = rule_match(app, rule, account);
-
-		best = match > best ? match : best;
-	}
+	JSON_FOR_EACH (rule, app->binding_rules.json)
+		best = fact_or(best, rule_match(app, rule, account));
 	return best;
 }
 
@@ -54,11 +32,11 @@ static enum binding_match best_match(const struct app *app, const char *account)
 static bool binds_only_account_name(const struct app *app)
 {
 	JSON_FOR_EACH (rule, app->binding_rules.json)
-		if (rule_match(app, rule, account_of(app)) != BINDING_NO &&
+		if (!fact_is_no(rule_match(app, rule, account_of(app))) &&
 		    (!str_equal(json_string_at(rule, "BindType"), "service") ||
 		     !str_equal(json_string_at(rule, "BindName"), "${serviceaccount.name}")))
 			return false;
-	return best_match(app, account_of(app)) == BINDING_YES;
+	return fact_is_yes(best_match(app, account_of(app)));
 }
 
 static void quote_selectors(const struct judge *judge)
@@ -105,10 +83,10 @@ static void explain_account_name(const struct judge *judge, const char *service)
 static bool judge_binding(const struct judge *judge)
 {
 	const struct app *app = judge->app;
-	const char *account = account_of(app), *service = mesh_service_of(app);
+	const char *account = account_of(app), *service = app_mesh_service(app);
 	const bool has_other_name = service && !str_equal(service, account);
 
-	if (best_match(app, account) == BINDING_NO) {
+	if (fact_is_no(best_match(app, account))) {
 		step_set(judge, APP_FAILED, "no binding rule matches the ServiceAccount %s", account);
 		step_cause(judge, "Consul denies a login that matches no binding rule.");
 		quote_selectors(judge);
@@ -122,7 +100,7 @@ static bool judge_binding(const struct judge *judge)
 	} else {
 		return false;
 	}
-	if (has_other_name && best_match(app, service) != BINDING_NO)
+	if (has_other_name && !fact_is_no(best_match(app, service)))
 		explain_account_name(judge, service);
 	else
 		next_list_rules(judge);
@@ -134,9 +112,9 @@ static void judge_rejected_login(const struct judge *judge)
 	const struct app *app = judge->app;
 	const char *account = account_of(app);
 
-	step_set(judge, APP_FAILED, "the log shows that the pod cannot log in through the auth method %s",
+	step_set(judge, APP_WARNING, "the log shows that the pod cannot log in through the auth method %s",
 	         app->settings.auth_method);
-	if (best_match(app, account) == BINDING_YES) {
+	if (fact_is_yes(best_match(app, account))) {
 		step_cause(judge,
 		           "A binding rule matches the ServiceAccount %s. The role that it binds may not exist, or the "
 		           "servers may be unable to verify the pod's token with the Kubernetes API. The servers' logs "
@@ -158,11 +136,24 @@ static void judge_rejected_login(const struct judge *judge)
 	next_list_rules(judge);
 }
 
+static struct fact has_login(const struct judge *judge)
+{
+	const struct token_holders *holders = &judge->state->diagnostics.tokens;
+	const struct inventory_workload *workload = inventory_at(&judge->state->inventory, judge->app->status.ip);
+
+	for (size_t i = 0; workload && holders->are_logins_known && i < workload->pod_count; i++)
+		if (str_equal(workload->pods[i].uid, judge->app->status.uid))
+			return login_tokens_cover(&holders->logins, workload, &workload->pods[i],
+			                          judge->state->taken_at);
+	return fact_unread(&holders->err);
+}
+
 void judge_login(const struct judge *judge)
 {
 	const struct app *app = judge->app;
 	const char *method = app->settings.auth_method;
-	const bool is_rejected = log_has(judge, WORDS("unable to login", "failed to login", "error logging in"));
+	const struct app_line *denial = logged_error(judge, APP_LINE_TOKEN).line;
+	const bool is_rejected = denial && str_has_any(denial->words, WORDS("login", "logging in"));
 
 	if (app->auth_method.status == 404) {
 		step_set(judge, APP_FAILED, "the auth method %s does not exist", method);
@@ -171,10 +162,12 @@ void judge_login(const struct judge *judge)
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl auth-method list");
 	} else if ((is_rejected || !app->status.ready) && judge_binding(judge)) {
 		return;
+	} else if (fact_is_yes(has_login(judge)) && app->status.ready) {
+		step_set(judge, APP_OK, "Consul has a login token that matches the pod");
 	} else if (is_rejected) {
 		judge_rejected_login(judge);
-	} else if (log_has(judge, WORDS("ACL not found"))) {
-		step_set(judge, APP_FAILED, "the log shows that Consul does not recognize the pod's token");
+	} else if (denial && strstr(denial->words, "ACL not found")) {
+		step_set(judge, APP_WARNING, "the log shows that Consul does not recognize the pod's token");
 		step_cause(judge, "The pod gets a new token from the auth method %s each time it starts.", method);
 		next_restart(judge);
 	} else {

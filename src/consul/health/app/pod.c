@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/model/redact.h"
+#include "consul/model/inventory/events.h"
 #include "judge.h"
 
 static void quote_event(const struct judge *judge)
@@ -17,7 +18,8 @@ static void judge_missing_pods(const struct judge *judge)
 {
 	const struct app *app = judge->app;
 
-	step_set(judge, APP_FAILED, app->has_pod ? "the controller cannot create all pods" : "there is no pod");
+	step_set(judge, app->event.message ? APP_FAILED : APP_WARNING,
+	         app->has_pod ? "the controller cannot create all pods" : "there is no pod");
 	quote_event(judge);
 	if (app->event.message && strstr(app->event.message, "webhook") && strstr(app->event.message, "consul"))
 		step_next(judge, judge->servers, "kubectl consul health {set}");
@@ -129,6 +131,11 @@ static void judge_unready_pod(const struct judge *judge)
 	_cleanup_free_ char *name = shell_quote(pod->name);
 	_cleanup_free_ char *message = pod->unscheduled_message ? redact_quote(pod->unscheduled_message) : NULL;
 
+	if (app_pod_is_starting(pod, judge->state->taken_at) ||
+	    (container && !kube_container_has_run(container) && !container->waiting_message && !app->event.message)) {
+		step_set(judge, APP_WARNING, "%s is still starting", pod->name);
+		return;
+	}
 	if (container) {
 		judge_stopped_container(judge, container);
 		return;
@@ -149,9 +156,9 @@ void judge_pod(const struct judge *judge)
 	const struct app *app = judge->app;
 	const struct kube_pod *pod = &app->status;
 	const int count = cJSON_GetArraySize(app->pods);
-	const bool is_rejected = app_lacks_pods(app) && str_equal(app->event.reason, "FailedCreate");
+	const bool is_rejected = workload_misses_pods(app->workload) && str_equal(app->event.reason, "FailedCreate");
 
-	if (app->has_pod ? pod->ready && is_rejected : app_lacks_pods(app) || app->event.message)
+	if (app->has_pod ? pod->ready && is_rejected : workload_misses_pods(app->workload) || app->event.message)
 		judge_missing_pods(judge);
 	else if (!app->has_pod)
 		step_set(judge, APP_NOT_CHECKED, "there is no pod, so the other steps check the pod template instead");
@@ -159,6 +166,8 @@ void judge_pod(const struct judge *judge)
 		step_set(judge, APP_OK, "%s has completed", pod->name);
 	else if (!pod->ready)
 		judge_unready_pod(judge);
+	else if (!app_is_in_mesh(app) && str_equal(json_string_at(app->pod, APP_INJECT_ANNOTATION), "true"))
+		step_set(judge, APP_WARNING, "%s asks for a sidecar, but the injector has not added one", pod->name);
 	else if (count > 1)
 		step_set(judge, APP_OK, "%s is ready (one of %d pods)", pod->name, count);
 	else
@@ -172,9 +181,10 @@ void judge_servers(const struct judge *judge)
 		                                   [VERDICT_CRITICAL] = APP_FAILED,
 		                                   [VERDICT_UNKNOWN] = APP_NOT_CHECKED };
 	const enum verdict verdict = judge->assessment->verdict;
+	const bool is_unrelated = verdict != VERDICT_HEALTHY && app_may_use_other_cluster(judge->app, judge->state);
 
-	step_set(judge, results[verdict], "%s/%s is %s", judge->state->namespace_name, judge->state->set.name,
-	         verdict_name(verdict));
+	step_set(judge, is_unrelated ? APP_NOT_CHECKED : results[verdict], "%s/%s is %s", judge->state->namespace_name,
+	         judge->state->set.name, verdict_name(verdict));
 	if (verdict != VERDICT_HEALTHY)
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 }

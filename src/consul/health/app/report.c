@@ -49,15 +49,21 @@ const char *app_verdict_name(enum app_verdict verdict)
  * Selects the last few distinct log lines. Lines that differ only in their digits, such as the timestamp, are treated
  * as duplicates.
  */
-static void choose_log_lines(const struct strv *log, struct strv *chosen)
+static void choose_log_lines(const struct app_log *log, int64_t now_s, struct app_report *report)
 {
 	_cleanup_strv_ struct strv shapes = STRV_INIT;
 	size_t indexes[LOG_LINES_SHOWN], count = 0;
 
 	for (size_t i = log->count; i > 0 && count < LOG_LINES_SHOWN; i--) {
 		_cleanup_buf_ struct buf shape = BUF_TEXT;
+		const struct app_line *line = &log->lines[i - 1];
 
-		for (const char *at = log->items[i - 1]; *at; at++)
+		if (!line->words || line->is_of_agent ||
+		    (now_s - line->at > APP_RECENT_S && report->verdict == APP_VERDICT_OK) ||
+		    (count > 0 && !str_equal(line->logger, report->log_container)))
+			continue;
+		report->log_container = line->logger;
+		for (const char *at = line->words; *at; at++)
 			if (!isdigit((unsigned char)*at))
 				buf_addc(&shape, *at);
 		if (strv_contains(&shapes, buf_text(&shape)))
@@ -66,7 +72,7 @@ static void choose_log_lines(const struct strv *log, struct strv *chosen)
 		indexes[count++] = i - 1;
 	}
 	while (count > 0)
-		strv_add(chosen, log->items[indexes[--count]]);
+		strv_add(&report->log, log->lines[indexes[--count]].words);
 }
 
 /* Returns the names of the steps that have the given result, as a new string, or NULL if there are none. */
@@ -80,25 +86,76 @@ static char *steps_with(const struct app_report *report, enum app_result result)
 	return names.count > 0 ? strv_join(&names, ", ", " and ") : NULL;
 }
 
-static void conclude(struct app_report *report)
+/* Returns whether anything in the pod's spec, its log or Consul's catalog refers to Consul. */
+static struct fact uses_consul(const struct judge *judge)
 {
-	_cleanup_free_ char *failed = steps_with(report, APP_FAILED), *warned = steps_with(report, APP_WARNING);
-	size_t unchecked = 0;
+	const struct app *app = judge->app;
+	const struct app_settings *settings = &app->settings;
+	const enum app_result service = judge->report->steps[APP_SERVICE].result;
 
-	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
-		unchecked += step->result == APP_NOT_CHECKED;
-	if (failed) {
+	ARRAY_FOR_EACH (line, app->log.lines, app->log.count)
+		if (line->words)
+			return fact_of(true);
+	if (settings->host || settings->auth_method || app_is_in_mesh(app) ||
+	    json_at(app->pod, APP_INJECT_ANNOTATION) || app->dns.name || app->dns.has_answer || service >= APP_OK)
+		return fact_of(true);
+	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
+		if (!object->json && object->err.kind != ERR_NOT_FOUND)
+			return fact_unread(&object->err);
+	if (err_is_set(&app->log_err) || judge->report->steps[APP_POD].result >= APP_WARNING)
+		return fact_unread(&app->log_err);
+	return fact_or(settings->address.is_set, settings->token.is_set);
+}
+
+/* Returns what prevents the verdict OK although no step failed, as a new string, or NULL. */
+static char *find_doubt(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct app_step *results = judge->report->steps;
+	const bool has_worked = has_succeeded(judge) || results[APP_SERVICE].result == APP_OK;
+
+	for (size_t i = 0; i < APP_STEPS; i++)
+		if (results[i].result == APP_WARNING && (i != APP_SERVERS || results[i].has_error))
+			return xasprintf("there may be a fault; see the warning for %s", steps[i].name);
+	if (results[APP_ADDRESS].result == APP_NOT_CHECKED)
+		return xstrdup("the application's Consul address could not be checked");
+	if (err_is_set(&app->log_err))
+		return xstrdup("the application's log could not be read");
+	if (has_worked)
+		return NULL;
+	for (size_t i = APP_TLS; i < APP_STEPS; i++)
+		if (results[i].result == APP_NOT_CHECKED && i != APP_SERVICE)
+			return xasprintf("%s could not be checked", steps[i].name);
+	if (!fact_is_yes(app->settings.is_complete))
+		return xstrdup(fact_why(app->settings.is_complete));
+	if (err_is_set(&app->agent_log_err))
+		return xasprintf("Consul's log could not be searched for its requests: %s",
+		                 fact_why(fact_unread(&app->agent_log_err)));
+	return NULL;
+}
+
+static void conclude(const struct judge *judge, struct app_report *report)
+{
+	const struct app *app = judge->app;
+	const bool is_server = app->has_pod && str_equal(app->reference.namespace_name, judge->state->namespace_name) &&
+	                       cluster_state_server_by_name(judge->state, app->status.name);
+	_cleanup_free_ char *failed = steps_with(report, APP_FAILED), *unchecked = steps_with(report, APP_NOT_CHECKED);
+	_cleanup_free_ char *doubt = find_doubt(judge);
+
+	report->verdict = APP_VERDICT_UNKNOWN;
+	report->is_brief = is_server || fact_is_no(uses_consul(judge));
+	if (report->is_brief) {
+		report->summary = xstrdup(is_server ? "this is a Consul server; run `health` without --from"
+		                                    : "its spec and log do not refer to Consul");
+	} else if (failed) {
 		report->verdict = APP_VERDICT_FAILED;
 		report->summary = xasprintf("%s failed", failed);
-	} else if (report->steps[APP_ADDRESS].result == APP_NOT_CHECKED) {
-		report->verdict = APP_VERDICT_UNKNOWN;
-		report->summary = xstrdup("the application's Consul address could not be checked");
-	} else if (warned) {
-		report->summary = xasprintf("no step failed; see the warning for %s", warned);
-	} else if (unchecked > 0) {
-		report->summary = xasprintf("no step failed; %zu not checked", unchecked);
+	} else if (doubt) {
+		report->summary = TAKE(doubt);
 	} else {
-		report->summary = xstrdup("no step failed");
+		report->verdict = APP_VERDICT_OK;
+		report->summary =
+		    unchecked ? xasprintf("no step failed; %s not checked", unchecked) : xstrdup("no step failed");
 	}
 }
 
@@ -116,12 +173,15 @@ void app_judge(const struct app *app, const struct cluster_state *state, const s
 		               .workload = workload };
 
 	judge.own.namespace_name = app->reference.namespace_name;
-	for (size_t i = 0; i < APP_STEPS; i++) {
+	for (enum app_step_id i = APP_POD; i < APP_STEPS; i++) {
 		judge.step = &ret_report->steps[i];
 		steps[i].judge(&judge);
+		weigh_logs(&judge, i);
 	}
-	choose_log_lines(&app->log, &ret_report->log);
-	conclude(ret_report);
+	weigh_findings(judge);
+	conclude(&judge, ret_report);
+	ret_report->log_container = app->log_container;
+	choose_log_lines(&app->log, state->taken_at, ret_report);
 }
 
 void app_report_release(struct app_report *report)
@@ -170,7 +230,7 @@ cJSON *app_report_json(const struct app_report *report, const struct app *app, c
 			   "verdict", json_string(app_verdict_name(report->verdict)),
 			   "summary", json_string(report->summary),
 			   "steps", list,
-			   "log", json_object("container", json_string(app->log_container),
+			   "log", json_object("container", json_string(report->log_container),
 					      "lines", strings_json(&report->log),
 					      "error", json_error(&app->log_err),
 					      NULL),

@@ -11,7 +11,7 @@
 void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port)
 {
 	const struct app_settings *settings = &judge->app->settings;
-	const struct app_value *address = &settings->address;
+	const struct kube_value *address = &settings->address;
 	const char *plain = address->text && strstr(address->text, "://") ? "http://" : "";
 	_cleanup_free_ char *text = xasprintf("%s%s:%" PRId64, uses_tls ? "https://" : plain, host, port);
 

@@ -2,28 +2,14 @@
 #include "consul/model/redact.h"
 #include "judge.h"
 
-/*
- * Returns whether a service instance belongs to the pod. Such an instance has the pod's address or host name, or has
- * the pod's name in its metadata, which is how consul-k8s registers pods.
- */
-static bool is_of_pod(const cJSON *instance, const cJSON *pod)
-{
-	const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
-	const char *address = json_string_at(instance, "Service.Address");
-
-	if (!name || !ip)
-		return false;
-	if (str_is_empty(address))
-		address = json_string_at(instance, "Node.Address");
-	return str_equal(address, ip) || str_equal(json_string_at(instance, "Service.Meta.pod-name"), name) ||
-	       (address && str_starts_with(address, name) && strchr(".", address[strlen(name)]));
-}
+/* One printed command removes at most this many instances. */
+enum { STRAYS_MAX = 20 };
 
 static bool has_registered_sibling(const struct app *app)
 {
 	JSON_FOR_EACH (instance, app->instances)
 		JSON_FOR_EACH (pod, app->pods)
-			if (app_pod_is_active(pod) && is_of_pod(instance, pod))
+			if (app_pod_is_active(pod) && app_instance_is_of(instance, pod))
 				return true;
 	return false;
 }
@@ -63,6 +49,13 @@ static bool follows_from_earlier_failure(const struct judge *judge, const char *
 
 static bool judge_checks(const struct judge *judge, const cJSON *instance, const char *service)
 {
+	const struct app *app = judge->app;
+	_cleanup_secret_ char *spec = json_text(app->pod);
+	/* A service that the pod does not mention may be left from an earlier pod with the same address. */
+	const bool is_certain = (strstr(spec, service) || str_equal(service, app->settings.service) ||
+	                         json_at(instance, "Service.Meta.pod-name")) &&
+	                        judge->report->steps[APP_POD].result != APP_WARNING;
+
 	JSON_FOR_EACH (check, json_get(instance, "Checks")) {
 		const char *name = json_string_at(check, "Name"), *output = json_string_at(check, "Output");
 		_cleanup_free_ char *quoted = NULL, *pod = NULL;
@@ -74,9 +67,10 @@ static bool judge_checks(const struct judge *judge, const cJSON *instance, const
 			         "%s is registered, but cannot be healthy until the pod is ready", service);
 			return true;
 		}
-		quoted = redact_quote(str_is_empty(output) ? "no output" : output);
+		quoted = redact_quote(str_is_empty(output) ? "no result yet" : output);
 		pod = shell_quote(judge->app->status.name);
-		step_set(judge, APP_FAILED, "%s is registered, but a health check is critical", service);
+		step_set(judge, is_certain && !str_is_empty(output) ? APP_FAILED : APP_WARNING,
+		         "%s is registered, but a health check is critical", service);
 		step_cause(judge, "DNS and health queries omit this instance. The check \"%s\" reports: %s",
 		           name ? name : "", quoted);
 		step_next(judge, judge->own, "kubectl describe pod %s {namespace}", pod);
@@ -127,22 +121,62 @@ static void judge_unregistered(const struct judge *judge)
 	const struct app *app = judge->app;
 	const char *name = app->service_names.count > 0 ? app->service_names.items[0] : app->reference.name;
 	const size_t others = count_instances(app, name);
-	const bool was_lost = log_has(judge, WORDS("Unknown service", "Unknown check", "does not have associated TTL"));
+	const bool should_register = app_is_in_mesh(app) || (app->settings.registers && others == 0);
+	const bool is_certain = should_register && (app_is_in_mesh(app) || app->settings.service) &&
+	                        app->status.ready && !app_pod_is_starting(&app->status, judge->state->taken_at);
 
-	if (app_is_in_mesh(app) || was_lost || has_registered_sibling(app) ||
-	    (app->settings.registers && others == 0)) {
-		step_set(judge, APP_FAILED, "no service instance belongs to this pod");
+	if (should_register || logged_error(judge, APP_LINE_REGISTRATION).line || has_registered_sibling(app)) {
+		step_set(judge, is_certain ? APP_FAILED : APP_WARNING, "no service instance belongs to this pod");
 		explain_unregistered(judge);
 	} else if (others > 0) {
 		step_set(judge, APP_NOT_CHECKED, "%s has %zu instance%s, but none at this pod's address", name, others,
 		         PLURAL(others));
-	} else if (app->settings.service) {
-		step_set(judge, APP_WARNING, "%s is not registered", name);
-		explain_unregistered(judge);
 	} else {
 		step_set(judge, APP_NOT_USED,
 		         "%s is not registered, and nothing in the pod spec indicates that it should be", name);
 	}
+}
+
+/* Reports instances without a pod of the application's own services, and of the services that its spec looks up. */
+static void judge_strays(const struct judge *judge)
+{
+	const struct instance_counts *counts = &judge->state->diagnostics.instances;
+	_cleanup_secret_ char *spec = json_text(json_get(judge->app->pod, "spec"));
+	_cleanup_strv_ struct strv names = STRV_INIT, options = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *words = NULL;
+
+	ARRAY_FOR_EACH (stray, counts->strays, counts->stray_count) {
+		_cleanup_free_ char *path = xasprintf("/service/%s", stray->service),
+		                    *host = xasprintf("%s.service.", stray->service);
+
+		if (!strv_contains(&judge->app->service_names, stray->service) && !str_has_any(spec, WORDS(path, host)))
+			continue;
+		strv_addf(&names, "%s at %s", stray->service, stray->address);
+		if (stray->name && options.count < STRAYS_MAX)
+			strv_addf(&options, "--dead=%s", stray->name);
+	}
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	words = shell_quote_all(&options);
+	step_set(judge, APP_WARNING, "lookups return %zu instance%s whose address no pod has", names.count,
+	         PLURAL(names.count));
+	step_cause(judge, "Callers get %s. Remove these instances, unless they run outside this Kubernetes cluster.",
+	           list);
+	step_next(judge, judge->servers, "kubectl consul reap --services%s {set}", words);
+}
+
+static void judge_upstreams(const struct judge *judge)
+{
+	_cleanup_free_ char *denied = list_names(&judge->app->denied_upstreams);
+	_cleanup_free_ char *unchecked = list_names(&judge->app->unchecked_upstreams);
+
+	if (judge->app->unchecked_upstreams.count > 0)
+		step_cause(judge, "The intentions for these upstreams were not checked: %s.", unchecked);
+	if (judge->app->denied_upstreams.count == 0)
+		return;
+	step_set(judge, APP_FAILED, "the intentions deny the pod's connections to %s", denied);
+	step_cause(judge, "Add an intention that allows %s to connect.", app_mesh_service(judge->app));
 }
 
 void judge_service(const struct judge *judge)
@@ -161,7 +195,7 @@ void judge_service(const struct judge *judge)
 	JSON_FOR_EACH (instance, app->instances) {
 		const char *service = json_string_at(instance, "Service.Service");
 
-		if (!service || !is_of_pod(instance, app->pod))
+		if (!service || !app_instance_is_of(instance, app->pod))
 			continue;
 		if (judge_checks(judge, instance, service))
 			return;
@@ -173,4 +207,7 @@ void judge_service(const struct judge *judge)
 		step_unread(judge, "Consul's catalog", &app->instances_err);
 	else
 		judge_unregistered(judge);
+	if (judge->step->result < APP_WARNING)
+		judge_strays(judge);
+	judge_upstreams(judge);
 }

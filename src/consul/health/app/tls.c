@@ -1,34 +1,27 @@
 /* The "tls" step checks whether the agent's certificate can be verified with the application's CA and server name. */
+#include "consul/model/owners/injector.h"
 #include "judge.h"
 
 /*
- * Fails the step and returns true if the application's CA file is missing. This can matter even with an http address,
- * because Consul's Go library always loads the CA file.
+ * Sets the step's result and returns true if the application's CA file is, or may be, missing. This can matter even
+ * with an http address, because Consul's Go library always loads the CA file.
  */
 static bool judge_missing_file(const struct judge *judge)
 {
-	const struct app *app = judge->app;
-	const struct app_value *ca = &app->settings.ca;
-	const bool is_needed = app->settings.uses_tls;
-	const bool is_logged = ca->name && log_has(judge, WORDS(ca->name, "Error loading CA"));
-	const cJSON *secret = app_client_secret(app, &app->settings.ca_path);
+	const struct app_settings *settings = &judge->app->settings;
+	const char *path = settings->ca_path.text;
 
-	if (ca->state == VALUE_MISSING && (is_needed || is_logged)) {
-		step_set(judge, APP_FAILED, "the CA file %s does not exist", ca->name);
-		step_cause(judge, "The file is mounted from the key %s of %s/%s, but that key does not exist.",
-		           ca->source.key, ca->source.kind, ca->source.name);
-		next_client_app(judge, ca);
-		return true;
-	}
-	if (ca->state != VALUE_NOT_MOUNTED || !(is_logged || (is_needed && secret)))
-		return false;
-	step_set(judge, APP_FAILED, "no volume provides the CA file %s", ca->name);
-	if (secret) {
-		step_cause(judge, "Mount the key ca.crt of secret/%s at that path.", app->settings.ca_path.source.name);
-		next_edit(judge, NULL);
+	if (path && fact_is_no(settings->ca.is_set)) {
+		step_set(judge, settings->uses_tls ? APP_FAILED : APP_WARNING, "the CA file %s does not exist", path);
+		step_cause(judge, "The volume at that path has no such file.");
+	} else if (path && app_client_secret(judge->app, &settings->ca_path) &&
+	           !kube_mount_of_path(settings->container, path)) {
+		step_set(judge, APP_WARNING, "no volume provides the CA file %s", path);
+		step_cause(judge, "Mount the key ca.crt of secret/%s at that path.", settings->ca_path.source.name);
 	} else {
-		next_client_app(judge, ca);
+		return false;
 	}
+	next_edit(judge, NULL);
 	return true;
 }
 
@@ -53,74 +46,20 @@ static bool is_from_mesh_ca(const struct judge *judge)
 	return false;
 }
 
-/*
- * Returns a patch that points the CA's volume to another Secret, as a new string. Returns NULL if the volume cannot be
- * patched safely, for example because it may also provide other files.
- */
-static char *volume_patch(const struct app *app, const char *secret)
-{
-	const struct app_object *object = app_objects_find(&app->objects, &app->settings.ca.source);
-	const char *path = app->settings.ca_path.text;
-	const char *name = path ? json_string_at(kube_mount_of_path(app->settings.container, path), "name") : NULL;
-	const cJSON *volume = name ? json_named(json_at(app->workload, "spec.template.spec.volumes"), name) : NULL;
-	cJSON *changed, *spec;
-
-	if (!app->reference.kind->can_restart || !object || !json_get(volume, "secret") ||
-	    cJSON_GetArraySize(json_get(object->json, "data")) != 1 || pod_agent_container(app->pod))
-		return NULL;
-	changed = json_object("name", json_string(name), "secret", json_object("secretName", json_string(secret), NULL),
-	                      NULL);
-	spec = json_object("volumes", json_array(changed), NULL);
-	return json_text_take(
-	    json_object("spec", json_object("template", json_object("spec", spec, NULL), NULL), NULL));
-}
-
-/*
- * Explains that the application needs the root certificates of the mesh CA, and suggests storing them in a new Secret.
- * A new Secret is used because the Secret with the servers' own CA must not be overwritten.
- */
+/* A new Secret is used, because the Secret with the servers' own CA must not be overwritten. */
 static void explain_mesh_ca(const struct judge *judge)
 {
-	const struct app *app = judge->app;
-	const char *key = app->settings.ca.source.key;
-	_cleanup_free_ char *secret = xasprintf("%s-mesh-ca", app->reference.name), *name = shell_quote(secret);
-	_cleanup_free_ char *file = xasprintf("--from-file=%s=mesh-ca.pem", key ? key : "ca.crt"),
-	                    *option = shell_quote(file);
-	_cleanup_free_ char *patch = volume_patch(app, secret), *quoted = patch ? shell_quote(patch) : NULL;
-	_cleanup_free_ char *pod = app->has_pod ? shell_quote(app->status.name) : NULL;
-
 	step_cause(judge, "The service mesh CA issued the agent's certificate, which is normal with auto_encrypt or "
-	                  "auto_config. The application needs the root certificates of that CA. Update the "
-	                  "application's copy whenever the CA is rotated.");
+	                  "auto_config. Give the application the root certificates of that CA in a new Secret, and "
+	                  "update them whenever the CA is rotated.");
 	step_next(judge, judge->servers,
 	          "kubectl consul exec --local {set} -- sh -c 'curl -fsSk \"$CONSUL_HTTP_ADDR/v1/connect/ca/roots\"' | "
 	          "jq -r '.Roots[].RootCert' > mesh-ca.pem");
-	step_next(judge, judge->own, "kubectl create secret generic %s %s {namespace}", name, option);
-	if (quoted) {
-		step_next(judge, judge->own, "kubectl patch %s -p %s {namespace}", judge->workload, quoted);
-	} else {
-		step_cause(judge, "Mount the new Secret, and use its file as the application's CA.");
-		next_edit(judge, NULL);
-	}
-	/* A StatefulSet does not replace a pod that is not ready, so the pod must be deleted to get the change. */
-	if (pod && app->reference.kind->resource == KUBE_STATEFULSETS && !app->status.ready)
-		step_next(judge, judge->own, "kubectl delete pod %s {namespace}", pod);
 }
 
 static void judge_without_ca(const struct judge *judge, const struct certificate *leaf)
 {
-	const bool is_private = strstr(leaf->issuer, "Consul") || strstr(leaf->issuer, "consul");
-
-	if (judge->app->settings.has_own_trust_store && !log_has(judge, WORDS("PKIX"))) {
-		step_set(judge, APP_NOT_CHECKED,
-		         "the plugin cannot check whether the application's Java trust store contains the CA");
-		return;
-	}
-	step_set(judge,
-	         is_private || log_has(judge, WORDS("x509", "certificate", "PKIX")) ? APP_FAILED : APP_NOT_CHECKED,
-	         "the pod's spec contains no CA");
-	if (judge->step->result != APP_FAILED)
-		return;
+	step_set(judge, APP_WARNING, "the pod's spec contains no CA");
 	if (is_from_mesh_ca(judge)) {
 		explain_mesh_ca(judge);
 		return;
@@ -135,7 +74,7 @@ static void judge_without_ca(const struct judge *judge, const struct certificate
 static void judge_wrong_ca(const struct judge *judge, const struct certificate *leaf, const struct err *reason)
 {
 	const struct app *app = judge->app;
-	const struct app_value *ca = &app->settings.ca;
+	const struct kube_value *ca = &app->settings.ca;
 	_cleanup_free_ char *origin = value_origin(ca);
 
 	if (leaf->not_after < judge->state->taken_at) {
@@ -150,14 +89,11 @@ static void judge_wrong_ca(const struct judge *judge, const struct certificate *
 	}
 	step_cause(judge, "The agent's certificate is issued by %s, and the error is \"%s\".", leaf->issuer,
 	           reason->message);
-	if (app_is_in_mesh(app) && !ca->source.kind) {
-		const struct inventory_workload *injector =
-		    inventory_first(&judge->state->inventory, COMPONENT_INJECTOR);
-
-		step_cause(judge, "The injector reads the CA when it starts, and copies the CA into each new pod.");
-		if (injector && inventory_can_restart(injector))
-			strv_take(&judge->step->next, inventory_restart_command(injector, judge->servers));
-		next_restart(judge);
+	if (!ca->source.kind && (app_is_in_mesh(app) || json_at(app->pod, "metadata.labels|" INJECTOR_GATEWAY_LABEL))) {
+		step_cause(
+		    judge,
+		    "The injector copied that CA into the pod. The following command prints the steps that update it.");
+		step_next(judge, judge->servers, "kubectl consul health --deep {set}");
 	} else if (app->settings.uses_grpc) {
 		next_edit(judge, ca);
 	} else {
@@ -183,25 +119,23 @@ static void judge_certificate(const struct judge *judge, const struct certificat
 {
 	const struct app *app = judge->app;
 	const struct app_settings *settings = &app->settings;
-	const char *name = settings->server_name.text ? settings->server_name.text : settings->host, *manager;
+	const char *name = settings->server_name.text ? settings->server_name.text : settings->host;
 	_cleanup_free_ char *origin = value_origin(&settings->ca);
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (settings->ca.text &&
 	    certificate_verify(app->probe.chain, settings->ca.text, judge->state->taken_at, &reason) < 0) {
 		judge_wrong_ca(judge, leaf, &reason);
-	} else if (settings->server_name.state == VALUE_UNKNOWN) {
+	} else if (!settings->server_name.text && !fact_is_no(settings->server_name.is_set)) {
 		step_unknown_value(judge, &settings->server_name);
-	} else if (settings->ca.state == VALUE_UNSET) {
-		judge_without_ca(judge, leaf);
-	} else if (!certificate_has_name(leaf, name)) {
+	} else if (!certificate_has_name(leaf, name) && (settings->ca.name || settings->server_name.text)) {
 		judge_wrong_name(judge, leaf, name);
+	} else if (fact_is_no(settings->ca.is_set)) {
+		judge_without_ca(judge, leaf);
 	} else if (!settings->ca.text) {
 		step_unknown_value(judge, &settings->ca);
-	} else if (value_is_newer_than_container(judge, &settings->ca, &manager) &&
-	           (settings->ca.source.is_fixed || log_has(judge, WORDS("x509", "certificate")))) {
-		step_set(judge, log_has(judge, WORDS("x509", "certificate")) ? APP_FAILED : APP_WARNING,
-		         "%s changed after the container started", origin);
+	} else if (value_is_newer_than_container(judge, &settings->ca) && logged_error(judge, APP_LINE_TLS).line) {
+		step_set(judge, APP_WARNING, "%s changed after the container started", origin);
 		step_cause(judge, "The current CA verifies the agent's certificate, but the application may still use "
 		                  "the previous CA.");
 		next_restart(judge);
@@ -221,13 +155,12 @@ void judge_tls(const struct judge *judge)
 	if (judge_missing_file(judge))
 		return;
 	if (!settings->host) {
-		step_set(judge, judge->report->steps[APP_ADDRESS].result, "there is no address");
+		step_set(judge, result_without_address(judge), "there is no address");
 	} else if (!settings->uses_tls) {
 		step_set(judge, APP_NOT_USED, "the application connects without TLS");
 	} else if (server && server->agent.wants_certificate && !settings->has_client_certificate &&
 	           !settings->uses_grpc) {
-		step_set(judge, settings->has_own_trust_store ? APP_NOT_CHECKED : APP_FAILED,
-		         "the servers require a client certificate");
+		step_set(judge, APP_WARNING, "the servers require a client certificate");
 		step_cause(
 		    judge,
 		    "The servers enable verify_incoming for HTTPS, and the pod's spec contains no client certificate.");

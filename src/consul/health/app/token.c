@@ -1,13 +1,7 @@
 /* The "token" step checks whether the servers accept the application's ACL token. */
 #include "consul/model/access.h"
-#include "consul/model/labels.h"
 #include "judge.h"
 #include "util/clock.h"
-
-static bool log_has_denial(const struct judge *judge)
-{
-	return log_has(judge, WORDS("Permission denied", "lacks permission", "code: 403", "403 Forbidden"));
-}
 
 static bool grants_nothing(const cJSON *token)
 {
@@ -42,54 +36,33 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
 
 	if (!app->settings.host) {
-		step_set(judge, judge->report->steps[APP_ADDRESS].result, "the pod's spec contains no token");
-	} else if (self->acls_allow == 1) {
-		step_set(judge, APP_NOT_USED, "the ACLs allow requests without a token");
-	} else if (log_has_denial(judge) || (is_anonymous && grants_nothing(app->token.json))) {
-		step_set(judge, APP_FAILED, "the pod's spec contains no token, and the default ACL policy is deny");
+		step_set(judge, result_without_address(judge), "the pod's spec contains no token");
+	} else if (self->acls_allow == 1 || app->settings.container == pod_agent_container(app->pod)) {
+		step_set(judge, APP_NOT_USED, "the pod needs no token for Consul's API");
+	} else if (is_anonymous && grants_nothing(app->token.json)) {
+		step_set(judge, APP_WARNING, "the pod's spec contains no token, and the default ACL policy is deny");
 		step_cause(judge, "Unless the application gets a token in another way, Consul denies its requests or "
 		                  "returns empty results.");
 		next_client_app(judge, secret ? &app->settings.address : &app->settings.token);
 	} else {
 		step_set(
-		    judge, APP_NOT_CHECKED,
+		    judge, app->token.json ? APP_NOT_USED : APP_NOT_CHECKED,
 		    "the pod's spec contains no token, so the agent's default token or the anonymous token applies");
 	}
 }
 
-/*
- * Sets the step's result and returns true if the running container has, or may have, a token that has since been
- * replaced in its Secret.
- */
-static bool judge_replaced(const struct judge *judge, const char *origin)
+/* Returns whether the running container may have a token that has since been replaced in its Secret. */
+static bool may_be_replaced(const struct judge *judge)
 {
 	const struct app *app = judge->app;
-	const struct app_value *token = &app->settings.token;
-	const char *manager;
+	const struct app_line *denial = logged_error(judge, APP_LINE_TOKEN).line;
 	int64_t created_at;
-	bool is_new, is_rejected;
 
-	if (!value_is_newer_than_container(judge, token, &manager))
+	if (!value_is_newer_than_container(judge, &app->settings.token))
 		return false;
-	is_new = clock_parse_rfc3339(json_string_at(app->token.json, "CreateTime"), &created_at) == 0 &&
-	         created_at > app_container_status(app)->started_at;
-	is_rejected = log_has(judge, WORDS("ACL not found"));
-	/*
-	 * When the plugin changes the token in a Secret, it always writes a newly created token. If the plugin modified
-	 * the Secret but the token is older than the container, the change must have affected another key. The
-	 * container therefore still has the current token.
-	 */
-	if (!is_new && !is_rejected && str_equal(manager, MANIFEST_MANAGED_BY))
-		return false;
-	step_set(judge, is_rejected || (is_new && token->source.is_fixed) ? APP_FAILED : APP_WARNING,
-	         "%s changed after the container started", origin);
-	if (is_new && token->source.is_fixed)
-		step_cause(judge, "The current token is valid, but the container still has the previous token.");
-	else
-		step_cause(judge,
-		           "The current token is valid, but the application may still be using a previous token.");
-	next_restart(judge);
-	return true;
+	return (denial && !denial->resource) ||
+	       (clock_parse_rfc3339(json_string_at(app->token.json, "CreateTime"), &created_at) == 0 &&
+	        created_at > app_container_status(app)->started_at);
 }
 
 static void judge_valid(const struct judge *judge, const struct self *self)
@@ -97,17 +70,16 @@ static void judge_valid(const struct judge *judge, const struct self *self)
 	const struct app *app = judge->app;
 	_cleanup_free_ char *origin = value_origin(&app->settings.token);
 
-	if (judge_replaced(judge, origin))
-		return;
-	if (self->acls_allow == 0 && grants_nothing(app->token.json)) {
-		step_set(judge, APP_FAILED, "the token in %s has no permissions", origin);
+	if (may_be_replaced(judge)) {
+		step_set(judge, APP_WARNING, "%s changed after the container started", origin);
+		step_cause(judge,
+		           "The current token is valid, but the application may still be using a previous token.");
+		next_restart(judge);
+	} else if (self->acls_allow == 0 && grants_nothing(app->token.json)) {
+		step_set(judge, APP_WARNING, "the token in %s has no permissions", origin);
 		step_cause(judge, "The token is valid, but it has no policy, role or identity.");
 		next_client_app(judge, &app->settings.token);
-	} else if (log_has_denial(judge)) {
-		step_set(judge, APP_WARNING, "the token is valid, but the log shows denied requests");
-		step_cause(judge, "The token may lack a permission, or the application may not send the token.");
-		advise_permission(judge);
-	} else {
+	} else if (!judge_denial(judge)) {
 		step_set(judge, APP_OK, "the token in %s is valid", origin);
 	}
 }
@@ -115,12 +87,11 @@ static void judge_valid(const struct judge *judge, const struct self *self)
 static void judge_given(const struct judge *judge, const struct self *self)
 {
 	const struct app *app = judge->app;
-	const struct app_value *token = &app->settings.token;
+	const struct kube_value *token = &app->settings.token;
 	_cleanup_free_ char *origin = value_origin(token);
 
-	if (token->state == VALUE_MISSING) {
-		step_set(judge, APP_FAILED, "%s has no key %s, so the application's token file does not exist", origin,
-		         token->source.key);
+	if (fact_is_no(token->is_set)) {
+		step_set(judge, APP_FAILED, "the token file %s does not exist", token->name);
 		next_client_app(judge, token);
 	} else if (!token->text) {
 		step_unknown_value(judge, token);
@@ -166,10 +137,8 @@ void judge_token(const struct judge *judge)
 		step_set(judge, APP_NOT_USED, "ACLs are disabled");
 	else if (app->settings.auth_method)
 		judge_login(judge);
-	else if (app->settings.token.state == VALUE_UNSET)
+	else if (fact_is_no(app->settings.token.is_set) && !app->settings.token.name)
 		judge_anonymous(judge, &server->view.self);
 	else
 		judge_given(judge, &server->view.self);
-	if (judge->step->result != APP_FAILED)
-		judge_denials(judge);
 }

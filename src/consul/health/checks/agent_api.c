@@ -553,7 +553,7 @@ static void add_unread_clients(const struct inventory *inventory, struct strv *l
 	add_unread(list, "whether client addresses belong to pods in other namespaces", &pods->err,
 	           "no permission to list those pods");
 	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
-		strv_addf(list, "%s (%s)", gap->subject, inventory_gap_reason(gap));
+		strv_addf(list, "%s (%s)", gap->subject, fact_why(fact_unread(&gap->err)));
 }
 
 static void check_not_checked(struct diagnosis *diagnosis)

@@ -37,18 +37,38 @@ static void set_commands(struct finding *finding, const struct strv *commands)
  */
 static void set_restarts(struct finding *finding, const struct ca_holders *holders, restart_test *needs_restart)
 {
+	const struct inventory *inventory = &holders->state->inventory;
+	bool recreates_gateways = finding_is(finding, FINDING_PODS_HAVE_OLD_CA);
 	_cleanup_restart_steps_ struct restart_steps steps =
-	    restart_steps_of(&holders->state->inventory, needs_restart, holders, finding->target);
+	    restart_steps_of(inventory, needs_restart, holders, finding->target);
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
 	ARRAY_FOR_EACH (step, steps.items, steps.count) {
 		strv_add_all(&commands, &step->commands);
 		ARRAY_FOR_EACH (note, step->notes.items, step->notes.count)
 			finding_add_evidence(finding, EVIDENCE_STATE, "%s", *note);
-		if (step->commands.count == 0 && step->component == COMPONENT_INJECTOR)
+		if (step->commands.count == 0 && step->component == COMPONENT_INJECTOR) {
+			recreates_gateways = false;
 			break;
+		}
+	}
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (!recreates_gateways || !workload->gateway || !ca_holder_of(holders, workload)->has_old_spec)
+			continue;
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE,
+		    "the command deletes the API gateway %s, which is down until the injector recreates it",
+		    workload->name);
+		strv_take(&commands, ca_steps_gateway_command(workload, finding->target));
 	}
 	set_commands(finding, &commands);
+}
+
+static void add_clients(struct finding *finding, const struct ca_holders *holders, restart_test *passes)
+{
+	ARRAY_FOR_EACH (workload, holders->state->inventory.workloads, holders->state->inventory.count)
+		if (passes(workload, holders))
+			finding_add_client(finding, workload->namespace_name, workload->name);
 }
 
 /* Returns the names of the workloads that pass the test as a new string, or NULL if there are none. */
@@ -84,11 +104,17 @@ static void check_certificates(struct diagnosis *diagnosis, const struct ca_hold
 		                  "the servers' CA has not signed the certificate in secret/%s; open connections keep "
 		                  "working, but an agent that loads this certificate cannot open new ones",
 		                  certificate->secret);
+		finding_add_client(finding, workload->namespace_name, workload->name);
 		if (workload->is_ours)
 			finding_set_command(finding, "%s", command);
 		else
 			remedy_explain(finding);
 	}
+}
+
+static bool has_old_source(const struct inventory_workload *workload, const void *context)
+{
+	return ca_holder_of(context, workload)->has_old_source;
 }
 
 static void check_copies(struct diagnosis *diagnosis, const struct ca_holders *holders)
@@ -117,6 +143,7 @@ static void check_copies(struct diagnosis *diagnosis, const struct ca_holders *h
 	                        "the CA in %s does not verify the servers' certificate", list);
 	finding_set_cause(finding, "clients that use this CA cannot open new connections; update the CA, and then "
 	                           "restart those clients");
+	add_clients(finding, holders, has_old_source);
 	set_commands(finding, &commands);
 }
 
@@ -158,6 +185,7 @@ static void check_specs(struct diagnosis *diagnosis, const struct ca_holders *ho
 	                  "the pods of %s have a CA certificate that cannot verify the servers' certificate", names);
 	finding_set_cause(finding, "the CA was copied into each pod when the pod was created, so only new pods can get "
 	                           "the current CA");
+	add_clients(finding, holders, has_old_spec);
 	if (injector && ca_holder_of(holders, injector)->has_old_source) {
 		finding_add_evidence(finding, EVIDENCE_STATE, "update the CA of %s before you restart these pods",
 		                     injector->name);
@@ -178,6 +206,7 @@ static void check_processes(struct diagnosis *diagnosis, const struct ca_holders
 	                        "the pods of %s started before the servers' CA was replaced", names);
 	finding_guess(finding, "they still use the old CA and cannot open new connections, because most programs read "
 	                       "the CA only when they start");
+	add_clients(finding, holders, has_old_process);
 	set_restarts(finding, holders, has_old_process);
 }
 

@@ -388,8 +388,8 @@ static bool should_be_members(const struct diagnosis *diagnosis, const struct ag
 
 	return workload && agents->outside.count > 0 && lists_all_members(diagnosis) &&
 	       !has_namesakes(diagnosis, agents) &&
-	       (workload->servers == ADDRESS_HERE || workload->is_ours ||
-	        (workload->release && workload->servers == ADDRESS_UNKNOWN));
+	       (fact_is_yes(workload->uses_servers) || workload->is_ours ||
+	        (workload->release && fact_is_unknown(workload->uses_servers)));
 }
 
 static bool quotes_mention(const struct log_quotes *quotes, const char *const *words)
@@ -441,7 +441,7 @@ static void explain_wrong_address(const struct diagnosis *diagnosis, const struc
 	_cleanup_strv_ struct strv addresses = STRV_INIT;
 	_cleanup_free_ char *names = NULL, *list = NULL;
 
-	client_server_addresses(json_get(workload->template, "spec"), &addresses);
+	client_server_addresses(workload->template, workload->namespace_name, &addresses);
 	names = list_names(&addresses);
 	list = redact_quote(names);
 	if (diagnosis->state->set.service_name)
@@ -500,7 +500,7 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 		remedy_describe_object(namespace_name, object, finding);
 	if (!finding->cause && are_stranded(diagnosis, &agents))
 		explain_stranded(diagnosis, &agents, finding);
-	else if (!finding->cause && agents.workload && agents.workload->servers == ADDRESS_ELSEWHERE)
+	else if (!finding->cause && agents.workload && fact_is_no(agents.workload->uses_servers))
 		explain_wrong_address(diagnosis, agents.workload, finding);
 }
 

@@ -244,6 +244,30 @@ static void check_flapping(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------------ jobs */
 
+/* Returns whether the finding reports that the plugin has no token, while the job that creates it is unfinished. */
+static bool waits_for_job(const struct diagnosis *diagnosis, const struct finding *finding)
+{
+	const char *job = diagnosis->state->inventory.unfinished_job.name;
+
+	return job && str_ends_with(job, "-acl-init") && finding_is(finding, FINDING_ACL_DENIED);
+}
+
+static void list_consequences(struct diagnosis *diagnosis, const struct finding *job)
+{
+	FOR_EACH_FINDING (other, diagnosis) {
+		const bool is_unready = finding_is(other, FINDING_CONTROLLER_NOT_READY) ||
+		                        finding_is(other, FINDING_AGENT_ERRORS) ||
+		                        finding_is(other, FINDING_MESH_PODS_WAITING);
+
+		if (is_unready && !other->cause)
+			other->cause_id = job->id;
+		if (!waits_for_job(diagnosis, other))
+			continue;
+		finding_guess(other, "no ACL token exists yet, because %s has not succeeded", job->workload);
+		remedy_describe_object(job->workload_namespace, job->workload, other);
+	}
+}
+
 /*
  * Reports a job of the Helm chart that has not succeeded. The job's pods may be mere leftovers of an earlier, failed
  * upgrade, so the job is reported only if a client workload has a fault.
@@ -256,12 +280,16 @@ static void check_job(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	FOR_EACH_FINDING (other, diagnosis)
-		has_fault |= other->workload && finding_is_client_fault(other);
+		has_fault |=
+		    (other->clients.count > 0 && finding_is_client_fault(other)) || waits_for_job(diagnosis, other);
 	if (!word || !has_fault)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_CHART_JOB_UNFINISHED, NULL, "the Helm chart's %s has not succeeded",
 	                        job->name);
 	finding_set_workload(finding, diagnosis->state->namespace_name, job->name);
+	list_consequences(diagnosis, finding);
+	if (job->problem)
+		finding_add_evidence(finding, EVIDENCE_STATE, "pod %s %s", job->pod, job->problem);
 	if (job->quote.words)
 		finding_add_container_quote(finding, &job->quote);
 	finding_guess(finding, "other workloads are waiting for the auth methods, tokens or certificates that this job "
@@ -273,6 +301,7 @@ const struct diagnosis_check controller_checks[] = {
 	{ .cluster = check_webhook },
 	{ .cluster = check_errors },
 	{ .cluster = check_flapping },
-	{ .cluster = check_job },
 	{ 0 },
 };
+
+const struct diagnosis_check job_checks[] = { { .cluster = check_job }, { 0 } };

@@ -87,6 +87,9 @@ static void report_lost_logins(struct diagnosis *diagnosis, const struct restart
 	                        PLURAL(pods), list);
 	finding_guess(finding, "a snapshot restore removed the token, or the token was deleted or has expired; a pod "
 	                       "logs in only when it starts, so it must restart to get a new token");
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if (workload->component == step->component && has_lost_login(workload, diagnosis))
+			finding_add_client(finding, workload->namespace_name, workload->name);
 	if (step->commands.count > 0)
 		replace_string(&finding->command, xstrdup(step->commands.items[0]));
 	else
@@ -113,6 +116,14 @@ static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *
 	finding_guess(finding, "the token was deleted, or was removed by a snapshot restore; if it was not revoked on "
 	                       "purpose, run the command below, and add the options that you originally used");
 	replace_string(&finding->command, xstrdup(command));
+	ARRAY_FOR_EACH (workload, diagnosis->state->inventory.workloads, diagnosis->state->inventory.count) {
+		const char *name = workload->credentials.token.source.name;
+		_cleanup_free_ char *own =
+		    name ? xasprintf("secret/%s in namespace %s", name, workload->namespace_name) : NULL;
+
+		if (str_equal(own, place))
+			finding_add_client(finding, workload->namespace_name, workload->name);
+	}
 	return finding;
 }
 
@@ -162,6 +173,22 @@ static void check_agent_secret(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------- the servers' log lines */
 
+/* Returns whether a login has succeeded after this time: there is a newer token, or a pod that logs in became ready. */
+static bool has_login_after(const struct cluster_state *state, int64_t at)
+{
+	const struct login_tokens *logins = &state->diagnostics.tokens.logins;
+
+	ARRAY_FOR_EACH (token, logins->items, logins->count)
+		if (token->created_at > at)
+			return true;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (workload->credentials.token.kind == CREDENTIAL_LOGIN && pod->ready &&
+			    pod->ready_since_at > at)
+				return true;
+	return false;
+}
+
 /*
  * Adds a finding that quotes the servers' log lines about this fault, and returns the finding. Returns NULL if the
  * servers are not logging the fault repeatedly.
@@ -177,6 +204,8 @@ static struct finding *report_log_lines(struct diagnosis *diagnosis, enum log_cr
 		const struct log_pattern *sign = quote->latest->sign;
 
 		if (!sign || sign->credential_fault != fault || !quote->goes_on)
+			continue;
+		if (fault == LOG_FAULT_REVIEWER && has_login_after(diagnosis->state, quote->settled.last_at))
 			continue;
 		if (!finding) {
 			finding = diagnosis_add(diagnosis, id, NULL, "%s", message);

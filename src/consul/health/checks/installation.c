@@ -180,6 +180,15 @@ static void report_workload(struct diagnosis *diagnosis, const struct inventory_
 	explain(diagnosis, workload, finding);
 }
 
+/* Servers report their leader even if ACLs deny all other queries. */
+static bool servers_work(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->server->view.status.leader_address && diagnosis_has_only_status(diagnosis))
+			return true;
+	return diagnosis_works(diagnosis);
+}
+
 /*
  * Reports broken client workloads, but only while the servers work. Without a leader, clients are expected to be
  * unready.
@@ -189,7 +198,7 @@ static void check_workloads(struct diagnosis *diagnosis)
 	const struct inventory *inventory = &diagnosis->state->inventory;
 
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		if (workload->component < COMPONENT_MESH && diagnosis_works(diagnosis) &&
+		if (workload->component < COMPONENT_MESH && servers_work(diagnosis) &&
 		    is_broken(workload, diagnosis->state->taken_at))
 			report_workload(diagnosis, workload);
 }
@@ -211,7 +220,7 @@ static void check_mesh_pods(struct diagnosis *diagnosis)
 		first = first ? first : workload;
 		strv_take(&names, inventory_workload_text(workload, diagnosis->state->namespace_name));
 	}
-	if (!first || !diagnosis_works(diagnosis))
+	if (!first || !servers_work(diagnosis))
 		return;
 	list = list_names(&names);
 	explain(diagnosis, first,

@@ -17,6 +17,8 @@
 #define SCANNED_ENDPOINTS ((size_t)4)
 /* At most this many errors get their own warning. The remaining errors are combined in one informational finding. */
 #define WARNINGS_MAX ((size_t)4)
+/* A repeating request may be this much later than usual. */
+#define OVERDUE_S ((int64_t)3)
 
 /* The requests that keep failing with the same error. */
 struct failure {
@@ -82,6 +84,18 @@ static const struct inventory_workload *component_among(const struct diagnosis *
 	return NULL;
 }
 
+/* Returns whether no pod has the address of any sender, and the next failure is overdue. */
+static bool senders_are_gone(const struct diagnosis *diagnosis, const struct log_quote *quote)
+{
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
+
+	ARRAY_FOR_EACH (address, quote->senders.items, quote->senders.count)
+		if (!strv_contains(&pods->searched, *address) || client_pods_at(pods, *address))
+			return false;
+	return quote->senders.count > 0 &&
+	       diagnosis->state->taken_at - quote->settled.last_at > quote->latest->all.last_gap_s + OVERDUE_S;
+}
+
 static bool stops_work(const struct diagnosis *diagnosis, const struct log_quotes *quotes,
                        const struct log_quote *quote)
 {
@@ -89,7 +103,7 @@ static bool stops_work(const struct diagnosis *diagnosis, const struct log_quote
 
 	if (!quote->goes_on || failure == REQUEST_NONE || failure == REQUEST_ABSENT || is_of_scanners(quotes, quote))
 		return false;
-	if (log_pattern_stops_clients(quote->latest->sign))
+	if (log_pattern_stops_clients(quote->latest->sign) || senders_are_gone(diagnosis, quote))
 		return false;
 	if (failure == REQUEST_MAY_NOT_WRITE)
 		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);
@@ -185,6 +199,11 @@ static void advise(const struct diagnosis *diagnosis, const struct failure *fail
 	    "Consul does not recognize the ACL token of %s; that component gets a new token only when it restarts",
 	    component->name);
 	remedy_restart_workload(diagnosis, component, finding);
+	FOR_EACH_FINDING (cause, diagnosis)
+		if ((finding_is(cause, FINDING_CONTROLLER_REJECTED) || finding_is(cause, FINDING_LOGIN_TOKEN_LOST)) &&
+		    finding_is_client_fault(cause) &&
+		    finding_has_client(cause, component->namespace_name, component->name))
+			finding->cause_id = cause->id;
 }
 
 static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct failed_request *request)

@@ -169,8 +169,10 @@ static char *name_sender(struct finding *finding, const struct diagnosis *diagno
 	strv_add_once(&finding->addresses, address);
 	if (pod && pod->has_node_address)
 		return xasprintf("the address of node %s", pod->pod.node);
-	if (pod && pod->pod.created_at <= at)
+	if (pod && pod->pod.created_at <= at) {
+		finding_add_client(finding, pod->pod.namespace_name, pod->workload);
 		return client_workload_text(diagnosis, pod);
+	}
 	return xasprintf("%s%s", address, !pod && strv_contains(&pods->searched, address) ? " (no running pod)" : "");
 }
 

@@ -7,6 +7,7 @@ void finding_set_workload(struct finding *finding, const char *namespace_name, c
 {
 	finding->workload = name;
 	finding->workload_namespace = namespace_name;
+	finding_add_client(finding, namespace_name, name);
 }
 
 struct finding *finding_of_workload(const struct diagnosis *diagnosis, enum finding_id kind, const char *namespace_name,

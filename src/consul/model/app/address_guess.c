@@ -4,9 +4,7 @@
 
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
-#include "util/json.h"
 
-#define WORDS(...)        ((const char *const[]){ __VA_ARGS__, NULL })
 #define ALPHANUMERIC      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 #define NAME_LETTERS      ALPHANUMERIC "._-"
 #define AUTHORITY_LETTERS NAME_LETTERS ":[]"
@@ -46,14 +44,14 @@ static bool is_host_or_url(const char *text)
  * because almost any word does. In addition, either the setting's name must suggest an address, or the value must
  * include a port of Consul's API.
  */
-static bool is_address(const struct app_container *scope, const char *name, bool is_in_spec)
+static bool is_address(const struct kube_scope *scope, const char *name, bool is_in_spec)
 {
 	static const char *const others[] = { "bind",  "listen",   "advertise", "join",   "grpc",     "dns",
 		                              "proxy", "download", "token",     "secret", "password", "service",
 		                              "check", "vault",    "metrics",   NULL };
-	_cleanup_value_ struct app_value value = { 0 };
+	_cleanup_value_ struct kube_value value = { 0 };
 
-	if (!str_has_any_nocase(name, WORDS("consul")) || str_has_any_nocase(name, others))
+	if (!text_mentions_consul(name) || str_has_any_nocase(name, others))
 		return false;
 	/*
 	 * The value of a variable may come from a Secret. To avoid reading Secrets that are unrelated to Consul, such a
@@ -61,38 +59,24 @@ static bool is_address(const struct app_container *scope, const char *name, bool
 	 */
 	if (!is_in_spec && !ends_like_address(name))
 		return false;
-	value = app_value_of(scope, name);
+	value = process_setting(scope, name);
 	return value.text && is_host_or_url(value.text) && (ends_like_address(name) || has_api_port(value.text));
 }
 
-static char *address_flag_in(const struct app_container *scope, const char *text)
+char *app_guess_address_name(const struct kube_scope *scope)
 {
-	for (const char *at = text; (at = strchr(at, '-')); at++) {
-		_cleanup_free_ char *name = xstrndup(at, strspn(at, NAME_LETTERS));
+	_cleanup_(strv_release_secret) struct strv words = STRV_INIT;
 
-		if ((at == text || isspace((unsigned char)at[-1])) && is_address(scope, name, true))
+	process_add_words(scope, &words);
+	ARRAY_FOR_EACH (word, words.items, words.count) {
+		_cleanup_free_ char *name = xstrndup(*word, strspn(*word, NAME_LETTERS));
+
+		if (*name == '-' && is_address(scope, name, true))
 			return TAKE(name);
 	}
-	return NULL;
-}
-
-char *app_guess_address_name(const struct app_container *scope)
-{
-	static const char *const lists[] = { "command", "args" };
-
-	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
-		JSON_FOR_EACH (item, json_get(scope->container, *list)) {
-			char *name = cJSON_IsString(item) ? address_flag_in(scope, item->valuestring) : NULL;
-
-			if (name)
-				return name;
-		}
-	JSON_FOR_EACH (variable, json_get(scope->container, "env")) {
-		const char *name = json_string_at(variable, "name");
-
-		if (name && is_address(scope, name, !json_get(variable, "valueFrom")))
-			return xstrdup(name);
-	}
+	ARRAY_FOR_EACH (env, scope->container->env, scope->container->env_count)
+		if (is_address(scope, env->name, env->value != NULL))
+			return xstrdup(env->name);
 	return NULL;
 }
 
@@ -105,7 +89,7 @@ static bool is_consul_request(const char *authority, const char *path)
 	if (str_starts_with(path, "/v1/catalog/") || str_starts_with(path, "/v1/agent/service/"))
 		return true;
 	return str_starts_with(path, "/v1/") &&
-	       (has_api_port(authority) || (strstr(authority, "consul") && !strstr(authority, "vault")));
+	       (has_api_port(authority) || (text_mentions_consul(authority) && !strstr(authority, "vault")));
 }
 
 static bool take_url(const char *line, struct app_settings *settings)
@@ -137,12 +121,12 @@ void app_take_address_from_log(struct app *app)
 {
 	struct app_settings *settings = &app->settings;
 
-	if (settings->host || settings->address.state == VALUE_KNOWN || settings->uses_grpc)
+	if (settings->host || settings->address.text || settings->uses_grpc)
 		return;
 	for (size_t i = app->log.count; i > 0 && !settings->host; i--) {
-		const char *line = app->log.items[i - 1];
+		const char *line = app->log.lines[i - 1].words;
 
-		if (take_url(line, settings) || settings->address.state != VALUE_UNSET)
+		if (!line || take_url(line, settings) || !fact_is_no(settings->address.is_set))
 			continue;
 		/* Consul's client libraries connect to the loopback address if no address is configured. */
 		if (str_has_any(line, WORDS("127.0.0.1:8500", "localhost:8500", "[::1]:8500"))) {

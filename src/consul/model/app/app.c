@@ -1,14 +1,13 @@
 #include "consul/model/app/app.h"
 
 #include "consul/model/inventory/client_secrets.h"
-#include "consul/model/inventory/events.h"
 #include "consul/model/tls/client_copy.h"
 #include "kube/objects/selector.h"
 #include "util/json.h"
 
-const cJSON *app_client_secret(const struct app *app, const struct app_value *value)
+const cJSON *app_client_secret(const struct app *app, const struct kube_value *value)
 {
-	const struct app_object *object = app_objects_find(&app->objects, &value->source);
+	const struct kube_content *object = kube_contents_find(&app->objects, &value->source);
 
 	if (!object || !str_equal(object->kind, "secret") || !client_secret_is_well_formed(object->json))
 		return NULL;
@@ -17,17 +16,9 @@ const cJSON *app_client_secret(const struct app *app, const struct app_value *va
 
 const struct kube_container *app_container_status(const struct app *app)
 {
-	const struct kube_pod *pod = &app->status;
 	const char *name = json_string_at(app->settings.container, "name");
-	const struct kube_container *found =
-	    name ? kube_container_find(pod->containers, pod->container_count, name) : NULL;
 
-	return found || !name ? found : kube_container_find(pod->init_containers, pod->init_count, name);
-}
-
-bool app_lacks_pods(const struct app *app)
-{
-	return workload_misses_pods(app->workload);
+	return name ? kube_pod_container(&app->status, name) : NULL;
 }
 
 bool app_is_selected_by(const struct app *app, const cJSON *service)
@@ -40,8 +31,44 @@ bool app_is_selected_by(const struct app *app, const cJSON *service)
 
 bool app_is_in_mesh(const struct app *app)
 {
+	if (!app->has_pod)
+		return str_equal(json_string_at(app->pod, APP_INJECT_ANNOTATION), "true");
 	return json_at(app->pod, "metadata.labels|consul.hashicorp.com/connect-inject-status") ||
 	       json_at(app->pod, "metadata.annotations|consul.hashicorp.com/connect-inject-status");
+}
+
+const char *app_mesh_service(const struct app *app)
+{
+	const char *name = json_string_at(app->pod, "metadata.annotations|consul.hashicorp.com/connect-service");
+
+	if (!app_is_in_mesh(app))
+		return NULL;
+	if (!str_is_empty(name))
+		return strchr(name, ',') ? NULL : name;
+	name = NULL;
+	JSON_FOR_EACH (service, app->services) {
+		if (!app_is_selected_by(app, service))
+			continue;
+		if (name)
+			return NULL;
+		name = json_string_at(service, "metadata.name");
+	}
+	return name;
+}
+
+bool app_instance_is_of(const cJSON *instance, const cJSON *pod)
+{
+	const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
+	const char *address = json_string_at(instance, "Service.Address");
+
+	if (!name || !ip)
+		return false;
+	if (json_string_at(instance, "Service.Meta.pod-name"))
+		return str_equal(json_string_at(instance, "Service.Meta.pod-name"), name);
+	if (str_is_empty(address))
+		address = json_string_at(instance, "Node.Address");
+	return str_equal(address, ip) ||
+	       (address && str_starts_with(address, name) && strchr(".", address[strlen(name)]));
 }
 
 bool app_uses_other_cluster(const struct app *app, const struct cluster_state *state)
@@ -129,10 +156,13 @@ void app_release(struct app *app)
 	json_free_secret(app->pod);
 	kube_pod_release(&app->status);
 	inventory_event_release(&app->event);
-	app_objects_release(&app->objects);
+	kube_contents_release(&app->objects);
 	app_settings_release(&app->settings);
 	free(app->log_container);
-	strv_release(&app->log);
+	app_log_release(&app->log);
+	err_release(&app->agent_log_err);
+	strv_release(&app->denied_upstreams);
+	strv_release(&app->unchecked_upstreams);
 	err_release(&app->log_err);
 	container_quote_release(&app->last_words);
 	json_free_secret(app->server_pod);

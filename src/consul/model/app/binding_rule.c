@@ -15,7 +15,7 @@ static bool skip(const char **text, const char *word)
 	return true;
 }
 
-static enum binding_match read_comparison(const char **text, const char *namespace_name, const char *account)
+static struct fact read_comparison(const char **text, const char *namespace_name, const char *account)
 {
 	_cleanup_free_ char *value = NULL;
 	const char *actual;
@@ -26,33 +26,33 @@ static enum binding_match read_comparison(const char **text, const char *namespa
 	else if (skip(text, "serviceaccount.name"))
 		actual = account;
 	else
-		return BINDING_UNKNOWN;
+		return fact_unknown(NULL);
 	wants_equal = skip(text, "==");
 	if (!wants_equal && !skip(text, "!="))
-		return BINDING_UNKNOWN;
+		return fact_unknown(NULL);
 	*text += strspn(*text, " ");
 	is_quoted = skip(text, "\"");
 	value = xstrndup(*text, strspn(*text, is_quoted ? LETTERS "0123456789-." : LETTERS "0123456789"));
 	*text += strlen(value);
 	if (!*value || (is_quoted && **text != '"'))
-		return BINDING_UNKNOWN;
+		return fact_unknown(NULL);
 	*text += is_quoted;
-	return str_equal(value, actual) == wants_equal ? BINDING_YES : BINDING_NO;
+	return fact_of(str_equal(value, actual) == wants_equal);
 }
 
-enum binding_match binding_selector_match(const char *selector, const char *namespace_name, const char *account)
+struct fact binding_selector_match(const char *selector, const char *namespace_name, const char *account)
 {
-	enum binding_match result = BINDING_YES;
+	struct fact result = fact_of(true);
 
 	if (str_is_empty(selector))
-		return BINDING_YES;
+		return fact_of(true);
 	do {
-		const enum binding_match match = read_comparison(&selector, namespace_name, account);
+		const struct fact match = read_comparison(&selector, namespace_name, account);
 
-		if (match == BINDING_UNKNOWN)
+		if (fact_is_unknown(match))
 			return match;
-		if (match == BINDING_NO)
+		if (fact_is_no(match))
 			result = match;
 	} while (skip(&selector, "and "));
-	return selector[strspn(selector, " ")] ? BINDING_UNKNOWN : result;
+	return selector[strspn(selector, " ")] ? fact_unknown(NULL) : result;
 }

@@ -6,6 +6,7 @@
 #include "util/str.h"
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-."
+#define START_S      ((int64_t)30)
 #define SYNTAX_HINT  "use KIND/NAME or NAMESPACE/KIND/NAME, such as deployment/shop or web/deployment/shop"
 
 const struct app_kind app_kinds[] = {
@@ -119,28 +120,44 @@ bool app_pod_is_active(const cJSON *pod)
 	       !str_equal(phase, "Failed");
 }
 
-enum rank { RANK_UNREADY, RANK_READY, RANK_ENDED };
-
-static enum rank rank_of(const cJSON *pod)
+bool app_pod_is_starting(const struct kube_pod *pod, int64_t now_s)
 {
-	if (!app_pod_is_active(pod))
-		return RANK_ENDED;
-	return app_pod_is_ready(pod) ? RANK_READY : RANK_UNREADY;
+	const struct kube_container *container = kube_pod_unready_container(pod, NULL);
+
+	if (container && (container->restarts > 0 || container->terminated_reason || container->waiting_message))
+		return false;
+	return now_s - pod->created_at < START_S && !pod->unscheduled_message;
 }
 
-static bool comes_before(const cJSON *pod, const cJSON *other)
+enum rank { RANK_UNREADY, RANK_READY, RANK_STARTING, RANK_ENDED };
+
+static enum rank rank_of(const cJSON *json, int64_t now_s)
+{
+	_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+	_cleanup_err_ struct err invalid = ERR_INIT;
+
+	if (!app_pod_is_active(json))
+		return RANK_ENDED;
+	if (app_pod_is_ready(json))
+		return RANK_READY;
+	return kube_pod_decode(json, &pod, &invalid) == 0 && app_pod_is_starting(&pod, now_s) ? RANK_STARTING
+	                                                                                      : RANK_UNREADY;
+}
+
+static bool comes_before(const cJSON *pod, const cJSON *other, int64_t now_s)
 {
 	const char *created = json_string_at(pod, "metadata.creationTimestamp");
 	const char *other_created = json_string_at(other, "metadata.creationTimestamp");
 
-	if (rank_of(pod) != rank_of(other))
-		return rank_of(pod) < rank_of(other);
+	if (rank_of(pod, now_s) != rank_of(other, now_s))
+		return rank_of(pod, now_s) < rank_of(other, now_s);
 	if (!created || !other_created)
 		return false;
-	return rank_of(pod) == RANK_ENDED ? strcmp(created, other_created) > 0 : strcmp(created, other_created) < 0;
+	return rank_of(pod, now_s) == RANK_ENDED ? strcmp(created, other_created) > 0
+	                                         : strcmp(created, other_created) < 0;
 }
 
-const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods)
+const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods, int64_t now_s)
 {
 	const cJSON *chosen = NULL;
 
@@ -151,7 +168,7 @@ const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *
 		 */
 		if (reference->kind->can_restart && !app_pod_is_active(pod))
 			continue;
-		if (!chosen || comes_before(pod, chosen))
+		if (!chosen || comes_before(pod, chosen, now_s))
 			chosen = pod;
 	}
 	return chosen;

@@ -4,36 +4,25 @@
 #include "consul/model/app/dns_names.h"
 #include "consul/model/parse.h"
 #include "kube/objects/selector.h"
+#include "kube/objects/service_name.h"
 #include "util/json.h"
 
 /* ----------------------------------------------------------------------------------------------- names */
 
-/*
- * Adds the labels of host that precede ".svc" to labels, or all labels if there is no ".svc". Returns whether host
- * contains ".svc".
- */
-static bool split_name(const char *host, struct strv *labels)
-{
-	_cleanup_strv_ struct strv all = STRV_INIT;
-
-	strv_split(&all, host, '.');
-	for (size_t i = 0; i < all.count; i++) {
-		if (i >= 2 && str_equal(all.items[i], "svc"))
-			return true;
-		strv_add(labels, all.items[i]);
-	}
-	return false;
-}
-
 char *route_namespace_of(const char *host)
 {
-	_cleanup_strv_ struct strv labels = STRV_INIT;
+	_cleanup_service_name_ struct kube_service_name name = kube_service_name_of(host);
 
-	if (parse_is_ip(host))
-		return NULL;
-	if (!split_name(host, &labels) && labels.count != 2)
-		return NULL;
-	return str_is_empty(labels.items[labels.count - 1]) ? NULL : xstrdup(labels.items[labels.count - 1]);
+	return name.has_svc || !name.pod ? xstrdup_null(name.namespace_name) : NULL;
+}
+
+bool route_uses_node_resolver(const cJSON *pod)
+{
+	const char *policy = json_string_at(pod, "spec.dnsPolicy");
+
+	if (!policy || str_equal(policy, "ClusterFirst"))
+		return json_bool_at(pod, "spec.hostNetwork", false);
+	return str_equal(policy, "Default");
 }
 
 char *route_consul_domain(const struct cluster_state *state)
@@ -81,55 +70,41 @@ static void take_service(struct app_route *route, const cJSON *service, const ch
 	replace_string(&route->service_name, xstrdup_null(json_string_at(service, "metadata.name")));
 }
 
-/*
- * If the Service exists, points the route to it and returns true. `pod` is the first part of a DNS name of the form
- * POD.SERVICE, which only a headless Service has, or NULL.
- */
-static bool try_service(struct app_route *route, const cJSON *services, const char *pod, const char *name,
-                        const char *namespace_name)
+/* Returns whether the pod may resolve the name, although there is no such Service. */
+static bool may_resolve(const struct kube_service_name *name, const cJSON *from, const char *home)
 {
-	JSON_FOR_EACH (service, services) {
-		if (!str_equal(json_string_at(service, "metadata.name"), name) ||
-		    !str_equal(json_string_at(service, "metadata.namespace"), namespace_name) ||
-		    (pod && !is_headless(service)))
-			continue;
-		take_service(route, service, "port");
-		replace_string(&route->pod_name, xstrdup_null(pod));
-		return true;
-	}
-	return false;
-}
+	const char *own = json_string_at(from, "metadata.namespace");
+	_cleanup_free_ char *own_domain = xasprintf("%s.svc.cluster.local", own);
 
-/*
- * Returns true if the pod spec sets DNS search domains or host aliases. Such a pod can resolve names that do not belong
- * to any Service.
- */
-static bool has_own_names(const cJSON *from)
-{
-	return json_first(json_at(from, "spec.hostAliases")) || json_first(json_at(from, "spec.dnsConfig.searches"));
+	if (!name->service || json_first(json_at(from, "spec.hostAliases")) || kube_service_name_has_other_domain(name))
+		return true;
+	if (name->has_svc)
+		return false;
+	JSON_FOR_EACH (domain, json_at(from, "spec.dnsConfig.searches"))
+		if (!str_is_one_of(domain->valuestring, WORDS(own_domain, "svc.cluster.local", "cluster.local")))
+			return true;
+	return route_uses_node_resolver(from) ||
+	       (name->namespace_name && !str_is_one_of(name->namespace_name, WORDS(own, home)));
 }
 
 static void resolve_name(struct app_route *route, const char *host, const cJSON *from, const cJSON *services,
                          const char *home)
 {
-	const char *own = json_string_at(from, "metadata.namespace"), *name, *namespace_name;
-	_cleanup_strv_ struct strv labels = STRV_INIT;
-	const bool is_service = split_name(host, &labels);
+	const char *own = json_string_at(from, "metadata.namespace"), *pod;
+	_cleanup_service_name_ struct kube_service_name name = kube_service_name_of(host);
 
-	route->kind = ROUTE_UNKNOWN;
-	if (labels.count == 0 || labels.count > 3)
+	JSON_FOR_EACH (service, services) {
+		if (!kube_service_name_is(&name, own, json_string_at(service, "metadata.name"),
+		                          json_string_at(service, "metadata.namespace"), &pod) ||
+		    (pod && !is_headless(service)))
+			continue;
+		take_service(route, service, "port");
+		replace_string(&route->pod_name, xstrdup_null(pod));
 		return;
-	if (labels.count == 2 && !is_service && try_service(route, services, labels.items[0], labels.items[1], own))
-		return;
-	name = labels.items[labels.count == 3];
-	namespace_name = labels.count == 1 ? own : labels.items[labels.count - 1];
-	if (try_service(route, services, labels.count == 3 ? labels.items[0] : NULL, name, namespace_name))
-		return;
-	if (has_own_names(from) || (!is_service && !str_equal(namespace_name, own) && !str_equal(namespace_name, home)))
-		return;
-	route->kind = ROUTE_NO_SERVICE;
-	replace_string(&route->service_name, xstrdup(name));
-	replace_string(&route->namespace_name, xstrdup_null(namespace_name));
+	}
+	route->kind = may_resolve(&name, from, home) ? ROUTE_UNKNOWN : ROUTE_NO_SERVICE;
+	replace_string(&route->service_name, xstrdup_null(name.service));
+	replace_string(&route->namespace_name, xstrdup_null(name.namespace_name ? name.namespace_name : own));
 }
 
 /* ------------------------------------------------------------------------------------------- addresses */
@@ -216,8 +191,10 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
  */
 static int64_t container_port(const struct app_route *route, const cJSON *pod, const char *key, const cJSON *wanted)
 {
-	FOR_EACH_CONTAINER (container, json_get(pod, "spec")) {
-		JSON_FOR_EACH (port, json_get(container, "ports"))
+	_cleanup_spec_ struct kube_spec spec = kube_spec_of(pod, NULL, NULL);
+
+	ARRAY_FOR_EACH (scope, spec.scopes, spec.count) {
+		JSON_FOR_EACH (port, json_get(scope->json, "ports"))
 			if (has_protocol(route, port) && cJSON_Compare(json_get(port, key), wanted, true))
 				return json_int_at(port, "containerPort", 0);
 	}

@@ -2,7 +2,6 @@
 
 #include "consul/model/app/address_guess.h"
 #include "consul/model/inventory/client_pods.h"
-#include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
@@ -12,6 +11,7 @@ enum field {
 	ADDRESS,
 	PORT,
 	SCHEME,
+	NO_TLS, /* A client that has this setting uses TLS by default. */
 	CA_FILE,
 	CA_PEM,
 	SERVER_NAME,
@@ -39,7 +39,7 @@ struct library {
 	int default_port; /* 0 means the default port of the URL scheme. */
 	bool uses_grpc;
 	bool uses_go_client; /* The client also reads the variables of the Consul CLI. */
-	bool is_java;        /* The client expands ${NAME}, and reads CAs from a trust store. */
+	bool is_java;        /* The client expands ${NAME}. */
 };
 
 /*
@@ -48,17 +48,31 @@ struct library {
  */
 /* clang-format off */
 static const struct library libraries[] = {
-	{ /* the injector's init container, the controllers of consul-k8s, and consul-dataplane */
+	{ /* the injector's init container, and the controllers of consul-k8s */
 		.names = {
-			[ADDRESS] = "CONSUL_ADDRESSES DP_CONSUL_ADDRESSES",
-			[PORT] = "CONSUL_GRPC_PORT DP_CONSUL_GRPC_PORT",
+			[ADDRESS] = "CONSUL_ADDRESSES",
+			[PORT] = "CONSUL_GRPC_PORT",
 			[SCHEME] = "CONSUL_USE_TLS",
-			[CA_FILE] = "CONSUL_CACERT_FILE DP_CA_CERTS",
+			[CA_FILE] = "CONSUL_CACERT_FILE",
 			[CA_PEM] = "CONSUL_CACERT_PEM",
-			[SERVER_NAME] = "CONSUL_TLS_SERVER_NAME DP_TLS_SERVER_NAME",
-			[TOKEN] = "CONSUL_ACL_TOKEN DP_CREDENTIAL_STATIC_TOKEN",
+			[SERVER_NAME] = "CONSUL_TLS_SERVER_NAME",
+			[TOKEN] = "CONSUL_ACL_TOKEN",
 			[TOKEN_FILE] = "CONSUL_ACL_TOKEN_FILE",
 		},
+		.default_port = PORT_GRPC,
+		.uses_grpc = true,
+	},
+	{ /* consul-dataplane */
+		.names = {
+			[ADDRESS] = "-addresses DP_CONSUL_ADDRESSES",
+			[PORT] = "-grpc-port DP_CONSUL_GRPC_PORT",
+			[NO_TLS] = "-tls-disabled DP_TLS_DISABLED",
+			[CA_FILE] = "-ca-certs DP_CA_CERTS",
+			[SERVER_NAME] = "-tls-server-name DP_TLS_SERVER_NAME",
+			[SKIP_VERIFY] = "-tls-insecure-skip-verify DP_TLS_INSECURE_SKIP_VERIFY",
+			[TOKEN] = "-static-token DP_CREDENTIAL_STATIC_TOKEN",
+		},
+		.markers = "DP_CONSUL_ADDRESSES -tls-disabled -ca-certs -consul-dns-bind-port -credential-type",
 		.default_port = PORT_GRPC,
 		.uses_grpc = true,
 	},
@@ -146,6 +160,7 @@ static const struct library libraries[] = {
 			[SERVER_NAME] = "-tls-server-name",
 			[TOKEN] = "-token",
 			[TOKEN_FILE] = "-token-file",
+			[CLIENT_CERT] = "-client-cert",
 		},
 		.uses_go_client = true,
 	},
@@ -162,134 +177,132 @@ static const struct library libraries[] = {
 };
 /* clang-format on */
 
-enum { LIBRARY_CLI = 6, LIBRARY_CLI_FLAGS = 7, LIBRARY_COMMON = 8 };
+enum { LIBRARY_PATRONI = 2, LIBRARY_CLI = 7, LIBRARY_CLI_FLAGS = 8, LIBRARY_COMMON = 9 };
 
-static struct app_value first_of(const struct app_container *scope, const char *names)
+struct reader {
+	const struct kube_scope *scope;
+	const struct library *library;
+	struct app_settings *settings;
+};
+
+static struct kube_value first_of(const struct kube_scope *scope, const char *names)
 {
 	_cleanup_strv_ struct strv list = STRV_INIT;
-	struct app_value value = { 0 };
+	struct kube_value value = { .is_set = fact_of(false) };
 
 	if (names)
 		strv_split(&list, names, ' ');
-	for (size_t i = 0; i < list.count && value.state == VALUE_UNSET; i++)
-		value = app_value_of(scope, list.items[i]);
+	for (size_t i = 0; i < list.count && !fact_is_yes(value.is_set); i++)
+		kube_value_fall_back(&value, process_setting(scope, list.items[i]));
 	return value;
 }
 
-static struct app_value field_of(const struct app_container *scope, const struct library *library, enum field field)
+static struct kube_value field_of(const struct reader *reader, enum field field)
 {
-	struct app_value value = first_of(scope, library->names[field]);
+	struct kube_value value = first_of(reader->scope, reader->library->names[field]);
 
-	if (value.state == VALUE_UNSET && library->uses_go_client)
-		value = first_of(scope, libraries[LIBRARY_CLI].names[field]);
-	if (library->is_java)
-		app_value_expand(scope, &value);
+	if (!fact_is_yes(value.is_set) && reader->library->uses_go_client)
+		kube_value_fall_back(&value, first_of(reader->scope, libraries[LIBRARY_CLI].names[field]));
+	if (reader->library->is_java)
+		process_expand(reader->scope, &value);
+	if (fact_is_unknown(value.is_set) || (fact_is_yes(value.is_set) && !value.text && field != TOKEN))
+		reader->settings->is_complete = fact_unknown("some of its settings could not be read");
 	return value;
 }
 
-static bool field_is(const struct app_container *scope, const struct library *library, enum field field, bool wanted)
+static bool field_is(const struct reader *reader, enum field field, bool wanted)
 {
 	static const char *const yes[] = { "true", "True", "TRUE", "1", "https", NULL };
 	static const char *const no[] = { "false", "False", "FALSE", "0", NULL };
-	_cleanup_value_ struct app_value value = field_of(scope, library, field);
+	_cleanup_value_ struct kube_value value = field_of(reader, field);
 
 	return value.text && str_is_one_of(value.text, wanted ? yes : no);
 }
 
-static bool command_has(const cJSON *container, const char *const *words)
+/* Returns whether the container's command line has one of the phrases. Each word is surrounded by single spaces. */
+static bool command_has(const struct kube_scope *scope, const char *const *phrases)
 {
-	static const char *const lists[] = { "command", "args", "lifecycle.postStart.exec.command" };
+	_cleanup_(strv_release_secret) struct strv words = STRV_INIT;
+	_cleanup_secret_ char *text = NULL;
 
-	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
-		JSON_FOR_EACH (item, json_at(container, *list))
-			if (cJSON_IsString(item) && str_has_any(item->valuestring, words))
-				return true;
-	return false;
+	strv_add(&words, "");
+	process_add_words(scope, &words);
+	text = strv_join(&words, " ", " ");
+	return str_has_any(text, phrases);
 }
 
-static bool has_address(const struct app_container *scope, const struct library *library)
+static bool has_address(const struct kube_scope *scope, const struct library *library)
 {
-	_cleanup_value_ struct app_value address = first_of(scope, library->names[ADDRESS]);
-	_cleanup_value_ struct app_value marker = first_of(scope, library->markers);
+	_cleanup_value_ struct kube_value address = first_of(scope, library->names[ADDRESS]);
+	_cleanup_value_ struct kube_value marker = first_of(scope, library->markers);
 
-	if (library->markers && marker.state == VALUE_UNSET)
+	/* Other programs use a flag -http-addr for their own listener. */
+	if (library == &libraries[LIBRARY_CLI_FLAGS] && !command_has(scope, WORDS("consul")))
 		return false;
-	/* The command must mention consul, because other programs use a flag -http-addr for their own listener. */
-	if (library == &libraries[LIBRARY_CLI_FLAGS] &&
-	    !command_has(scope->container, (const char *const[]){ "consul", NULL }))
-		return false;
-	return address.state != VALUE_UNSET;
+	return fact_is_yes(address.is_set) && (!library->markers || fact_is_yes(marker.is_set));
 }
 
 /*
- * Determines which Consul client library the pod uses. Returns the first entry of `libraries` whose address setting is
- * present in one of the containers, and sets scope->container to that container. Init containers are searched last. If
- * no container has an address setting, returns the entry for the Consul CLI.
+ * Chooses the first entry of `libraries` whose address setting is present in one of the containers. Otherwise, chooses
+ * the Consul CLI and the first container that runs no agent.
  */
-static const struct library *find_library(struct app_container *scope)
+static void find_library(const struct kube_spec *spec, struct reader *reader)
 {
-	static const char *const lists[] = { "spec.containers", "spec.initContainers" };
-
 	ARRAY_FOR_EACH (library, libraries, ARRAY_SIZE(libraries))
-		ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
-			JSON_FOR_EACH (container, json_at(scope->pod, *list)) {
-				scope->container = container;
-				if (has_address(scope, library))
-					return library;
+		ARRAY_FOR_EACH (scope, spec->scopes, spec->count)
+			if (has_address(scope, library)) {
+				reader->scope = scope;
+				reader->library = library;
+				return;
 			}
-	scope->container = json_first(json_at(scope->pod, "spec.containers"));
-	if (scope->container && scope->container->next && scope->container == pod_agent_container(scope->pod))
-		scope->container = scope->container->next;
-	return &libraries[LIBRARY_CLI];
+	reader->library = &libraries[LIBRARY_CLI];
+	reader->scope = &spec->scopes[spec->count > 1 && spec->scopes->json == pod_agent_container(spec->scopes->pod)];
 }
 
 /*
- * Returns the name of a flag or variable that seems to hold Consul's address, and sets scope->container. Returns NULL
- * if there is none. The function guesses in only two cases:
- * - The address setting of `library` is unset.
- * - A script passes -http-addr to the Consul CLI, but the flag's value is unknown.
+ * Returns the name of a flag or variable that seems to hold Consul's address, and sets reader->scope. Returns NULL if
+ * there is none, or if the library's own address setting is present, unless that is a flag with an unknown value.
  */
-static char *guess_address(struct app_container *scope, const struct library *library)
+static char *guess_address(const struct kube_spec *spec, struct reader *reader)
 {
-	_cleanup_value_ struct app_value address = first_of(scope, library->names[ADDRESS]);
+	_cleanup_value_ struct kube_value address = first_of(reader->scope, reader->library->names[ADDRESS]);
 
-	if (address.state != VALUE_UNSET && (address.text || library != &libraries[LIBRARY_CLI_FLAGS]))
+	if (address.text || (fact_is_yes(address.is_set) && *address.name != '-'))
 		return NULL;
-	JSON_FOR_EACH (container, json_at(scope->pod, "spec.containers")) {
-		const struct app_container candidate = { scope->pod, container, scope->objects };
-		char *name = container == pod_agent_container(scope->pod) ? NULL : app_guess_address_name(&candidate);
+	ARRAY_FOR_EACH (scope, spec->scopes, spec->count) {
+		char *name = scope->json == pod_agent_container(scope->pod) ? NULL : app_guess_address_name(scope);
 
 		if (name) {
-			scope->container = container;
+			reader->scope = scope;
 			return name;
 		}
 	}
 	return NULL;
 }
 
-static int64_t default_port(const struct app_container *scope, const struct library *library, bool uses_tls)
+static int64_t default_port(const struct reader *reader, bool uses_tls)
 {
-	_cleanup_value_ struct app_value port = field_of(scope, library, PORT);
+	_cleanup_value_ struct kube_value port = field_of(reader, PORT);
 	int64_t number;
 
 	if (str_to_int64(port.text, &number) == 0)
 		return number;
-	if (library->default_port)
-		return library->default_port;
+	if (reader->library->default_port)
+		return reader->library->default_port;
 	return uses_tls ? 443 : 80;
 }
 
-static void read_address(const struct app_container *scope, const struct library *library,
-                         struct app_settings *settings)
+static void read_address(const struct reader *reader, struct app_settings *settings)
 {
 	const char *text, *separator;
 	_cleanup_secret_ char *authority = NULL;
 
-	settings->address = field_of(scope, library, ADDRESS);
-	settings->uses_tls = field_is(scope, library, SCHEME, true);
-	settings->is_full_url = !library->default_port;
+	settings->address = field_of(reader, ADDRESS);
+	settings->uses_tls =
+	    reader->library->names[NO_TLS] ? !field_is(reader, NO_TLS, true) : field_is(reader, SCHEME, true);
+	settings->is_full_url = !reader->library->default_port;
 	text = settings->address.text;
-	if (settings->address.state == VALUE_UNSET && pod_agent_container(scope->pod))
+	if (fact_is_no(settings->address.is_set) && pod_agent_container(reader->scope->pod))
 		text = "127.0.0.1:8500";
 	/*
 	 * The host remains unknown for a Unix socket, and for "exec=", which runs a program that prints the addresses.
@@ -304,7 +317,7 @@ static void read_address(const struct app_container *scope, const struct library
 	text = strchr(authority, '@') ? strrchr(authority, '@') + 1 : authority;
 	settings->host = parse_split_address(text, &settings->port);
 	if (settings->port == 0 && (!strchr(text, ':') || str_ends_with(text, "]")))
-		settings->port = default_port(scope, library, settings->uses_tls);
+		settings->port = default_port(reader, settings->uses_tls);
 	if (settings->port < 0 || settings->port > UINT16_MAX)
 		settings->port = 0;
 	/* An address such as ":8500" means the local host. */
@@ -312,75 +325,84 @@ static void read_address(const struct app_container *scope, const struct library
 		replace_string(&settings->host, xstrdup("127.0.0.1"));
 	/* Vault's Helm chart replaces HOST_IP in the configuration file when the container starts. */
 	if (str_equal(settings->host, "HOST_IP") && !settings->address.is_variable)
-		replace_string(&settings->host, xstrdup_null(json_string_at(scope->pod, "status.hostIP")));
+		replace_string(&settings->host, xstrdup_null(json_string_at(reader->scope->pod, "status.hostIP")));
 }
 
-static void read_tls(const struct app_container *scope, const struct library *library, struct app_settings *settings)
+static void read_tls(const struct reader *reader, struct app_settings *settings)
 {
-	_cleanup_value_ struct app_value certificate = field_of(scope, library, CLIENT_CERT);
+	_cleanup_value_ struct kube_value certificate = field_of(reader, CLIENT_CERT);
 
-	settings->ca = field_of(scope, library, CA_PEM);
-	if (settings->ca.state == VALUE_UNSET) {
-		settings->ca_path = field_of(scope, library, CA_FILE);
-		settings->ca = app_value_of_file(scope, &settings->ca_path);
+	settings->ca = field_of(reader, CA_PEM);
+	if (!fact_is_yes(settings->ca.is_set)) {
+		kube_value_release(&settings->ca);
+		settings->ca_path = field_of(reader, CA_FILE);
+		settings->ca = process_file(reader->scope, &settings->ca_path);
 	}
-	settings->server_name = field_of(scope, library, SERVER_NAME);
-	settings->skips_verification =
-	    field_is(scope, library, VERIFY, false) || field_is(scope, library, SKIP_VERIFY, true);
-	settings->has_client_certificate = certificate.state != VALUE_UNSET;
-	settings->has_own_trust_store = library->is_java;
+	settings->server_name = field_of(reader, SERVER_NAME);
+	settings->skips_verification = field_is(reader, VERIFY, false) || field_is(reader, SKIP_VERIFY, true);
+	/* Patroni verifies the certificate whenever it has a CA. */
+	settings->skips_verification &= reader->library != &libraries[LIBRARY_PATRONI] || !settings->ca.name;
+	settings->has_client_certificate = !fact_is_no(certificate.is_set);
 }
 
-/* As in the Consul CLI, a token file takes precedence over a token. */
-static void read_token(const struct app_container *scope, const struct library *library, struct app_settings *settings)
+/* As in the Consul CLI, a flag takes precedence over a variable, and otherwise a token file over a token. */
+static void read_token(const struct reader *reader, struct app_settings *settings)
 {
-	_cleanup_value_ struct app_value path = field_of(scope, library, TOKEN_FILE);
-	_cleanup_(credentials_release) struct held_credentials held =
-	    credentials_read(json_get(scope->pod, "spec"), NULL, &(struct known_sources){ 0 });
+	_cleanup_value_ struct kube_value path = field_of(reader, TOKEN_FILE);
 
-	settings->auth_method = TAKE(held.token.auth_method);
-	settings->token = path.state == VALUE_UNSET ? field_of(scope, library, TOKEN) : app_value_of_file(scope, &path);
+	settings->token = field_of(reader, TOKEN);
+	if (!fact_is_yes(path.is_set) || (settings->token.name && *settings->token.name == '-' && *path.name != '-'))
+		return;
+	kube_value_release(&settings->token);
+	settings->token = process_file(reader->scope, &path);
 }
 
-static void read_service(const struct app_container *scope, const struct library *library,
-                         struct app_settings *settings)
+static void read_service(const struct reader *reader, struct app_settings *settings)
 {
-	static const char *const registrations[] = { "services register", "/v1/agent/service/register", NULL };
-	_cleanup_value_ struct app_value service = field_of(scope, library, SERVICE);
+	const bool uses_cli = command_has(reader->scope, WORDS("consul services register"));
+	_cleanup_value_ struct kube_value service =
+	    uses_cli ? process_setting(reader->scope, "-name") : field_of(reader, SERVICE);
 
 	settings->service = TAKE(service.text);
-	settings->registers = field_is(scope, library, REGISTERS, true);
-	FOR_EACH_CONTAINER (container, json_get(scope->pod, "spec")) {
-		settings->registers |= command_has(container, registrations);
-	}
+	settings->registers = uses_cli || field_is(reader, REGISTERS, true) ||
+	                      command_has(reader->scope, WORDS("/v1/agent/service/register"));
 }
 
-void app_settings_read(const cJSON *pod, struct app_objects *objects, struct app_settings *ret_settings)
+void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct app_settings *ret_settings)
 {
-	struct app_container scope = { .pod = pod, .objects = objects };
-	const struct library *library = find_library(&scope);
-	_cleanup_free_ char *guess = guess_address(&scope, library);
+	_cleanup_spec_ struct kube_spec spec = kube_spec_of(pod, NULL, objects);
+	struct reader reader = { .settings = ret_settings };
 	struct library guessed = libraries[LIBRARY_COMMON];
+	_cleanup_free_ char *guess = NULL;
 
-	if (guess) {
-		guessed.names[ADDRESS] = guess;
-		library = &guessed;
-	}
-	ret_settings->container = scope.container;
-	ret_settings->uses_grpc = library->uses_grpc;
-	read_address(&scope, library, ret_settings);
-	read_tls(&scope, library, ret_settings);
-	read_token(&scope, library, ret_settings);
-	read_service(&scope, library, ret_settings);
+	if (spec.count == 0)
+		return;
+	find_library(&spec, &reader);
+	guessed.names[ADDRESS] = guess = guess_address(&spec, &reader);
+	ret_settings->is_complete = fact_of(true);
+	if (guess)
+		reader.library = &guessed;
+	else if (reader.library == &libraries[LIBRARY_CLI] && command_has(reader.scope, WORDS(" consul ", "/consul ")))
+		reader.library = &libraries[LIBRARY_CLI_FLAGS];
+	if (guess || command_has(reader.scope, WORDS(" . /", " source ", " eval ", " unset ")))
+		ret_settings->is_complete = fact_unknown("it may have settings that its spec does not show");
+	ret_settings->is_guess = guess != NULL;
+	ret_settings->container = reader.scope->json;
+	ret_settings->uses_grpc = reader.library->uses_grpc;
+	ret_settings->auth_method = credentials_auth_method(&spec);
+	read_address(&reader, ret_settings);
+	read_tls(&reader, ret_settings);
+	read_token(&reader, ret_settings);
+	read_service(&reader, ret_settings);
 }
 
 void app_settings_release(struct app_settings *settings)
 {
-	app_value_release(&settings->address);
-	app_value_release(&settings->ca_path);
-	app_value_release(&settings->ca);
-	app_value_release(&settings->server_name);
-	app_value_release(&settings->token);
+	kube_value_release(&settings->address);
+	kube_value_release(&settings->ca_path);
+	kube_value_release(&settings->ca);
+	kube_value_release(&settings->server_name);
+	kube_value_release(&settings->token);
 	free(settings->host);
 	free(settings->auth_method);
 	free(settings->service);

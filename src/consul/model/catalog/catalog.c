@@ -112,10 +112,17 @@ void catalog_count(const struct catalog *catalog, struct instance_counts *ret_co
 		if (entry->kind != ENTRY_INSTANCE)
 			continue;
 		ret_counts->of[verdict]++;
+		if (!entry->is_critical && entry->address && (verdict == ENTRY_DEAD || entry->is_stray))
+			*ARRAY_PUSH(ret_counts->strays, ret_counts->stray_count) = (struct stray_instance){
+				.service = xstrdup(entry->group),
+				.address = xstrdup(entry->address),
+				.name = entry->is_stray ? xasprintf("%s/%s", entry->node->name, entry->id) : NULL,
+			};
 		if (verdict == ENTRY_DEAD) {
 			ret_counts->dead_passing += !entry->is_critical;
 			strv_add_once(entry->is_critical ? &failing : &ret_counts->dead_services, entry->group);
-		} else if (verdict == ENTRY_UNKNOWN && (entry->is_failing || entry->reason == REASON_OTHER_CLUSTER)) {
+		} else if (verdict == ENTRY_UNKNOWN &&
+		           (entry->is_failing || entry->is_stray || entry->reason == REASON_OTHER_CLUSTER)) {
 			ret_counts->doubtful++;
 			strv_add_once(&ret_counts->doubtful_services, entry->group);
 		}
@@ -126,6 +133,12 @@ void catalog_count(const struct catalog *catalog, struct instance_counts *ret_co
 
 void instance_counts_release(struct instance_counts *counts)
 {
+	ARRAY_FOR_EACH (stray, counts->strays, counts->stray_count) {
+		free(stray->service);
+		free(stray->address);
+		free(stray->name);
+	}
+	free(counts->strays);
 	strv_release(&counts->dead_services);
 	strv_release(&counts->doubtful_services);
 	err_release(&counts->err);

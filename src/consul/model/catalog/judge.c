@@ -425,6 +425,9 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 		else if (entry->kind != ENTRY_TOKEN)
 			entry->reason = judge_node(&judge, entry->node);
 	}
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		entry->is_stray = (entry->reason == REASON_ONLY_ADDRESS || entry->reason == REASON_OTHER_CLUSTER) &&
+		                  cidr_any_contains(&index->networks, entry->address);
 	if (unused)
 		strv_add_except(unused, &word->names, &judge.used);
 	strv_release(&judge.used);

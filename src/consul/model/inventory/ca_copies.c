@@ -43,22 +43,6 @@ static char *certificates_in(const cJSON *object, bool is_secret, const char *ke
 	return certificate_bundle(is_secret ? buf_text(&text) : value, NULL, &pem, &invalid) == 0 ? pem : NULL;
 }
 
-/*
- * Returns the latest time at which the key can have been written, or 0 if that is unknown. The exact time is not
- * available, because Kubernetes records only when each field manager last changed any of its fields.
- */
-static int64_t last_write_of(const cJSON *object, const char *key)
-{
-	_cleanup_free_ char *field = xasprintf("f:%s", key);
-	int64_t last = 0, at;
-
-	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields"))
-		if (json_get(json_at(entry, "fieldsV1.f:data"), field) &&
-		    clock_parse_rfc3339(json_string_at(entry, "time"), &at) == 0 && at > last)
-			last = at;
-	return last;
-}
-
 const struct ca_copy *ca_copies_find(const struct ca_copies *copies, const char *namespace_name,
                                      const struct kube_source *source)
 {
@@ -83,7 +67,7 @@ void ca_copies_add(struct ca_copies *copies, const char *namespace_name, const s
 		.namespace_name = xstrdup(namespace_name),
 		.source = { .kind = source->kind, .name = xstrdup(source->name), .key = xstrdup(source->key) },
 		.pem = pem,
-		.written_at = last_write_of(object, source->key),
+		.written_at = kube_key_written_at(object, source->key),
 	};
 }
 

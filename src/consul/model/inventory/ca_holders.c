@@ -117,7 +117,7 @@ static bool connects_to_servers(const struct judge *judge, const struct inventor
 
 	if (secret)
 		return client_secret_needs_ca(secret);
-	if (workload->servers == ADDRESS_HERE || workload->component == COMPONENT_AGENT ||
+	if (fact_is_yes(workload->uses_servers) || workload->component == COMPONENT_AGENT ||
 	    workload->component == COMPONENT_MESH || is_own_source(judge, workload))
 		return true;
 	return copy && verifies_servers(judge, copy->pem);

@@ -93,13 +93,36 @@ static void add_copies(const struct ca_holders *holders, struct restart_steps *s
 	}
 }
 
+char *ca_steps_gateway_command(const struct inventory_workload *workload, struct command_target target)
+{
+	_cleanup_free_ char *word = shell_quote(workload->name);
+
+	target.namespace_name = workload->namespace_name;
+	return printed_text(target, "kubectl delete %s {namespace}", word);
+}
+
+static void add_gateways(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+	struct restart_step *step = NULL;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (!workload->gateway || !ca_holder_of(holders, workload)->has_old_spec)
+			continue;
+		if (!step)
+			step = add_step(steps, CA_GATEWAY_STEP);
+		strv_take(&step->commands, ca_steps_gateway_command(workload, cluster_state_target(holders->state)));
+	}
+}
+
 static void add_literals(const struct ca_holders *holders, struct restart_steps *steps)
 {
 	const struct inventory *inventory = &holders->state->inventory;
 	struct restart_step *step = NULL;
 
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
-		if (!ca_holder_of(holders, workload)->has_old_spec || !ca_holder_has_literal(workload))
+		if (!ca_holder_of(holders, workload)->has_old_spec || !ca_holder_has_literal(workload) ||
+		    workload->gateway)
 			continue;
 		if (!step)
 			step = add_step(steps, "replace the CA in the variable CONSUL_CACERT_PEM of these workloads");
@@ -209,6 +232,7 @@ void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, stru
 	add_machines(holders, &steps);
 	add_other_agents(holders, &steps);
 	add_restarts(holders, &steps);
+	add_gateways(holders, &steps);
 	add_literals(holders, &steps);
 	restart_steps_lines(&steps, lines);
 }

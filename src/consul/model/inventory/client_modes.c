@@ -30,11 +30,11 @@ static struct client_mode *add_client(struct client_modes *clients, enum client_
 static void read_secret(const cJSON *secret, struct client_mode *client)
 {
 	client->has_token =
-	    tristate_of(json_at(secret, "data|CONSUL_HTTP_TOKEN") || json_at(secret, "data|" MANIFEST_KEY_TOKEN));
+	    fact_of(json_at(secret, "data|CONSUL_HTTP_TOKEN") || json_at(secret, "data|" MANIFEST_KEY_TOKEN));
 	if (client_secret_is_edited(secret, "CONSUL_HTTP_ADDR"))
 		return;
 	client->uses_agent = json_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_THROUGH);
-	client->uses_tls = tristate_of(json_at(secret, "data|" MANIFEST_KEY_AUTHORITY));
+	client->uses_tls = fact_of(json_at(secret, "data|" MANIFEST_KEY_AUTHORITY));
 }
 
 /* Returns whether a pod may still use earlier contents of the Secret. */
@@ -58,9 +58,9 @@ static void read_application(const struct inventory_workload *workload, struct c
 	client->kind = CLIENT_APPLICATION;
 	read_secret(workload->secret_use.secret, client);
 	if (started_before(workload, workload->secret_use.secret))
-		client->uses_tls = client->has_token = TRISTATE_UNSET;
-	else if (client->uses_tls == TRISTATE_YES && !workload->secret_use.mounts_ca)
-		client->uses_tls = TRISTATE_UNSET;
+		client->uses_tls = client->has_token = fact_unknown("a pod is older than its Secret");
+	else if (fact_is_yes(client->uses_tls) && !workload->secret_use.mounts_ca)
+		client->uses_tls = fact_unknown("the pods do not mount the CA");
 }
 
 static bool mounts_token(const cJSON *volumes)
@@ -80,8 +80,8 @@ static void read_agents(const struct cluster_state *state, struct client_mode *c
 	                               "kubectl consul client agent {set} | kubectl apply -f - {context}");
 	if (client->workload->is_updating)
 		return;
-	client->uses_tls = tristate_of(json_named(volumes, "tls"));
-	client->has_token = tristate_of(mounts_token(volumes));
+	client->uses_tls = fact_of(json_named(volumes, "tls"));
+	client->has_token = fact_of(mounts_token(volumes));
 }
 
 static void add_workloads(const struct cluster_state *state, struct client_modes *clients)
@@ -96,7 +96,7 @@ static void add_workloads(const struct cluster_state *state, struct client_modes
 		else if (workload->component == COMPONENT_APPLICATION && workload->secret_use.secret)
 			read_application(workload, client);
 		else if (workload->credentials.token.kind != CREDENTIAL_UNKNOWN)
-			client->has_token = TRISTATE_YES;
+			client->has_token = fact_of(true);
 	}
 }
 
@@ -119,8 +119,8 @@ static void add_schedule(const struct cluster_state *state, struct client_modes 
 	struct client_mode *client = add_client(clients, CLIENT_SCHEDULE, xasprintf("cronjob/%s", name));
 
 	client->command = printed_command(cluster_state_target(state), "snapshot schedule");
-	client->uses_tls = tristate_of(state->schedule.uses_tls);
-	client->has_token = tristate_of(state->schedule.has_token);
+	client->uses_tls = fact_of(state->schedule.uses_tls);
+	client->has_token = fact_of(state->schedule.has_token);
 }
 
 static void add_machines(const struct cluster_state *state, struct client_modes *clients)
@@ -132,8 +132,8 @@ static void add_machines(const struct cluster_state *state, struct client_modes 
 		    add_client(clients, CLIENT_MACHINE, xasprintf("machine %s", machine->name));
 
 		client->command = machine_renew_command(machine, cluster_state_target(state));
-		client->uses_tls = tristate_of(machine->trusted_cas.count > 0);
-		client->has_token = tristate_of(machine->has_token);
+		client->uses_tls = fact_of(machine->trusted_cas.count > 0);
+		client->has_token = fact_of(machine->has_token);
 	}
 	if (state->inventory.has_holders)
 		ca_holders_machines(state, &others);
@@ -160,17 +160,18 @@ static bool needs_token(const struct client_mode *client, const struct client_re
 
 static bool meets_tls(const struct client_mode *client, const struct client_requirements *required)
 {
-	return required->tls == TRISTATE_UNSET || client->uses_agent || client->uses_tls == required->tls;
+	return required->tls == TRISTATE_UNSET || client->uses_agent ||
+	       client->uses_tls.answer == (required->tls == TRISTATE_YES ? FACT_YES : FACT_NO);
 }
 
 const char *client_mode_fault(const struct client_mode *client, const struct client_requirements *required)
 {
-	if (!meets_tls(client, required) && client->uses_tls != TRISTATE_UNSET)
+	if (!meets_tls(client, required) && !fact_is_unknown(client->uses_tls))
 		return required->tls == TRISTATE_YES ? "does not use TLS" : "uses TLS";
-	return needs_token(client, required) && client->has_token == TRISTATE_NO ? "has no ACL token" : NULL;
+	return needs_token(client, required) && fact_is_no(client->has_token) ? "has no ACL token" : NULL;
 }
 
 bool client_mode_meets(const struct client_mode *client, const struct client_requirements *required)
 {
-	return meets_tls(client, required) && (!needs_token(client, required) || client->has_token == TRISTATE_YES);
+	return meets_tls(client, required) && (!needs_token(client, required) || fact_is_yes(client->has_token));
 }

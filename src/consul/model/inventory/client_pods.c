@@ -81,17 +81,6 @@ char *pod_workload_name(const cJSON *json, const struct kube_pod *pod)
 	return text;
 }
 
-static const struct kube_container *container_named(const struct kube_pod *pod, const char *name)
-{
-	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
-		if (str_equal(container->name, name))
-			return container;
-	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
-		if (str_equal(container->name, name))
-			return container;
-	return NULL;
-}
-
 bool client_pods_add(struct client_pods *pods, const cJSON *json)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -107,7 +96,7 @@ bool client_pods_add(struct client_pods *pods, const cJSON *json)
 	}
 	added.workload = pod_workload_name(json, pod);
 	if (pod_runs_client_agent(json))
-		added.agent = container_named(pod, json_string_at(pod_agent_container(json), "name"));
+		added.agent = kube_pod_container(pod, json_string_at(pod_agent_container(json), "name"));
 	added.has_host_port = pod_agent_has_host_port(json);
 	*ARRAY_PUSH(pods->items, pods->count) = added;
 	return true;

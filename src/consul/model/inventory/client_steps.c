@@ -79,7 +79,7 @@ static void add_client(const struct client_mode *client, bool has_tls, struct co
 
 	if (client->command)
 		strv_add(&step->commands, client->command);
-	if (client->kind == CLIENT_SECRET && !client->uses_agent && client->uses_tls == TRISTATE_UNSET) {
+	if (client->kind == CLIENT_SECRET && !client->uses_agent && fact_is_unknown(client->uses_tls)) {
 		strv_addf(&step->notes, "the edited address in %s is kept, so check it yourself", client->name);
 	} else if (client->kind == CLIENT_OTHER) {
 		strv_add(&step->notes, client->name);

@@ -71,6 +71,13 @@ static const char *chart_component(const cJSON *pod)
 	return json_string_at(pod, LABEL("component"));
 }
 
+static const char *gateway_of(const cJSON *pod)
+{
+	if (!str_equal(json_string_at(pod, LABEL(INJECTOR_GATEWAY_LABEL)), "true"))
+		return NULL;
+	return json_string_at(pod, LABEL("gateway.consul.hashicorp.com/name"));
+}
+
 static bool is_own_agent(const cJSON *pod)
 {
 	return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/name")), CLIENT_AGENT_NAME) &&
@@ -83,7 +90,7 @@ static bool is_own_agent(const cJSON *pod)
  */
 bool collect_classify(const cJSON *pod, enum component *ret_component)
 {
-	const char *label = chart_component(pod);
+	const char *label = gateway_of(pod) ? "api-gateway" : chart_component(pod);
 
 	if (str_equal(label, "client") || is_own_agent(pod) ||
 	    (!str_equal(label, "server") && pod_runs_client_agent(pod)))
@@ -124,12 +131,12 @@ void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state
 	}
 }
 
-static enum address_match match_addresses(const struct collector *collector, const cJSON *pod,
-                                          const char *namespace_name, const struct strv *services)
+static struct fact match_addresses(const struct collector *collector, const cJSON *pod, const char *namespace_name,
+                                   const struct strv *services)
 {
 	_cleanup_strv_ struct strv addresses = STRV_INIT;
 
-	client_server_addresses(json_get(pod, "spec"), &addresses);
+	client_server_addresses(pod, namespace_name, &addresses);
 	return client_addresses_match(&addresses, namespace_name, services, collector->state->namespace_name);
 }
 
@@ -138,27 +145,29 @@ static bool belongs(const struct collector *collector, const cJSON *pod, const c
 {
 	const struct cluster_state *state = collector->state;
 	const struct strv *neighbors = &state->inventory.neighbors;
-	const enum address_match match = match_addresses(collector, pod, namespace_name, &collector->services);
+	const struct fact match = match_addresses(collector, pod, namespace_name, &collector->services);
 	const bool is_at_home = str_equal(namespace_name, state->namespace_name);
 	const char *release = json_string_at(pod, LABEL("release"));
+	const struct inventory_workload *injector = inventory_first(&state->inventory, COMPONENT_INJECTOR);
 
-	if (match == ADDRESS_HERE || component == COMPONENT_APPLICATION)
+	if (fact_is_yes(match) || component == COMPONENT_APPLICATION)
 		return true;
 	/*
 	 * Before consul-k8s 1.0, the spec of a mesh pod contains no server address, because the pod uses the agent on
 	 * its node. Such a pod is assumed to belong to this installation if the installation has an injector.
 	 */
-	if (component == COMPONENT_MESH)
-		return match == ADDRESS_UNKNOWN && inventory_first(&state->inventory, COMPONENT_INJECTOR);
+	if (component == COMPONENT_MESH || gateway_of(pod))
+		return fact_is_unknown(match) && injector;
+	/* The chart can install its CNI plugin, which has no server address, in another namespace. */
 	if (!is_at_home)
-		return false;
+		return str_equal(chart_component(pod), "cni") && injector && str_equal(release, injector->release);
 	if (is_own_agent(pod))
 		return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/instance")), state->set.name);
 	if (chart_component(pod) && release && state->inventory.release &&
 	    !str_equal(release, state->inventory.release))
 		return false;
 	return !(release && strv_contains(neighbors, release)) &&
-	       match_addresses(collector, pod, namespace_name, neighbors) != ADDRESS_HERE;
+	       !fact_is_yes(match_addresses(collector, pod, namespace_name, neighbors));
 }
 
 /* ------------------------------------------------------------------------------------------- workloads */
@@ -191,11 +200,12 @@ static struct inventory_workload *add_workload(struct collector *collector, cons
 		.name = xstrdup(name),
 		.release = chart_component(pod) ? xstrdup_null(json_string_at(pod, LABEL("release"))) : NULL,
 		.is_ours = is_own_agent(pod),
-		.servers = match_addresses(collector, pod, namespace_name, &collector->services),
-		.joins_only_here = client_joins_only(pod_agent_container(pod), namespace_name, &collector->services,
-		                                     collector->state->namespace_name),
+		.gateway = xstrdup_null(gateway_of(pod)),
+		.uses_servers = match_addresses(collector, pod, namespace_name, &collector->services),
+		.joins_only_here =
+		    client_joins_only(pod, namespace_name, &collector->services, collector->state->namespace_name),
 		.template = component < COMPONENT_MESH ? template_of(pod) : NULL,
-		.credentials = credentials_read(json_get(pod, "spec"), namespace_name, &collector->known),
+		.credentials = credentials_read(pod, namespace_name, &collector->known),
 		.secret_use = client_secret_use_of(inventory->secrets, json_get(pod, "spec"), namespace_name),
 	};
 	return workload;
@@ -209,6 +219,21 @@ static const cJSON *condition_of(const cJSON *object, const char *type)
 	return NULL;
 }
 
+/* Records agents in another namespace that join an address from a Secret or ConfigMap, which is not read. */
+static void note_undecided(const struct collector *collector, const cJSON *pod, const char *namespace_name,
+                           const char *name)
+{
+	_cleanup_free_ char *subject =
+	    xasprintf("whether %s in namespace %s joins these servers", name, namespace_name);
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	client_server_addresses(pod, namespace_name, &addresses);
+	if (addresses.count > 0 && addresses.items[0][0] == '$' && !strchr(addresses.items[0], '.'))
+		err_set(&reason, ERR_FAILED, "its spec does not contain the address");
+	inventory_add_gap(&collector->state->inventory, subject, &reason);
+}
+
 static void add_controller(struct collector *collector, const struct kube_statefulset *controller, const cJSON *json)
 {
 	const cJSON *template = json_at(json, "spec.template");
@@ -219,9 +244,13 @@ static void add_controller(struct collector *collector, const struct kube_statef
 
 	if (!controller->namespace_name || !controller->uid || str_equal(controller->uid, collector->state->set.uid) ||
 	    json_at(json, "metadata.deletionTimestamp") || !collect_classify(template, &component) ||
-	    !belongs(collector, template, controller->namespace_name, component) ||
 	    inventory_find(&collector->state->inventory, controller->namespace_name, name))
 		return;
+	if (!belongs(collector, template, controller->namespace_name, component)) {
+		if (component == COMPONENT_AGENT)
+			note_undecided(collector, template, controller->namespace_name, name);
+		return;
+	}
 	workload = add_workload(collector, controller->namespace_name, name, component, template);
 	workload->desired = controller->replicas;
 	workload->ready = json_int_at(json, "status.numberReady", controller->ready_replicas);
@@ -248,9 +277,15 @@ void collect_controllers(struct collector *collector, enum kube_workload kind, c
 
 /* ------------------------------------------------------------------------------------------------ pods */
 
-static const char *intern_ca(struct inventory *inventory, const char *pem)
+static const char *intern_ca(struct inventory *inventory, const struct kube_pod *pod)
 {
-	if (!pem)
+	const char *pem = NULL;
+
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+		pem = pem ? pem : kube_container_env(container, COPIED_CA_VARIABLE);
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		pem = pem ? pem : kube_container_env(container, COPIED_CA_VARIABLE);
+	if (str_is_empty(pem))
 		return NULL;
 	ARRAY_FOR_EACH (known, inventory->copied_cas.items, inventory->copied_cas.count)
 		if (str_equal(*known, pem))
@@ -317,7 +352,7 @@ static void add_to_workload(struct inventory *inventory, struct inventory_worklo
 		.host_ip = xstrdup_null(pod->host_ip),
 		.member_name = agent ? client_member_name(json, agent) : NULL,
 		.problem = problem_of(pod),
-		.ca_pem = intern_ca(inventory, credentials_copied_ca(json_get(json, "spec"))),
+		.ca_pem = intern_ca(inventory, pod),
 		.created_at = pod->created_at,
 		.started_at = oldest_start(pod),
 		.ready_since_at = time_at(condition_of(json, "Ready"), "lastTransitionTime"),
@@ -338,7 +373,7 @@ static void add_to_workload(struct inventory *inventory, struct inventory_worklo
 static bool uses_known_source(const struct collector *collector, const cJSON *pod, const char *namespace_name)
 {
 	_cleanup_(credentials_release) struct held_credentials credentials =
-	    credentials_read(json_get(pod, "spec"), namespace_name, &collector->known);
+	    credentials_read(pod, namespace_name, &collector->known);
 	struct client_secret_use use =
 	    client_secret_use_of(collector->state->inventory.secrets, json_get(pod, "spec"), namespace_name);
 
@@ -428,6 +463,8 @@ void collect_jobs(const struct collector *collector, const cJSON *pods)
 		const char *container = json_string_at(json_first(json_at(pod, "spec.containers")), "name");
 		const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
 		const bool has_failed = str_equal(json_string_at(pod, "status.phase"), "Failed");
+		_cleanup_(kube_pod_release) struct kube_pod decoded = KUBE_POD_INIT;
+		_cleanup_err_ struct err invalid = ERR_INIT;
 
 		if (!job || !name || !container || created_at <= newest_at ||
 		    (!has_failed && state->taken_at - created_at < JOB_RUNS_S) || has_succeeded(pods, job) ||
@@ -436,6 +473,8 @@ void collect_jobs(const struct collector *collector, const cJSON *pods)
 		newest_at = created_at;
 		replace_string(&newest->name, xasprintf("job/%s", job));
 		replace_string(&newest->pod, xstrdup(name));
+		replace_string(&newest->problem,
+		               kube_pod_decode(pod, &decoded, &invalid) == 0 ? problem_of(&decoded) : NULL);
 		replace_string(&newest->quote.container, xstrdup(container));
 	}
 }

@@ -1,34 +1,28 @@
 #include "consul/model/inventory/credentials.h"
 
-#include "consul/model/inventory/client_spec.h"
+#include "consul/model/settings/process.h"
 #include "kube/objects/template.h"
 #include "util/json.h"
-
-#define COPIED_CA_VARIABLE "CONSUL_CACERT_PEM"
 
 /*
  * This struct lists the variables and flags through which a program can receive one kind of credential. Each list ends
  * with NULL.
  */
 struct credential_names {
-	const char *const *value_variables;
-	const char *const *file_variables;
-	const char *const *file_flags;
+	const char *const *values;
+	const char *const *files;
 	bool is_token;
 };
 
 static const struct credential_names ca_names = {
-	.value_variables = (const char *const[]){ COPIED_CA_VARIABLE, NULL },
-	.file_variables = (const char *const[]){ "CONSUL_CACERT", "CONSUL_CACERT_FILE", "DP_CA_CERTS",
-	                                         "PATRONI_CONSUL_CACERT", NULL },
-	.file_flags = (const char *const[]){ "ca-certs", "consul-ca-cert", NULL },
+	.values = WORDS(COPIED_CA_VARIABLE),
+	.files = WORDS("CONSUL_CACERT", "CONSUL_CACERT_FILE", "DP_CA_CERTS", "PATRONI_CONSUL_CACERT", "-ca-certs",
+	               "-consul-ca-cert"),
 };
 
 static const struct credential_names token_names = {
-	.value_variables = (const char *const[]){ "CONSUL_HTTP_TOKEN", "CONSUL_ACL_TOKEN", "DP_CREDENTIAL_STATIC_TOKEN",
-	                                          "PATRONI_CONSUL_TOKEN", NULL },
-	.file_variables = (const char *const[]){ "CONSUL_HTTP_TOKEN_FILE", "CONSUL_ACL_TOKEN_FILE", NULL },
-	.file_flags = (const char *const[]){ NULL },
+	.values = WORDS("CONSUL_HTTP_TOKEN", "CONSUL_ACL_TOKEN", "DP_CREDENTIAL_STATIC_TOKEN", "PATRONI_CONSUL_TOKEN"),
+	.files = WORDS("CONSUL_HTTP_TOKEN_FILE", "CONSUL_ACL_TOKEN_FILE"),
 	.is_token = true,
 };
 
@@ -52,49 +46,45 @@ void known_sources_release(struct known_sources *known)
 	*known = (struct known_sources){ 0 };
 }
 
-static void add_variable_values(const cJSON *container, const char *const *names, struct strv *values)
+char *credentials_auth_method(const struct kube_spec *spec)
 {
-	JSON_FOR_EACH (variable, json_get(container, "env"))
-		if (str_is_one_of(json_string_at(variable, "name"), names) &&
-		    !str_is_empty(json_string_at(variable, "value")))
-			strv_add(values, json_string_at(variable, "value"));
-}
-
-static bool find_login(const cJSON *spec, struct credential *ret_token)
-{
-	static const char *const variables[] = { "CONSUL_LOGIN_AUTH_METHOD", "DP_CREDENTIAL_LOGIN_AUTH_METHOD", NULL };
-	static const char *const flags[] = { "login-auth-method", "acl-auth-method", NULL };
 	_cleanup_strv_ struct strv methods = STRV_INIT;
 
-	FOR_EACH_CONTAINER (container, spec) {
-		add_variable_values(container, variables, &methods);
-		client_flag_values(container, flags, &methods);
-	}
-	if (methods.count == 0)
-		return false;
-	*ret_token = (struct credential){ .kind = CREDENTIAL_LOGIN, .auth_method = xstrdup(methods.items[0]) };
-	return true;
+	ARRAY_FOR_EACH (scope, spec->scopes, spec->count)
+		process_add_values(scope,
+		                   WORDS("CONSUL_LOGIN_AUTH_METHOD", "DP_CREDENTIAL_LOGIN_AUTH_METHOD",
+		                         "-login-auth-method", "-acl-auth-method"),
+		                   &methods);
+	return methods.count > 0 ? xstrdup(methods.items[0]) : NULL;
 }
 
-static enum credential_kind find_in_container(const cJSON *spec, const cJSON *container,
-                                              const struct credential_names *names, struct kube_source *ret_source)
+static struct credential credential_of(struct kube_value *value)
+{
+	const struct credential credential = { .kind = value->source.kind ? CREDENTIAL_OBJECT : CREDENTIAL_COPIED,
+		                               .source = value->source };
+
+	value->source = (struct kube_source){ 0 };
+	return credential;
+}
+
+static struct credential find_in_container(const struct kube_scope *scope, const struct credential_names *names)
 {
 	_cleanup_strv_ struct strv paths = STRV_INIT;
 
-	JSON_FOR_EACH (variable, json_get(container, "env")) {
-		if (!str_is_one_of(json_string_at(variable, "name"), names->value_variables))
-			continue;
-		if (kube_source_of_variable(variable, ret_source))
-			return CREDENTIAL_OBJECT;
-		if (!str_is_empty(json_string_at(variable, "value")))
-			return CREDENTIAL_COPIED;
+	for (const char *const *name = names->values; *name; name++) {
+		_cleanup_value_ struct kube_value value = kube_variable(scope, *name);
+
+		if (fact_is_yes(value.is_set) && (value.source.kind || !str_is_empty(value.text)))
+			return credential_of(&value);
 	}
-	add_variable_values(container, names->file_variables, &paths);
-	client_flag_values(container, names->file_flags, &paths);
-	ARRAY_FOR_EACH (path, paths.items, paths.count)
-		if (kube_source_of_file(spec, container, *path, ret_source))
-			return CREDENTIAL_OBJECT;
-	return CREDENTIAL_UNKNOWN;
+	process_add_values(scope, names->files, &paths);
+	ARRAY_FOR_EACH (path, paths.items, paths.count) {
+		_cleanup_value_ struct kube_value value = kube_file(scope, *path);
+
+		if (value.source.kind)
+			return credential_of(&value);
+	}
+	return (struct credential){ 0 };
 }
 
 static enum credential_kind find_known(const cJSON *spec, const char *namespace_name, const struct known_sources *known,
@@ -119,26 +109,28 @@ static enum credential_kind find_known(const cJSON *spec, const char *namespace_
 	return CREDENTIAL_UNKNOWN;
 }
 
-static void find_credential(const cJSON *spec, const char *namespace_name, const struct known_sources *known,
-                            const struct credential_names *names, struct credential *ret_credential)
+static struct credential find_credential(const struct kube_spec *spec, const struct known_sources *known,
+                                         const struct credential_names *names)
 {
-	FOR_EACH_CONTAINER (container, spec) {
-		ret_credential->kind = find_in_container(spec, container, names, &ret_credential->source);
-		if (ret_credential->kind != CREDENTIAL_UNKNOWN)
-			return;
-	}
-	ret_credential->kind = find_known(spec, namespace_name, known, names->is_token, &ret_credential->source);
+	struct credential credential = { 0 };
+
+	for (size_t i = 0; i < spec->count && credential.kind == CREDENTIAL_UNKNOWN; i++)
+		credential = find_in_container(&spec->scopes[i], names);
+	if (credential.kind == CREDENTIAL_UNKNOWN && spec->count > 0)
+		credential.kind = find_known(json_get(spec->scopes->pod, "spec"), spec->scopes->namespace_name, known,
+		                             names->is_token, &credential.source);
+	return credential;
 }
 
-struct held_credentials credentials_read(const cJSON *spec, const char *namespace_name,
+struct held_credentials credentials_read(const cJSON *pod, const char *namespace_name,
                                          const struct known_sources *known)
 {
-	struct held_credentials credentials = { 0 };
+	_cleanup_spec_ struct kube_spec spec = kube_spec_of(pod, namespace_name, NULL);
+	struct credential token = { .kind = CREDENTIAL_LOGIN, .auth_method = credentials_auth_method(&spec) };
 
-	find_credential(spec, namespace_name, known, &ca_names, &credentials.ca);
-	if (!find_login(spec, &credentials.token))
-		find_credential(spec, namespace_name, known, &token_names, &credentials.token);
-	return credentials;
+	if (!token.auth_method)
+		token = find_credential(&spec, known, &token_names);
+	return (struct held_credentials){ .ca = find_credential(&spec, known, &ca_names), .token = token };
 }
 
 bool credentials_are_known(const struct held_credentials *credentials, const char *namespace_name,
@@ -166,17 +158,6 @@ void credentials_release(struct held_credentials *credentials)
 {
 	credential_release(&credentials->ca);
 	credential_release(&credentials->token);
-}
-
-const char *credentials_copied_ca(const cJSON *spec)
-{
-	FOR_EACH_CONTAINER (container, spec) {
-		const char *pem = json_string_at(json_named(json_get(container, "env"), COPIED_CA_VARIABLE), "value");
-
-		if (!str_is_empty(pem))
-			return pem;
-	}
-	return NULL;
 }
 
 char *credential_text(const struct credential *credential)

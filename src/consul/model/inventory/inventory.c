@@ -179,15 +179,10 @@ struct inventory_gap *inventory_add_gap(struct inventory *inventory, const char 
 	return added;
 }
 
-const char *inventory_gap_reason(const struct inventory_gap *gap)
-{
-	return gap->err.kind == ERR_FORBIDDEN ? "permission denied" : gap->err.message;
-}
-
 void inventory_describe_gaps(const struct inventory *inventory, struct strv *sentences)
 {
 	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
-		strv_addf(sentences, "not checked: %s (%s)%s%s", gap->subject, inventory_gap_reason(gap),
+		strv_addf(sentences, "not checked: %s (%s)%s%s", gap->subject, fact_why(fact_unread(&gap->err)),
 		          gap->command ? "; to list them: " : "", gap->command ? gap->command : "");
 }
 
@@ -216,6 +211,7 @@ static void workload_release(struct inventory_workload *workload)
 	free(workload->namespace_name);
 	free(workload->name);
 	free(workload->release);
+	free(workload->gateway);
 	free(workload->uid);
 	free(workload->selector);
 	free(workload->failure);
@@ -254,6 +250,7 @@ void inventory_release(struct inventory *inventory)
 	free(inventory->release);
 	free(inventory->unfinished_job.name);
 	free(inventory->unfinished_job.pod);
+	free(inventory->unfinished_job.problem);
 	container_quote_release(&inventory->unfinished_job.quote);
 	*inventory = (struct inventory){ 0 };
 }

@@ -48,6 +48,8 @@ struct login_token *login_tokens_add(struct login_tokens *tokens, const char *ac
 	token = ARRAY_PUSH(tokens->items, tokens->count);
 	token->accessor = xstrdup(accessor);
 	token->owner = owner_of(json_string_at(meta, "pod"));
+	if (json_string_at(meta, "gateway") && str_ends_with(token->owner, "/"))
+		replace_string(&token->owner, xasprintf("gateway %s", json_string_at(meta, "gateway")));
 	token->component = xstrdup_null(json_string_at(meta, "component"));
 	return token;
 }
@@ -175,7 +177,9 @@ static bool find_tokens(const struct login_tokens *tokens, const struct inventor
 {
 	_cleanup_free_ char *name = xasprintf("%s/%s", workload->namespace_name, pod->name);
 	_cleanup_free_ char *only_namespace = xasprintf("%s/", workload->namespace_name);
-	const char *const owners[] = { name, only_namespace, "/" };
+	_cleanup_free_ char *gateway =
+	    workload->gateway ? xasprintf("gateway %s/%s", workload->namespace_name, workload->gateway) : NULL;
+	const char *const owners[] = { name, gateway ? gateway : only_namespace, "/" };
 	bool is_found = false;
 
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
@@ -195,9 +199,16 @@ static bool find_tokens(const struct login_tokens *tokens, const struct inventor
 	return is_found;
 }
 
-static bool must_have_token(const struct inventory_pod *pod, int64_t now_s)
+struct fact login_tokens_cover(const struct login_tokens *tokens, const struct inventory_workload *workload,
+                               const struct inventory_pod *pod, int64_t now_s)
 {
-	return pod->ready && !pod->deleting && !pod->node_lost && now_s - pod->ready_since_at >= LOGIN_S;
+	if (workload->credentials.token.kind != CREDENTIAL_LOGIN || fact_is_no(workload->uses_servers))
+		return fact_unknown("the pod does not log in to these servers");
+	if (find_tokens(tokens, workload, pod, false, NULL))
+		return fact_of(true);
+	if (!pod->ready || pod->deleting || pod->node_lost || now_s - pod->ready_since_at < LOGIN_S)
+		return fact_unknown("the pod is starting or stopping");
+	return fact_of(false);
 }
 
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
@@ -205,11 +216,8 @@ size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struc
 {
 	size_t count = 0;
 
-	if (workload->credentials.token.kind != CREDENTIAL_LOGIN || workload->servers == ADDRESS_ELSEWHERE)
-		return 0;
 	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-		if (must_have_token(pod, now_s) && !find_tokens(tokens, workload, pod, false, NULL))
-			count++;
+		count += fact_is_no(login_tokens_cover(tokens, workload, pod, now_s));
 	return count;
 }
 

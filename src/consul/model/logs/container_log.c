@@ -50,6 +50,11 @@ static enum clarity clarity_of(const char *line)
 	return str_has_any_nocase(line, likely) ? MAY_BE_ERROR : NO_ERROR;
 }
 
+bool container_line_is_error(const char *line)
+{
+	return clarity_of(line) >= IS_ERROR;
+}
+
 /* Returns true for the first line of a Go crash, which is followed by stack traces and registers. */
 static bool begins_crash(const char *line)
 {

@@ -100,7 +100,7 @@ static enum log_meaning meaning_of(const char *words, const struct log_pattern *
 
 /* ------------------------------------------------------------------------------------------- counting */
 
-static void count_at(struct log_times *times, int64_t at)
+void log_times_add(struct log_times *times, int64_t at)
 {
 	const int64_t gap_s = times->count > 0 ? at - times->burst_at : 0;
 
@@ -295,9 +295,9 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 	group->has_returned |= group->has_ended;
 	group->has_ended = false;
 	count_sender(group, at);
-	count_at(&group->all, at);
+	log_times_add(&group->all, at);
 	if (at > settled_at)
-		count_at(&group->settled, at);
+		log_times_add(&group->settled, at);
 }
 
 /*
@@ -326,7 +326,7 @@ static bool read_machine_line(const char *line, int64_t at, const struct log_con
 	/* In a JSON log, the message ends at the next quotation mark. */
 	plain = xstrndup(words, strcspn(words, "\""));
 	replace_string(&lines->words, redact_quote(plain));
-	count_at(&lines->times, at);
+	log_times_add(&lines->times, at);
 	return true;
 }
 

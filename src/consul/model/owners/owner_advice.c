@@ -149,7 +149,7 @@ static bool joins_each_server(const struct inventory_workload *workload)
 {
 	_cleanup_strv_ struct strv addresses = STRV_INIT;
 
-	client_server_addresses(json_get(workload->template, "spec"), &addresses);
+	client_server_addresses(workload->template, workload->namespace_name, &addresses);
 	ARRAY_FOR_EACH (address, addresses.items, addresses.count)
 		if (strstr(*address, "-server-0."))
 			return true;

@@ -1,15 +1,9 @@
 #include "consul/model/settings/agent_command.h"
 
 #include "consul/model/settings/shell_parse.h"
-#include "util/buf.h"
+#include "kube/objects/pod_spec.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-/*
- * This limits the size in bytes of one expanded variable or argument, because variables that refer to each other could
- * grow without limit.
- */
-#define PARSE_MAX ((size_t)64 * 1024)
 
 /*
  * These are the default directories of the images. The entrypoints also write settings from environment variables into
@@ -67,87 +61,40 @@ const char *agent_command_variable(const struct agent_command *command, const ch
 	return str_equal(value, unknown) ? NULL : value;
 }
 
-/*
- * Expands text as Kubernetes does: $(NAME) becomes the variable's value, and $$ becomes $. A reference to an undefined
- * variable is left unchanged.
- */
-static char *expand(const struct agent_command *command, const char *text)
+/* Makes a ConfigMap available to the scope's lookups, and returns it. Returns NULL if it was not read. */
+static const cJSON *load_config_map(const struct kube_scope *scope, const cJSON *config_maps, const char *name,
+                                    struct agent_command *command)
 {
-	_cleanup_buf_ struct buf out = BUF_INIT(PARSE_MAX);
-	int status = 0;
+	struct kube_content *content = name ? kube_contents_want(scope->contents, "configmap", name) : NULL;
 
-	while (*text && status == 0) {
-		const char *end = str_starts_with(text, "$(") ? strchr(text, ')') : NULL;
-		const char *value = end ? find_variable(command, text + 2, (size_t)(end - text - 2)) : NULL;
-		size_t plain = 1 + strcspn(text + 1, "$");
-
-		if (value) {
-			status = buf_add(&out, value, strlen(value));
-			text = end + 1;
-		} else if (str_starts_with(text, "$$")) {
-			status = buf_add(&out, "$", 1);
-			text += 2;
-		} else {
-			status = buf_add(&out, text, plain);
-			text += plain;
-		}
-	}
-	return status < 0 ? xstrdup("$") : xstrdup(buf_text(&out));
-}
-
-static const cJSON *read_config_map(const cJSON *config_maps, const char *name, struct agent_command *command)
-{
-	const cJSON *config_map = kube_find_named(config_maps, name);
-
-	if (!config_map)
+	if (!content)
+		return NULL;
+	if (!content->json)
+		content->json = cJSON_Duplicate(kube_find_named(config_maps, name), true);
+	if (!content->json)
 		strv_add_once(&command->missing, name);
-	return config_map;
+	return content->json;
 }
 
-static void read_env_from(const struct kube_env_from *from, const cJSON *config_maps, struct agent_command *command)
+static void read_environment(const struct kube_scope *scope, const cJSON *config_maps, struct agent_command *command)
 {
-	if (!from->config_map)
-		return;
-	JSON_FOR_EACH (value, json_get(read_config_map(config_maps, from->config_map, command), "data")) {
-		strv_addf(&command->names, "%s%s", from->prefix ? from->prefix : "", value->string);
-		strv_add(&command->values, cJSON_IsString(value) ? value->valuestring : "");
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	ARRAY_FOR_EACH (from, scope->container->env_from, scope->container->env_from_count)
+		JSON_FOR_EACH (item, json_get(load_config_map(scope, config_maps, from->config_map, command), "data"))
+			strv_addf(&names, "%s%s", from->prefix ? from->prefix : "", item->string);
+	ARRAY_FOR_EACH (env, scope->container->env, scope->container->env_count) {
+		load_config_map(scope, config_maps, env->config_map, command);
+		strv_add(&names, env->name);
 	}
-}
+	ARRAY_FOR_EACH (name, names.items, names.count) {
+		_cleanup_value_ struct kube_value value = kube_variable(scope, *name);
+		const char *text = kube_value_shown(&value);
 
-/*
- * Returns the value of an env entry as a new string. As in Kubernetes, a value from a ConfigMap is not expanded.
- * Returns NULL if the ConfigMap does not have the key, in which case the variable is not set.
- */
-static char *value_of(const struct kube_env *env, const cJSON *config_maps, struct agent_command *command)
-{
-	const cJSON *config_map = NULL, *value;
-
-	if (env->value)
-		return expand(command, env->value);
-	if (env->config_map && env->key)
-		config_map = read_config_map(config_maps, env->config_map, command);
-	if (!config_map)
-		return xasprintf("$(%s)", env->name);
-	value = json_get(json_get(config_map, "data"), env->key);
-	return cJSON_IsString(value) ? xstrdup(value->valuestring) : NULL;
-}
-
-/*
- * Reads the container's environment. env is read after envFrom, because the last definition of a variable takes
- * precedence.
- */
-static void read_environment(const struct kube_container *container, const cJSON *config_maps,
-                             struct agent_command *command)
-{
-	for (size_t i = 0; i < container->env_from_count; i++)
-		read_env_from(&container->env_from[i], config_maps, command);
-	for (size_t i = 0; i < container->env_count; i++) {
-		char *value = value_of(&container->env[i], config_maps, command);
-
-		if (!value)
+		if (fact_is_no(value.is_set))
 			continue;
-		strv_add(&command->names, container->env[i].name);
-		strv_take(&command->values, value);
+		strv_add(&command->names, *name);
+		strv_take(&command->values, text ? xstrdup(text) : xasprintf("$(%s)", *name));
 	}
 }
 
@@ -446,20 +393,25 @@ static void read_args(const struct kube_container *container, char *const *args,
 	}
 }
 
-static void expand_all(const struct strv *words, const struct agent_command *command, struct strv *ret)
+static void expand_all(const struct strv *words, const struct kube_scope *scope, struct strv *ret)
 {
-	for (size_t i = 0; i < words->count; i++)
-		strv_take(ret, expand(command, words->items[i]));
+	ARRAY_FOR_EACH (word, words->items, words->count) {
+		_cleanup_value_ struct kube_value value = kube_expand(scope, *word);
+
+		strv_add(ret, kube_value_shown(&value));
+	}
 }
 
 void agent_command_read(const struct kube_container *container, const cJSON *config_maps, struct agent_command *ret)
 {
 	static char *const none[] = { NULL };
 	_cleanup_strv_ struct strv words = STRV_INIT;
+	_cleanup_(kube_contents_release) struct kube_contents contents = { 0 };
+	const struct kube_scope scope = { .container = container, .contents = &contents };
 
-	read_environment(container, config_maps, ret);
-	expand_all(&container->command, ret, &words);
-	expand_all(&container->args, ret, &words);
+	read_environment(&scope, config_maps, ret);
+	expand_all(&container->command, &scope, &words);
+	expand_all(&container->args, &scope, &words);
 	if (container->command.count > 0)
 		read_words(words.items, 0, ret);
 	else

@@ -80,17 +80,25 @@ static int ask_pod(const struct app_observer *observer, const struct pod_request
 	return take_response(call.http_status, &call.body_out, &call.err, response, err);
 }
 
+/* Returns a request to the client agent. The user's token goes only to members in the servers' namespace. */
+static struct pod_request agent_request(const struct app_observer *observer, const char *path)
+{
+	const struct app *app = observer->app;
+	const bool is_trusted =
+	    route_leads_to_member(&app->route, observer->state) &&
+	    str_equal(json_string_at(app->route.pod, "metadata.namespace"), observer->state->namespace_name);
+
+	return (struct pod_request){ .path = path,
+		                     .https = app->settings.uses_tls != app->probe.has_other_scheme,
+		                     .token = is_trusted ? access_token(&observer->cluster->access) : NULL };
+}
+
 static int read_listeners(const struct app_observer *observer, struct err *err)
 {
 	static const char *const lists[] = { "HTTPAddrs", "HTTPSAddrs", "GRPCAddrs", "GRPCTLSAddrs" };
 	struct app *app = observer->app;
 	const struct server *server = route_server(&app->route, observer->state);
-	const bool is_trusted =
-	    route_leads_to_member(&app->route, observer->state) &&
-	    str_equal(json_string_at(app->route.pod, "metadata.namespace"), observer->state->namespace_name);
-	const struct pod_request request = { .path = "/v1/agent/self",
-		                             .https = app->settings.uses_tls != app->probe.has_other_scheme,
-		                             .token = is_trusted ? access_token(&observer->cluster->access) : NULL };
+	const struct pod_request request = agent_request(observer, "/v1/agent/self");
 	_cleanup_(app_response_release) struct app_response self = { 0 };
 
 	if (server) {
@@ -148,25 +156,31 @@ int app_probe_agent(const struct app_observer *observer, struct err *err)
 
 /* ----------------------------------------------------------------------------------------- the servers */
 
-/* Sends a GET request to a server. If token is NULL, the user's token is sent. */
-static int ask_server(const struct app_observer *observer, const char *path, const char *token,
-                      struct app_response *response, struct err *err)
+/* Sends the request to its server. If the request has no token, the user's token is sent. */
+static int call_server(const struct app_observer *observer, struct agent_call *call, struct app_response *response,
+                       struct err *err)
 {
-	const struct server *server = app_server_to_ask(observer->state);
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.server = server, .path = path, .token = token);
-
 	if (app_check_tunnels(observer, &response->err) < 0)
 		return 0;
-	if (!server) {
+	if (!call->server) {
 		err_set(&response->err, ERR_UNAVAILABLE, "no server responded");
 		return 0;
 	}
-	if (agent_call_all(observer->cluster->client, &observer->cluster->access, &call, 1,
+	if (agent_call_all(observer->cluster->client, &observer->cluster->access, call, 1,
 	                   cluster_deadline(observer->cluster, APP_ROUND_MS), err) < 0)
 		return -1;
-	if (call.is_filtered && !token)
-		err_set(&call.err, ERR_FORBIDDEN, "your ACL token is not allowed to read all services and nodes");
-	return take_response(call.http_status, &call.answer, &call.err, response, err);
+	if (call->is_filtered && !call->token)
+		err_set(&call->err, ERR_FORBIDDEN, "your ACL token is not allowed to read all services and nodes");
+	return take_response(call->http_status, &call->answer, &call->err, response, err);
+}
+
+static int ask_server(const struct app_observer *observer, const char *path, const char *token,
+                      struct app_response *response, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.server = app_server_to_ask(observer->state), .path = path, .token = token);
+
+	return call_server(observer, &call, response, err);
 }
 
 static char *path_with_name(const char *prefix, const char *name)
@@ -208,24 +222,52 @@ static int read_auth_method(const struct app_observer *observer, struct err *err
 	return app->auth_method.json ? ask_server(observer, rules, NULL, &app->binding_rules, err) : 0;
 }
 
+/* Asks whether the token still lacks the permission of its last denied request. This request changes nothing. */
+static int read_permission(const struct app_observer *observer, const char *token, struct err *err)
+{
+	struct app *app = observer->app;
+	const struct app_line *line = app_log_error(&app->log, APP_LINE_TOKEN, observer->state->taken_at).line;
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.server = app_server_to_ask(observer->state), .method = KUBE_POST,
+	               .path = "/v1/internal/acl/authorize", .token = token);
+	_cleanup_(app_response_release) struct app_response response = { 0 };
+	_cleanup_free_ char *body = NULL;
+	const cJSON *allows;
+
+	if (!line || !line->segment || strchr(line->segment, '<') || !line->accessor ||
+	    !str_equal(line->accessor, json_string_at(app->token.json, "AccessorID")))
+		return 0;
+	call.body = body = json_text_take(
+	    json_array(json_object("Resource", json_string(line->resource), "Segment", json_string(line->segment),
+	                           "Access", json_string(line->access), NULL)));
+	if (call_server(observer, &call, &response, err) < 0)
+		return -1;
+	allows = json_get(json_first(response.json), "Allow");
+	if (cJSON_IsBool(allows))
+		app->has_permission = fact_of(cJSON_IsTrue(allows));
+	return 0;
+}
+
 int app_read_token(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
-	const struct app_value *value = &app->settings.token;
+	const struct kube_value *value = &app->settings.token;
 	const struct server *server = app_server_to_ask(observer->state);
 	_cleanup_secret_ char *token = NULL;
 
 	if (server && server->view.self.acls_enabled == 0)
 		return 0;
 	if (app->settings.auth_method)
-		return read_auth_method(observer, err);
-	if (value->state == VALUE_UNSET)
+		return strchr(app->settings.auth_method, '$') ? 0 : read_auth_method(observer, err);
+	if (fact_is_no(value->is_set))
 		return ask_server(observer, ANONYMOUS_TOKEN_PATH, NULL, &app->token, err);
 	if (!app_may_send_token(app, observer->state))
 		return 0;
 	if (!value->text || access_parse_token(value->text, strlen(value->text), &token, &app->token.err) < 0)
 		return 0;
-	return ask_server(observer, "/v1/acl/token/self", token, &app->token, err);
+	if (ask_server(observer, "/v1/acl/token/self", token, &app->token, err) < 0)
+		return -1;
+	return read_permission(observer, token, err);
 }
 
 static void add_service_name(struct app *app, const char *name)
@@ -271,12 +313,42 @@ static int add_names_at_address(const struct app_observer *observer, struct err 
 	return 0;
 }
 
+/* An agent writes new output of a health check to the catalog only after minutes, so the agent itself is asked. */
+static int refresh_checks(const struct app_observer *observer, cJSON *instance, struct err *err)
+{
+	const struct pod_request request = agent_request(observer, "/v1/agent/checks");
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = request.path);
+	_cleanup_(app_response_release) struct app_response current = { 0 };
+	cJSON *checks = json_member(instance, "Checks"), *check;
+
+	ARRAY_FOR_EACH (server, observer->state->servers, observer->state->server_count)
+		if (str_equal(server->view.self.name, json_string_at(instance, "Node.Node")))
+			call.server = server;
+	if (call.server && call_server(observer, &call, &current, err) < 0)
+		return -1;
+	if (!call.server && observer->app->probe.leader.json && ask_pod(observer, &request, &current, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (check, checks) {
+		const char *id = json_string_at(check, "CheckID");
+		const cJSON *own = id ? json_get(current.json, id) : NULL;
+
+		if (own && json_equal(json_get(own, "Node"), json_get(check, "Node")))
+			json_set(check, "Output", json_string(json_string_at(own, "Output")));
+	}
+	return 0;
+}
+
 int app_read_instances(const struct app_observer *observer, struct err *err)
 {
+	const struct server *server = app_server_to_ask(observer->state);
 	struct app *app = observer->app;
 
 	if (!app->status.ip)
 		return 0;
+	/* Without a token, Consul hides services and does not say so. */
+	if (server && server->view.self.acls_enabled != 0 && server->view.self.acls_allow != 1 &&
+	    !access_token(&observer->cluster->access))
+		err_set(&app->instances_err, ERR_FORBIDDEN, "you have no ACL token");
 	add_likely_names(app);
 	if (add_names_at_address(observer, err) < 0)
 		return -1;
@@ -292,6 +364,54 @@ int app_read_instances(const struct app_observer *observer, struct err *err)
 			err_set(&app->instances_err, ERR_FAILED, "Consul responded with status %ld", response.status);
 		while (cJSON_IsArray(response.json) && response.json->child)
 			cJSON_AddItemToArray(app->instances, cJSON_DetachItemFromArray(response.json, 0));
+	}
+	for (cJSON *instance = app->instances->child; instance; instance = instance->next)
+		if (app_instance_is_of(instance, app->pod) && refresh_checks(observer, instance, err) < 0)
+			return -1;
+	return 0;
+}
+
+/* Consul's check also denies a connection for which an intention has HTTP rules, although some requests may pass. */
+static int check_upstream(const struct app_observer *observer, const char *source, const char *upstream,
+                          struct fact *ret_is_allowed, struct err *err)
+{
+	_cleanup_free_ char *prefix = path_with_name("/v1/connect/intentions/check?source=", source);
+	_cleanup_free_ char *check = xasprintf("%s&destination=%s", prefix, upstream);
+	_cleanup_free_ char *match = path_with_name("/v1/connect/intentions/match?by=destination&name=", upstream);
+	_cleanup_(app_response_release) struct app_response result = { 0 }, intentions = { 0 };
+
+	if (ask_server(observer, check, NULL, &result, err) < 0 ||
+	    ask_server(observer, match, NULL, &intentions, err) < 0)
+		return -1;
+	JSON_FOR_EACH (intention, json_first(intentions.json))
+		if (json_first(json_get(intention, "Permissions")))
+			return 0;
+	if (json_get(result.json, "Allowed") && intentions.json)
+		*ret_is_allowed = fact_of(json_bool_at(result.json, "Allowed", true));
+	return 0;
+}
+
+/* Only upstreams of the form SERVICE:PORT are checked. The other forms refer to other datacenters or namespaces. */
+int app_read_upstreams(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	const char *text =
+	    json_string_at(app->pod, "metadata.annotations|consul.hashicorp.com/connect-service-upstreams");
+	const char *source = app_mesh_service(app);
+	_cleanup_strv_ struct strv items = STRV_INIT;
+
+	if (!str_is_empty(text))
+		strv_split(&items, text, ',');
+	ARRAY_FOR_EACH (item, items.items, items.count) {
+		_cleanup_free_ char *name =
+		    str_trim(*item, strchr(*item, ':') ? (size_t)(strrchr(*item, ':') - *item) : 0);
+		const bool is_plain = *name && !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")];
+		struct fact is_allowed = fact_unknown(NULL);
+
+		if (source && is_plain && check_upstream(observer, source, name, &is_allowed, err) < 0)
+			return -1;
+		if (!fact_is_yes(is_allowed))
+			strv_add(fact_is_no(is_allowed) ? &app->denied_upstreams : &app->unchecked_upstreams, name);
 	}
 	return 0;
 }

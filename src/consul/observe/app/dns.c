@@ -3,6 +3,7 @@
 
 #include "consul/model/app/dns_names.h"
 #include "consul/model/parse.h"
+#include "kube/objects/service_name.h"
 #include "observer.h"
 #include "util/json.h"
 
@@ -14,7 +15,8 @@ static char *find_name(const struct app *app, const char *domain)
 	char *name = app->settings.host ? dns_find_consul_name(app->settings.host, domain) : NULL;
 
 	for (size_t i = app->log.count; i > 0 && !name; i--)
-		name = dns_find_consul_name(app->log.items[i - 1], domain);
+		if (app->log.lines[i - 1].words && !app->log.lines[i - 1].is_of_agent)
+			name = dns_find_consul_name(app->log.lines[i - 1].words, domain);
 	if (!name && spec)
 		name = dns_find_consul_name(spec, domain);
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
@@ -22,16 +24,6 @@ static char *find_name(const struct app *app, const char *domain)
 			if (!name && str_equal(object->kind, "configmap") && cJSON_IsString(file))
 				name = dns_find_consul_name(file->valuestring, domain);
 	return name;
-}
-
-/* With hostNetwork, the policy ClusterFirst uses the node's resolver. */
-static bool uses_cluster_dns(const cJSON *pod)
-{
-	const char *policy = json_string_at(pod, "spec.dnsPolicy");
-
-	if (!policy || str_equal(policy, "ClusterFirst"))
-		return !json_bool_at(pod, "spec.hostNetwork", false);
-	return str_equal(policy, "ClusterFirstWithHostNet");
 }
 
 static void set_route(struct app_dns *dns, enum dns_path path, const char *address)
@@ -55,21 +47,28 @@ static int read_cluster_dns(const struct app_observer *observer, const char *dom
 	struct app_dns *dns = &observer->app->dns;
 	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
 	_cleanup_free_ char *of_domain = NULL, *of_root = NULL;
-	bool has_gap = false;
+	_cleanup_service_name_ struct kube_service_name host =
+	    kube_service_name_of(observer->app->route.host ? observer->app->route.host : "");
+	bool has_gap = false, has_map = false;
 
 	ARRAY_FOR_EACH (name, names, ARRAY_SIZE(names))
 		kube_batch_get(&batch, kube_object_path(KUBE_CONFIGMAPS, "kube-system", *name));
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
+	dns->has_other_domain = kube_service_name_has_other_domain(&host);
 	ARRAY_FOR_EACH (call, batch.calls, batch.count) {
-		dns->knows_cluster_dns |= (*call)->json != NULL;
+		const char *corefile = json_string_at((*call)->json, "data.Corefile");
+
+		dns->has_other_domain &= !corefile || !host.domain || !strstr(corefile, host.domain);
+		has_map |= (*call)->json != NULL;
 		has_gap |= err_is_set(&(*call)->err) && (*call)->err.kind != ERR_NOT_FOUND;
 		if (!of_domain)
 			of_domain = dns_forwarder_of((*call)->json, domain);
 		if (!of_root)
 			of_root = dns_forwarder_of((*call)->json, ".");
 	}
-	dns->knows_cluster_dns &= !has_gap;
+	if (of_domain || (has_map && !has_gap))
+		dns->is_forwarded = fact_of(of_domain);
 	if (of_domain)
 		set_route(dns, DNS_FORWARDED, of_domain);
 	else if (of_root && *of_root != '/')
@@ -120,8 +119,18 @@ int app_read_dns(const struct app_observer *observer, struct err *err)
 	_cleanup_free_ char *domain = route_consul_domain(observer->state);
 
 	dns->name = find_name(app, domain);
-	dns->uses_cluster_dns = uses_cluster_dns(app->pod);
-	if (nameserver && str_equal(json_string_at(app->pod, "spec.dnsPolicy"), "None"))
+	if (!str_equal(json_string_at(app->pod, "spec.dnsPolicy"), "None"))
+		nameserver = NULL;
+	if (nameserver && read_cluster_dns_ip(observer, err) < 0)
+		return -1;
+	/* With a transparent proxy, the sidecar resolves Consul's names, and the cluster DNS is the second resolver. */
+	if (str_equal(nameserver, "127.0.0.1") && app_is_in_mesh(app)) {
+		dns->uses_cluster_dns = true;
+		return 0;
+	}
+	dns->uses_cluster_dns =
+	    nameserver ? str_equal(nameserver, dns->cluster_dns_ip) : !route_uses_node_resolver(app->pod);
+	if (nameserver && !dns->uses_cluster_dns)
 		set_route(dns, DNS_NAMESERVER, nameserver);
 	else if (dns->uses_cluster_dns && read_cluster_dns(observer, domain, err) < 0)
 		return -1;
@@ -134,8 +143,6 @@ int app_read_dns(const struct app_observer *observer, struct err *err)
 	if (dns->path == DNS_NAMESERVER &&
 	    app_read_namespace(observer, json_string_at(dns->route.pod, "metadata.namespace"), &dns->destination, err) <
 	        0)
-		return -1;
-	if (dns->path == DNS_NAMESERVER && read_cluster_dns_ip(observer, err) < 0)
 		return -1;
 	return ask_agent(observer, domain, err);
 }

@@ -1,5 +1,6 @@
 /* Finds the application's workload and pod, and reads the objects from which the pod gets its settings. */
 #include "observer.h"
+#include "util/clock.h"
 #include "util/json.h"
 
 /*
@@ -155,7 +156,7 @@ static int choose_pod(const struct consul_cluster *cluster, struct app *app, str
 		cJSON_AddItemToArray(app->pods, cJSON_Duplicate(app->workload, true));
 	else if (list_pods(cluster, app, err) < 0)
 		return -1;
-	chosen = app_choose_pod(&app->reference, app->pods);
+	chosen = app_choose_pod(&app->reference, app->pods, clock_wall_s());
 	app->has_pod = chosen;
 	if (chosen) {
 		app->pod = cJSON_Duplicate(chosen, true);
@@ -163,7 +164,8 @@ static int choose_pod(const struct consul_cluster *cluster, struct app *app, str
 	}
 	app->pod = json_object("metadata",
 	                       json_object("namespace", json_string(app->reference.namespace_name), "labels",
-	                                   cJSON_Duplicate(json_at(template, "metadata.labels"), true), NULL),
+	                                   cJSON_Duplicate(json_at(template, "metadata.labels"), true), "annotations",
+	                                   cJSON_Duplicate(json_at(template, "metadata.annotations"), true), NULL),
 	                       "spec", cJSON_Duplicate(json_get(template, "spec"), true), NULL);
 	return 0;
 }
@@ -177,7 +179,7 @@ static int read_settings(const struct consul_cluster *cluster, struct app *app, 
 		_cleanup_batch_ struct kube_batch batch = APP_BATCH(cluster);
 
 		for (size_t i = read; i < app->objects.count; i++) {
-			const struct app_object *object = &app->objects.items[i];
+			const struct kube_content *object = &app->objects.items[i];
 
 			kube_batch_get(
 			    &batch, kube_object_path(str_equal(object->kind, "secret") ? KUBE_SECRETS : KUBE_CONFIGMAPS,

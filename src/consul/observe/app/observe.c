@@ -16,7 +16,11 @@ static int observe_address(const struct app_observer *observer, struct err *err)
 		return -1;
 	if (app->route.kind == ROUTE_NO_SERVICE)
 		return app_read_server_pod(observer, err);
-	if (!app->route.pod)
+	/* A guessed address can belong to another program, which must not receive requests. */
+	if (app->settings.is_guess && app->route.pod && !pod_agent_container(app->route.pod) &&
+	    !route_leads_to_member(&app->route, observer->state))
+		app->route.kind = ROUTE_UNKNOWN;
+	if (!app->route.pod || app->route.kind == ROUTE_UNKNOWN)
 		return 0;
 	if (app_read_namespace(observer, json_string_at(app->route.pod, "metadata.namespace"), &app->destination, err) <
 	    0)
@@ -34,11 +38,11 @@ int app_observe(const struct consul_cluster *cluster, const struct cluster_state
 	app_take_address_from_log(app);
 	if (app_read_services(&observer, err) < 0 ||
 	    app_read_namespace(&observer, app->reference.namespace_name, &app->source, err) < 0 ||
-	    observe_address(&observer, err) < 0)
+	    observe_address(&observer, err) < 0 || app_read_agent_logs(&observer, err) < 0)
 		return -1;
 	if (!app_may_use_other_cluster(app, state) &&
 	    (app_read_mesh_roots(&observer, err) < 0 || app_read_token(&observer, err) < 0 ||
-	     app_read_instances(&observer, err) < 0))
+	     app_read_instances(&observer, err) < 0 || app_read_upstreams(&observer, err) < 0))
 		return -1;
 	return app_read_dns(&observer, err);
 }

@@ -19,6 +19,7 @@ struct app_observer {
 
 /* These functions in pod.c read the newest warning event and the log lines about Consul. */
 int app_read_event(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+int app_read_agent_logs(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_log(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
 /*
@@ -51,6 +52,7 @@ int app_check_tunnels(const struct app_observer *observer, struct err *reason) _
 int app_probe_agent(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_mesh_roots(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+int app_read_upstreams(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_instances(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
 /* Determines whether and how the pod's DNS queries reach Consul. Defined in dns.c. */

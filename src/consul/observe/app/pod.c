@@ -1,13 +1,13 @@
 /*
- * This file reads what Kubernetes and the application itself report: the newest warning event, and the log lines about
- * Consul.
+ * This file reads the newest warning event about the application, the application's logs, and the agents' log lines
+ * about its requests.
  */
 #include "consul/model/inventory/events.h"
 #include "consul/model/redact.h"
 #include "observer.h"
 #include "util/json.h"
 
-enum { LOG_SINCE_S = 10 * 60, LOG_TAIL_LINES = 500, LOG_BYTES_MAX = 1024 * 1024, LOG_LINES_KEPT = 20 };
+enum { LOG_TAIL_LINES = 500, AGENT_TAIL_LINES = 2000, LOG_BYTES_MAX = 2 * 1024 * 1024 };
 
 /*
  * Returns whether an event's object is the application's workload, or a ReplicaSet or Job of that workload. The events
@@ -53,7 +53,7 @@ int app_read_event(const struct app_observer *observer, struct err *err)
 	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
 	const struct kube_call *call;
 
-	if (app->status.ready && !app_lacks_pods(app))
+	if (app->status.ready && !workload_misses_pods(app->workload))
 		return 0;
 	call = kube_batch_get(
 	    &batch, kube_list_path(KUBE_EVENTS, app->reference.namespace_name, "fieldSelector=type%3DWarning"));
@@ -62,31 +62,6 @@ int app_read_event(const struct app_observer *observer, struct err *err)
 	JSON_FOR_EACH (event, json_get(call->json, "items"))
 		take_event(app, event, observer->state->taken_at);
 	return 0;
-}
-
-static bool is_about_consul(const struct app *app, const char *line)
-{
-	static const char *const ports[] = { ":8500", ":8501", ":8502", ":8503", ":8600", NULL };
-	static const char *const paths[] = {
-		"/v1/kv/", "/v1/agent/", "/v1/catalog/", "/v1/session/", "/v1/acl/", NULL
-	};
-	static const char *const words[] = { "consul",
-		                             "ACL not found",
-		                             "lacks permission",
-		                             "No cluster leader",
-		                             "Unexpected response code",
-		                             "Error loading CA",
-		                             NULL };
-	static const char *const failed_lookups[] = { "can't find", "no such host", "server misbehaving", NULL };
-
-	/* If the pod sets its own nameservers, one of them could be Consul, so failed DNS lookups are relevant. */
-	if (json_at(app->pod, "spec.dnsConfig.nameservers") && str_has_any(line, failed_lookups))
-		return true;
-	/* Everything that the injector's init container logs concerns Consul. */
-	return str_has_any_nocase(line, words) || str_has_any(line, ports) || str_has_any(line, paths) ||
-	       str_starts_with(app->log_container, "consul-connect-inject-init") ||
-	       (!str_is_empty(app->settings.host) && strchr(app->settings.host, '.') &&
-	        strstr(line, app->settings.host) && !str_equal(app->settings.host, "127.0.0.1"));
 }
 
 static void learn_secrets(const struct app *app, struct redactor *redactor)
@@ -104,89 +79,109 @@ static void learn_secrets(const struct app *app, struct redactor *redactor)
 			redactor_read_secret(redactor, object->json);
 }
 
-static void take_last_words(struct app *app, const char *text)
+/* Adds a log to app->log if source is given, and otherwise takes the container's last words from it. */
+static int read_log(const struct app_observer *observer, char *path, const struct app_log_source *source,
+                    struct err *err)
 {
+	struct app *app = observer->app;
+	struct err *reason = source && source->sender ? &app->agent_log_err : &app->log_err;
 	_cleanup_(redactor_release) struct redactor redactor = { 0 };
+	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
+	struct kube_call *call = kube_batch_add(&batch, path, (struct kube_call){ .wants_text = true });
 	_cleanup_secret_ char *hidden = NULL;
 
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (!err_is_set(reason))
+		err_move(reason, &call->err);
+	if (!cJSON_IsString(call->json))
+		return 0;
 	learn_secrets(app, &redactor);
-	hidden = redact_in_text(&redactor, text);
+	if (source) {
+		app_log_add(&app->log, source, &redactor, call->json->valuestring);
+		return 0;
+	}
+	hidden = redact_in_text(&redactor, call->json->valuestring);
 	container_quote_read(hidden, &app->last_words);
+	return 0;
 }
 
-static void take_log(struct app *app, const char *text)
+/* An init container that has completed cannot have a current fault, and `health` itself reads the log of an agent. */
+static int read_container(const struct app_observer *observer, const struct kube_container *container, struct err *err)
 {
-	_cleanup_(redactor_release) struct redactor redactor = { 0 };
-	_cleanup_(strv_release_secret) struct strv lines = STRV_INIT;
+	struct app *app = observer->app;
+	const char *namespace_name = app->reference.namespace_name;
+	const bool is_failing = container == app_failing_container(app);
+	const struct app_log_source source = { .logger = container->name,
+		                               .host = app->settings.host,
+		                               .has_nameservers = json_at(app->pod, "spec.dnsConfig.nameservers") };
+	struct kube_log_query query = { .container = container->name,
+		                        .previous = container->waiting_reason && container->was_terminated,
+		                        .tail_lines = LOG_TAIL_LINES,
+		                        .limit_bytes = LOG_BYTES_MAX };
 
-	learn_secrets(app, &redactor);
-	while (*text) {
-		_cleanup_secret_ char *line = str_next_line(&text);
-
-		if (is_about_consul(app, line))
-			strv_take(&lines, TAKE(line));
-	}
-	for (size_t i = lines.count > LOG_LINES_KEPT ? lines.count - LOG_LINES_KEPT : 0; i < lines.count; i++) {
-		_cleanup_free_ char *hidden = redact_in_text(&redactor, lines.items[i]);
-
-		strv_take(&app->log, redact_quote(hidden));
-	}
-}
-
-/* Returns the container that blocks the pod from starting, or else the application's container. */
-static const struct kube_container *container_to_quote(const struct app *app)
-{
-	const struct kube_pod *pod = &app->status;
-	const struct kube_container *own = app_container_status(app), *blocker = kube_pod_blocker(pod);
-	const struct kube_container *sidecar =
-	    kube_container_find(pod->containers, pod->container_count, "consul-dataplane");
-
-	if (blocker)
-		return blocker;
-	if (own && !own->running && str_equal(own->terminated_reason, "Completed") && app_pod_is_active(app->pod) &&
-	    pod->container_count > 0)
-		return sidecar ? sidecar : &pod->containers[0];
-	return own;
-}
-
-/*
- * Adds a request for the container's log to batch. Returns NULL if there is no container, or if the container has never
- * run.
- */
-static struct kube_call *request_log(const struct app *app, const struct kube_container *container,
-                                     struct kube_batch *batch)
-{
-	struct kube_log_query query = { .tail_lines = LOG_TAIL_LINES, .limit_bytes = LOG_BYTES_MAX };
-
-	if (!container || !kube_container_has_run(container))
-		return NULL;
-	query.container = container->name;
-	query.previous = container->waiting_reason && container->was_terminated;
-	query.since_s = container->running ? LOG_SINCE_S : 0;
-	return kube_batch_add(batch, kube_log_path(app->reference.namespace_name, app->status.name, &query),
-	                      (struct kube_call){ .wants_text = true });
+	if (!kube_container_has_run(container) || (!container->running && !is_failing && app_pod_is_active(app->pod)))
+		return 0;
+	if (is_failing && read_log(observer, kube_log_path(namespace_name, app->status.name, &query), NULL, err) < 0)
+		return -1;
+	if (str_equal(container->name, json_string_at(pod_agent_container(app->pod), "name")))
+		return 0;
+	if (!app->log_container || container == app_container_status(app))
+		replace_string(&app->log_container, xstrdup(container->name));
+	query.timestamps = true;
+	return read_log(observer, kube_log_path(namespace_name, app->status.name, &query), &source, err);
 }
 
 int app_read_log(const struct app_observer *observer, struct err *err)
 {
-	struct app *app = observer->app;
-	const struct kube_container *container = app->has_pod ? container_to_quote(app) : NULL;
-	const struct kube_container *failing = app_failing_container(app);
-	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
-	struct kube_call *call = request_log(app, container, &batch);
-	const struct kube_call *failing_call = failing == container ? call : request_log(app, failing, &batch);
+	const struct kube_pod *pod = &observer->app->status;
 
-	if (!call && !failing_call)
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		if (read_container(observer, container, err) < 0)
+			return -1;
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+		if (read_container(observer, container, err) < 0)
+			return -1;
+	return 0;
+}
+
+/* Lines from before the application started are about earlier settings, or about another pod with the same address. */
+static int read_agent_log(const struct app_observer *observer, const char *namespace_name, const char *pod,
+                          const char *container, struct err *err)
+{
+	const struct app *app = observer->app;
+	const struct kube_container *own = app_container_status(app);
+	const struct app_log_source source = { .logger = pod,
+		                               .sender =
+		                                   app->route.kind == ROUTE_OWN_POD ? "127.0.0.1" : app->status.ip };
+	const struct kube_log_query query = { .container = container,
+		                              .timestamps = true,
+		                              .since_time =
+		                                  own && own->running ? own->started_at : app->status.created_at,
+		                              .tail_lines = AGENT_TAIL_LINES,
+		                              .limit_bytes = LOG_BYTES_MAX };
+
+	return read_log(observer, kube_log_path(namespace_name, pod, &query), &source, err);
+}
+
+int app_read_agent_logs(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	const struct cluster_state *state = observer->state;
+	const char *agent = json_string_at(pod_agent_container(app->route.pod), "name");
+
+	if (!app->status.ip || !app_pod_is_active(app->pod) || (app->route.kind == ROUTE_OWN_POD && !agent))
 		return 0;
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	if (failing_call && cJSON_IsString(failing_call->json))
-		take_last_words(app, failing_call->json->valuestring);
-	if (!call)
+	if (json_bool_at(app->pod, "spec.hostNetwork", false)) {
+		err_set(&app->agent_log_err, ERR_FAILED, "the pod shares its address with its node");
 		return 0;
-	app->log_container = xstrdup(container->name);
-	err_move(&app->log_err, &call->err);
-	if (cJSON_IsString(call->json))
-		take_log(app, call->json->valuestring);
+	}
+	if (agent && !route_server(&app->route, state))
+		return read_agent_log(observer, json_string_at(app->route.pod, "metadata.namespace"),
+		                      json_string_at(app->route.pod, "metadata.name"), agent, err);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->container && server->container->running && !server->pod.node_lost &&
+		    read_agent_log(observer, state->namespace_name, server->name, server->container->name, err) < 0)
+			return -1;
 	return 0;
 }

@@ -6,8 +6,6 @@
 #include "kube/config/printed_command.h"
 #include "util/mem.h"
 
-#define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
-
 struct new_options {
 	bool yes, tls;
 	const char *file;

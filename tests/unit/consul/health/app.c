@@ -73,7 +73,9 @@ static void read_settings(struct app *app, const struct story *story)
 		app_settings_release(&app->settings);
 		app_settings_read(app->pod, &app->objects, &app->settings);
 		ARRAY_FOR_EACH (object, app->objects.items, app->objects.count) {
-			if (object->json)
+			if (str_equal(object->name, "closed") && !err_is_set(&object->err))
+				err_set(&object->err, ERR_FORBIDDEN, "forbidden");
+			if (object->json || err_is_set(&object->err))
 				continue;
 			object->json = str_equal(object->kind, "secret")
 			                   ? parsed_yaml(story->secret)
@@ -107,7 +109,7 @@ static struct scene *scene_new(struct story story)
 	app->pod = parsed_yaml(pod);
 	app->pods = json_array(parsed_yaml(pod));
 	app->workload = json_object("spec", json_object("template", parsed_yaml(pod), NULL), NULL);
-	app->has_pod = true;
+	app->has_pod = app->dns.uses_cluster_dns = true;
 	cr_assert_eq(kube_pod_decode(app->pod, &app->status, &err), 0, "%s", err.message);
 	app->services = parsed_yaml(services);
 	app->instances = cJSON_CreateArray();
@@ -147,6 +149,21 @@ static void expect_step(struct scene *scene, enum app_step_id id, enum app_resul
 	          app_result_name(result), text, app_result_name(step->result), all);
 }
 
+static void add_log(struct scene *scene, const char *sender, const char *text)
+{
+	_cleanup_(redactor_release) struct redactor redactor = { 0 };
+
+	app_log_add(&scene->app.log, &(struct app_log_source){ .logger = "app", .sender = sender }, &redactor, text);
+}
+
+static void log_line(struct scene *scene, int64_t ago_s, const char *line)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(scene->state.taken_at - ago_s),
+	                    *text = xasprintf("%s %s", time, line);
+
+	add_log(scene, NULL, text);
+}
+
 static void respond(struct app_response *response, long status, const char *body)
 {
 	app_response_release(response);
@@ -183,6 +200,10 @@ Test(app, takes_the_address_from_variables_flags_and_files)
 		  "['-consul.hostname=a:7']}]",
 		  NULL, "a", 7, false },
 		{ ENV("{name: REGISTRY_CONSUL_ENDPOINT, value: a}"), NULL, "a", 8500, false },
+		{ ENV("{name: CONSULTANT_API_URL, value: 'http://a:8080'}"), NULL, NULL, 0, false },
+		{ ENV("{name: DP_CONSUL_ADDRESSES, value: a}"), NULL, "a", 8502, true },
+		{ "containers: [{name: app, args: [-addresses, a, -tls-disabled, -grpc-port=9]}]", NULL, "a", 9,
+		  false },
 		{ ENV("{name: MY_CONSUL, value: 'https://a:8501'}"), NULL, "a", 8501, true },
 		{ ENV("{name: CONSUL_VERSION, value: 1.14.11}, {name: CONSUL_BIND_ADDRESS, value: a}"), NULL, NULL, 0,
 		  false },
@@ -218,7 +239,7 @@ Test(app, recognizes_patroni_by_more_than_its_consul_settings)
 		                               : "{a.yml: 'consul: {host: a}'}");
 
 		cr_expect_str_eq(scene->app.settings.host, "a");
-		cr_expect_eq(scene->app.settings.token.state, is_patroni ? VALUE_UNSET : VALUE_KNOWN);
+		cr_expect_eq(scene->app.settings.token.is_set.answer, is_patroni ? FACT_NO : FACT_YES);
 	}
 }
 
@@ -252,9 +273,9 @@ Test(app, chooses_an_unready_pod_and_then_the_oldest)
 	                " {metadata: {name: leaving, deletionTimestamp: '3'}}]");
 
 	cr_assert_eq(app_reference_parse("Deployments.apps/shop", &reference, &err), 0);
-	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "old");
+	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods, clock_wall_s()), "metadata.name"), "old");
 	cJSON_AddItemToArray(pods, parsed_yaml("{metadata: {name: unready}}"));
-	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "unready");
+	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods, clock_wall_s()), "metadata.name"), "unready");
 }
 
 /* --------------------------------------------------------------------------------------------- address */
@@ -285,7 +306,7 @@ Test(app, follows_the_address_to_a_ready_agent)
 		{ ENV(HOST_IP ", " ADDRESS("$(HOST_IP):18500")), AGENT("n1", READY), APP_OK, "leads to agent agent-x" },
 		{ ENV(HOST_IP ", " ADDRESS("$(HOST_IP):8500")), AGENT("n1", READY), APP_FAILED,
 		  "no pod has host port 8500 on node n1" },
-		{ ENV(""), NULL, APP_NOT_CHECKED, "kubectl consul client app shop --to-namespace shop -n consul" },
+		{ ENV(""), NULL, APP_NOT_CHECKED, "contains no address" },
 	};
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
@@ -339,10 +360,10 @@ Test(app, takes_the_address_from_the_log_and_names_the_services_of_the_servers)
 	SCENE(.spec = ENV(""));
 	struct app *app = &scene->app;
 
-	strv_add(&app->log, "Get \"https://vault:8200/v1/kv/a\": EOF");
+	log_line(scene, 0, "Get \"https://vault:8200/v1/kv/a\": EOF");
 	app_take_address_from_log(app);
 	cr_assert_null(app->settings.host);
-	strv_add(&app->log, "Put \"http://registry:8500/v1/kv/ring\": no such host");
+	log_line(scene, 0, "Put \"http://registry:8500/v1/kv/ring\": no such host");
 	app_take_address_from_log(app);
 	cr_assert_str_eq(app->settings.host, "registry");
 	app->route = (struct app_route){ .host = xstrdup("registry"), .port = app->settings.port, .protocol = "TCP" };
@@ -414,7 +435,6 @@ Test(app, evaluates_the_policies_of_both_namespaces)
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
 		SCENE(.spec = ENV(TO_SERVERS));
 
-		scene->app.dns.uses_cluster_dns = true;
 		scene->app.source = (struct app_namespace){ .object = parsed_yaml("{metadata: {labels: {name: shop}}}"),
 			                                    .policies = parsed_yaml(row->source) };
 		scene->app.destination =
@@ -461,7 +481,7 @@ Test(app, verifies_the_certificate_with_the_ca_and_name_of_the_application)
 	           APP_FAILED, "CONSUL_TLS_SERVER_NAME=server.dc1.consul");
 	expect_tls(CA_FILE("/c/tls.crt"), root.certificate, chain, APP_FAILED, "/c/tls.crt does not exist");
 	expect_tls(CA_FILE("/image/ca.crt"), root.certificate, chain, APP_NOT_CHECKED, "/image/ca.crt");
-	expect_tls("", root.certificate, chain, APP_FAILED, "contains no CA");
+	expect_tls("", root.certificate, chain, APP_WARNING, "contains no CA");
 	expect_tls("{name: CONSUL_HTTP_SSL_VERIFY, value: 'false'}", root.certificate, chain, APP_NOT_USED,
 	           "does not verify");
 	pki_pair_release(&root);
@@ -489,7 +509,7 @@ Test(app, recognizes_a_certificate_from_the_mesh_ca)
 	expect_step(scene, APP_TLS, APP_FAILED, "client app");
 	scene->app.mesh_roots.json =
 	    json_object("Roots", json_array(json_object("RootCert", json_string(mesh.certificate), NULL)), NULL);
-	expect_step(scene, APP_TLS, APP_FAILED, "create secret generic shop-mesh-ca");
+	expect_step(scene, APP_TLS, APP_FAILED, "mesh-ca.pem");
 	pki_pair_release(&mesh);
 	pki_pair_release(&other);
 	pki_pair_release(&leaf);
@@ -513,12 +533,14 @@ Test(app, judges_the_token_and_its_age)
 		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "secret/creds is valid" },
 		{ WRITTEN("me", "09:00:00"), "ACL not found", "", 403, APP_FAILED, "does not recognize the token" },
 		{ WRITTEN("me", "09:00:00"), "No cluster leader", "", 500, APP_NOT_CHECKED, "status 500" },
-		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "", 200, APP_FAILED, "no permissions" },
-		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "Permission denied", 200, APP_WARNING,
-		  "acl policy read -name p" },
-		{ WRITTEN("me", "11:00:00"), TOKEN("11:00:00"), "", 200, APP_FAILED,
+		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "", 200, APP_WARNING, "no permissions" },
+		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "consul: Permission denied", 200, APP_FAILED,
+		  "no permissions" },
+		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "consul: Permission denied", 200, APP_WARNING,
+		  "Permission denied" },
+		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "ACL not found", 200, APP_FAILED,
 		  "kubectl rollout restart deployment/shop -n shop" },
-		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_WARNING, "may still be using" },
+		{ WRITTEN("me", "11:00:00"), TOKEN("11:00:00"), "", 200, APP_WARNING, "may still be using" },
 		{ WRITTEN("kubectl-consul", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "is valid" },
 		{ "{data: {token: dAo=}}", TOKEN("09:00:00"), "", 200, APP_FAILED, "line break" },
 	};
@@ -527,7 +549,7 @@ Test(app, judges_the_token_and_its_age)
 		SCENE(.spec = ENV(TO_SERVERS ", " SECRET_TOKEN), .secret = row->secret);
 
 		scene->server.view.self.acls_enabled = 1;
-		strv_add(&scene->app.log, row->log);
+		log_line(scene, 0, row->log);
 		respond(&scene->app.token, row->status, row->body);
 		expect_step(scene, APP_TOKEN, row->result, row->text);
 	}
@@ -540,8 +562,10 @@ Test(app, requires_a_token_only_if_the_anonymous_token_has_no_permissions)
 	expect_step(scene, APP_TOKEN, APP_NOT_USED, "ACLs are disabled");
 	scene->server.view.self.acls_enabled = 1;
 	respond(&scene->app.token, 200, TOKEN("09:00:00"));
-	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "default token");
+	expect_step(scene, APP_TOKEN, APP_NOT_USED, "default token");
 	respond(&scene->app.token, 200, "{AccessorID: a}");
+	expect_step(scene, APP_TOKEN, APP_WARNING, "kubectl consul client app shop");
+	log_line(scene, 0, "Unexpected response code: 403");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "kubectl consul client app shop");
 }
 
@@ -559,19 +583,20 @@ Test(app, evaluates_only_simple_selectors)
 {
 	static const struct {
 		const char *selector;
-		enum binding_match match;
+		enum fact_answer match;
 	} rows[] = {
-		{ "", BINDING_YES },
-		{ "serviceaccount.name!=default", BINDING_YES },
-		{ "serviceaccount.name == \"web\" and serviceaccount.namespace == shop", BINDING_YES },
-		{ "serviceaccount.name==web and serviceaccount.namespace!=shop", BINDING_NO },
-		{ "serviceaccount.name==db or serviceaccount.name==web", BINDING_UNKNOWN },
-		{ "serviceaccount.name matches \"w.*\"", BINDING_UNKNOWN },
-		{ "serviceaccount.name==\"web", BINDING_UNKNOWN },
+		{ "", FACT_YES },
+		{ "serviceaccount.name!=default", FACT_YES },
+		{ "serviceaccount.name == \"web\" and serviceaccount.namespace == shop", FACT_YES },
+		{ "serviceaccount.name==web and serviceaccount.namespace!=shop", FACT_NO },
+		{ "serviceaccount.name==db or serviceaccount.name==web", FACT_UNKNOWN },
+		{ "serviceaccount.name matches \"w.*\"", FACT_UNKNOWN },
+		{ "serviceaccount.name==\"web", FACT_UNKNOWN },
 	};
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows))
-		cr_expect_eq(binding_selector_match(row->selector, "shop", "web"), row->match, "%s", row->selector);
+		cr_expect_eq(binding_selector_match(row->selector, "shop", "web").answer, row->match, "%s",
+		             row->selector);
 }
 
 #define RULE(selector) "[{BindType: service, BindName: '${serviceaccount.name}', Selector: '" selector "'}]"
@@ -586,7 +611,7 @@ Test(app, explains_a_rejected_login_with_the_binding_rules)
 	    json_member(app->pod, "metadata"), "annotations",
 	    parsed_yaml(
 	        "{consul.hashicorp.com/connect-inject-status: injected, consul.hashicorp.com/connect-service: web}"));
-	strv_add(&app->log, "unable to login");
+	log_line(scene, 0, "ACL auth method login failed");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "could not be read");
 	respond(&app->binding_rules, 200, RULE("serviceaccount.name!=default"));
 	expect_step(scene, APP_TOKEN, APP_FAILED, "no binding rule matches the ServiceAccount default");
@@ -607,7 +632,7 @@ static void log_denials(struct scene *scene, const char *address)
 		         "method=GET url=/v1/agent/connect/ca/leaf/db from=%s:5481 error=\"Permission denied: token "
 		         "with AccessorID 'a' lacks permission 'service:write' on \\\"db\\\"\"\n",
 		         second, second, address);
-	recent_log_read(buf_text(&text), &(struct log_context){ 0 }, &scene->server.diagnostics.log);
+	add_log(scene, "10.1.0.9", buf_text(&text));
 }
 
 Test(app, names_the_permission_that_the_servers_log_as_missing)
@@ -617,14 +642,15 @@ Test(app, names_the_permission_that_the_servers_log_as_missing)
 	scene->server.view.self.acls_enabled = 1;
 	respond(&scene->app.token, 200, TOKEN("09:00:00"));
 	cr_assert_eq(clock_parse_rfc3339("2026-01-01T11:00:55Z", &scene->state.taken_at), 0);
-	log_denials(scene, "10.1.0.8");
+	log_denials(scene, "10.1.0.90");
 	expect_step(scene, APP_TOKEN, APP_OK, "is valid");
-	recent_log_release(&scene->server.diagnostics.log);
 	log_denials(scene, "10.1.0.9");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "lacks the permission 'service:write' on \"db\"");
 	scene->state.taken_at += 3600;
+	scene->app.has_permission = fact_of(false);
+	expect_step(scene, APP_TOKEN, APP_FAILED, "acl policy read -name p");
+	scene->app.has_permission = fact_of(true);
 	expect_step(scene, APP_TOKEN, APP_OK, "is valid");
-	recent_log_release(&scene->server.diagnostics.log);
 }
 
 Test(app, sends_the_token_only_to_identified_servers)
@@ -652,13 +678,18 @@ Test(app, looks_for_the_instance_of_the_pod)
 		const char *text;
 	} rows[] = {
 		{ "[]", "", APP_NOT_USED, "not registered" },
-		{ "[]", "Unknown check ID", APP_FAILED, "no service instance" },
+		{ "[]", "consul: Unknown check ID", APP_FAILED, "no service instance" },
 		{ "[{Service: {Service: shop, Address: 10.1.0.9}}]", "", APP_OK, "shop is registered" },
 		{ "[{Service: {Service: shop}, Node: {Address: 10.1.0.9}}]", "", APP_OK, "shop is registered" },
 		{ "[{Service: {Service: shop, Address: shop-1.shop}}]", "", APP_OK, "shop is registered" },
 		{ "[{Service: {Service: shop, Address: shop-10}}]", "", APP_NOT_CHECKED, "none at this pod's address" },
 		{ "[{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Status: critical, Output: refused}]}]", "",
 		  APP_FAILED, "refused" },
+		{ "[{Service: {Service: billing, Address: 10.1.0.9}, Checks: [{Status: critical, Output: refused}]}]",
+		  "", APP_WARNING, "refused" },
+		{ "[{Service: {Service: billing, Address: 10.1.0.9, Meta: {pod-name: b}}, Checks: [{Status: "
+		  "critical}]}]",
+		  "", APP_NOT_USED, "not registered" },
 	};
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
@@ -666,7 +697,7 @@ Test(app, looks_for_the_instance_of_the_pod)
 
 		cJSON_Delete(scene->app.instances);
 		scene->app.instances = parsed_yaml(row->instances);
-		strv_add(&scene->app.log, row->log);
+		log_line(scene, 0, row->log);
 		expect_step(scene, APP_SERVICE, row->result, row->text);
 	}
 }
@@ -683,10 +714,11 @@ Test(app, judges_consul_as_the_resolver)
 		                 .route = { .host = xstrdup("10.96.0.5"), .port = 53, .protocol = "UDP" } };
 	follow(scene, &dns->route, NULL);
 	cr_expect_eq(dns->route.target_port, 8600);
-	expect_step(scene, APP_DNS, APP_FAILED, "resolver is Consul, which has no recursors");
+	expect_step(scene, APP_DNS, APP_WARNING, "resolver is Consul, which has no recursors");
 	dns->has_recursors = true;
 	expect_step(scene, APP_DNS, APP_OK, "reach Consul");
 	cr_expect_eq(scene->report.verdict, APP_VERDICT_OK);
+	dns->name = xstrdup("db.service.consul");
 	dns->code = dns->consul_code = 3;
 	scene->server.view.self.acls_enabled = 1;
 	expect_step(scene, APP_DNS, APP_FAILED, "ACLs hide");
@@ -699,9 +731,9 @@ Test(app, reports_a_consul_name_that_the_cluster_dns_does_not_forward)
 	expect_step(scene, APP_DNS, APP_NOT_USED, "no Consul DNS name");
 	scene->app.dns.name = dns_find_consul_name("dial db.service.consul: no route to consul.consul", "consul");
 	expect_step(scene, APP_DNS, APP_NOT_CHECKED, "db.service.consul");
-	scene->app.dns.knows_cluster_dns = true;
+	scene->app.dns.is_forwarded = fact_of(false);
 	expect_step(scene, APP_DNS, APP_WARNING, "kubectl consul client dns");
-	strv_add(&scene->app.log, "lookup db.service.consul: no such host");
+	log_line(scene, 0, "lookup db.service.consul: no such host");
 	expect_step(scene, APP_DNS, APP_FAILED, "does not forward");
 }
 
@@ -726,4 +758,61 @@ Test(app, reads_the_forwarding_rules_of_the_cluster_dns)
 
 		cr_expect(str_equal(address, row->address), "%s: %s", row->text, address ? address : "none");
 	}
+}
+
+/* -------------------------------------------------------------------------------------------- evidence */
+
+/* Each character is one line, ten seconds before the next: an error, a success, an unrelated line, or none. */
+Test(app, tells_a_current_error_from_one_that_has_ended)
+{
+	static const struct {
+		const char *lines;
+		enum app_result result;
+		enum app_verdict verdict;
+	} rows[] = {
+		{ "eee", APP_FAILED, APP_VERDICT_FAILED },        { "eseses", APP_FAILED, APP_VERDICT_FAILED },
+		{ "e", APP_WARNING, APP_VERDICT_UNKNOWN },        { "eeeu", APP_WARNING, APP_VERDICT_UNKNOWN },
+		{ "eee.....", APP_WARNING, APP_VERDICT_UNKNOWN }, { "eees", APP_OK, APP_VERDICT_OK },
+		{ "eeeu....", APP_OK, APP_VERDICT_OK },           { "eu................", APP_OK, APP_VERDICT_OK },
+	};
+	static const char *const texts[] = { ['e'] = "Unexpected response code: 500 (dial tcp: connection refused)",
+		                             ['s'] = "Success! Data written to: a",
+		                             ['u'] = "serving",
+		                             ['.'] = "" };
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+
+		for (const char *at = row->lines; *at; at++)
+			log_line(scene, 10 * (int64_t)strlen(at + 1), texts[(size_t)*at]);
+		expect_step(scene, APP_SERVERS, row->result, "");
+		expect_step(scene, APP_ADDRESS, APP_OK, "");
+		cr_expect_eq(scene->report.verdict, row->verdict, "%s", row->lines);
+	}
+}
+
+Test(app, draws_no_conclusion_from_what_it_cannot_read)
+{
+	SCENE(.spec = "containers: [{name: app, envFrom: [{secretRef: {name: closed}}], env: [" TO_SERVERS "]}]");
+
+	scene->server.view.self.acls_enabled = 1;
+	scene->app.probe.has_other_scheme = true;
+	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "secret/closed: permission denied");
+	expect_step(scene, APP_ADDRESS, APP_WARNING, "requires TLS");
+	cr_expect_eq(scene->report.verdict, APP_VERDICT_UNKNOWN);
+}
+
+Test(app, is_not_ok_while_a_finding_names_the_workload)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	struct findings *findings = &scene->assessment.findings;
+	struct finding *finding = ARRAY_PUSH(findings->items, findings->count);
+
+	*finding = (struct finding){ .kind = finding_kind_of(FINDING_CLIENT_AT_LIMIT), .message = xstrdup("full") };
+	finding_add_client(finding, "other", "pod/shop-1");
+	expect_step(scene, APP_POD, APP_OK, "");
+	finding_add_client(finding, "shop", "pod/shop-1");
+	expect_step(scene, APP_POD, APP_WARNING, "CON609");
+	cr_expect_eq(scene->report.verdict, APP_VERDICT_UNKNOWN);
+	findings_release(findings);
 }

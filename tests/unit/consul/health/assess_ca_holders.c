@@ -110,7 +110,7 @@ static struct inventory_workload *add(enum component component, const char *name
 	    (struct inventory_workload){ .component = component,
 		                         .namespace_name = xstrdup(namespace_name),
 		                         .name = xstrdup(name),
-		                         .servers = ADDRESS_HERE,
+		                         .uses_servers.answer = FACT_YES,
 		                         .pods_known = true,
 		                         .credentials.ca.kind = ca_pem ? CREDENTIAL_COPIED : CREDENTIAL_UNKNOWN };
 	add_pod(workload, age_s, ca_pem);
@@ -282,7 +282,7 @@ Test(ca_holders, a_paused_or_abandoned_rotation_is_no_finding)
 Test(ca_holders, does_not_judge_the_ca_of_a_client_that_connects_elsewhere)
 {
 	mounts(add(COMPONENT_APPLICATION, "shop", "deployment/web", BEFORE, NULL), "proxy", old_ca.certificate)
-	    ->servers = ADDRESS_ELSEWHERE;
+	    ->uses_servers.answer = FACT_NO;
 	record_change(HOUR_S);
 	expect_findings("");
 }

@@ -208,3 +208,17 @@ Test(credentials, ignores_the_test_logins_of_a_restore)
 	cr_expect_null(find("logins-fail"));
 	cr_expect_eq(assessment.findings.count, 0);
 }
+
+Test(credentials, gives_the_token_of_an_api_gateway_only_to_that_gateway)
+{
+	const struct finding *finding;
+
+	add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-1");
+	add_workload(COMPONENT_GATEWAY, "deployment/edge", "edge-1")->gateway = xstrdup("edge");
+	add_token("{\"gateway\":\"shop/edge\"}", HOUR_AGO, false);
+	finding = find("login-token-lost");
+	cr_assert(finding && finding_has_client(finding, "shop", "deployment/injector"));
+	cr_expect_eq(findings_count_client_faults(&assessment.findings), 1);
+	state.inventory.unfinished_job = (struct chart_job){ .name = xstrdup("job/acl-init"), .pod = xstrdup("pod") };
+	cr_expect_not_null(find("chart-job-unfinished"));
+}

@@ -12,21 +12,21 @@ Test(inventory, matches_addresses_by_service_and_namespace)
 {
 	static const struct {
 		const char *address, *pod_namespace;
-		enum address_match match;
+		enum fact_answer match;
 	} rows[] = {
-		{ "consul", "home", ADDRESS_HERE },
-		{ "consul", "web", ADDRESS_ELSEWHERE },
-		{ "https://consul.home.svc.cluster.local:8501", "web", ADDRESS_HERE },
-		{ "consul-0.consul.home.svc:8301", "web", ADDRESS_HERE },
-		{ "consul.home", "web", ADDRESS_HERE },
-		{ "consul-0.consul", "home", ADDRESS_HERE },
-		{ "other.consul", "home", ADDRESS_ELSEWHERE },
-		{ "consul.home.example.com", "web", ADDRESS_ELSEWHERE },
-		{ "consul-0.consul.home.example.com:8301", "home", ADDRESS_ELSEWHERE },
-		{ "consul.homeland.svc", "home", ADDRESS_ELSEWHERE },
-		{ "${NAME}-server-0.${NAME}-server.${NAMESPACE}.svc", "home", ADDRESS_UNKNOWN },
-		{ "provider=k8s", "home", ADDRESS_UNKNOWN },
-		{ "10.0.0.1:8301", "home", ADDRESS_UNKNOWN },
+		{ "consul", "home", FACT_YES },
+		{ "consul", "web", FACT_NO },
+		{ "https://consul.home.svc.cluster.local:8501", "web", FACT_YES },
+		{ "consul-0.consul.home.svc:8301", "web", FACT_YES },
+		{ "consul.home", "web", FACT_YES },
+		{ "consul-0.consul", "home", FACT_YES },
+		{ "other.consul", "home", FACT_NO },
+		{ "consul.home.example.com", "web", FACT_NO },
+		{ "consul-0.consul.home.example.com:8301", "home", FACT_NO },
+		{ "consul.homeland.svc", "home", FACT_NO },
+		{ "${NAME}-server-0.${NAME}-server.${NAMESPACE}.svc", "home", FACT_UNKNOWN },
+		{ "provider=k8s", "home", FACT_UNKNOWN },
+		{ "10.0.0.1:8301", "home", FACT_UNKNOWN },
 	};
 	_cleanup_strv_ struct strv services = STRV_INIT;
 
@@ -35,7 +35,7 @@ Test(inventory, matches_addresses_by_service_and_namespace)
 		_cleanup_strv_ struct strv addresses = STRV_INIT;
 
 		strv_add(&addresses, rows[i].address);
-		cr_expect_eq(client_addresses_match(&addresses, rows[i].pod_namespace, &services, "home"),
+		cr_expect_eq(client_addresses_match(&addresses, rows[i].pod_namespace, &services, "home").answer,
 		             rows[i].match, "%s", rows[i].address);
 	}
 }
@@ -50,15 +50,23 @@ Test(inventory, only_unambiguous_join_flags_prove_the_servers)
 		{ "-join consul-0.consul.home.svc.cluster.local:8301 -retry-join=consul.home", true },
 		{ "-retry-join=consul.home.svc.east.example.com", false },
 		{ "-retry-join=consul.home.svc -retry-join=10.0.0.1", false },
+		{ "-retry-join=$(SERVERS)", true },
+		{ "SERVERS=other; consul agent -retry-join=$SERVERS", false },
 		{ "-config-dir=/consul/config", false },
 	};
 	_cleanup_strv_ struct strv services = STRV_INIT;
 
 	strv_add(&services, "consul");
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
-		_cleanup_json_ cJSON *container = json_object("args", json_array(json_string(row->flags)), NULL);
+		_cleanup_json_ cJSON *pod = json_object(
+		    "spec",
+		    json_object("containers",
+		                json_array(json_object("args", json_array(json_string(row->flags)), "env",
+		                                       parsed_yaml("[{name: SERVERS, value: consul.home.svc}]"), NULL)),
+		                NULL),
+		    NULL);
 
-		cr_expect_eq(client_joins_only(container, "web", &services, "home"), row->is_proof, "%s", row->flags);
+		cr_expect_eq(client_joins_only(pod, "web", &services, "home"), row->is_proof, "%s", row->flags);
 	}
 }
 
@@ -85,34 +93,6 @@ Test(inventory, expands_the_node_name_or_admits_that_it_cannot)
 	}
 }
 
-Test(inventory, follows_a_path_to_its_secret_or_configmap)
-{
-	static const struct {
-		const char *path, *name, *key;
-		bool is_fixed;
-	} rows[] = {
-		{ "/tls/ca.crt", "plain", "ca.crt", false }, { "/tls/more/ca.pem", "listed", "tls.crt", false },
-		{ "/tls/more/x", "rest", "x", false },       { "/etc/ca.pem", "plain", "ca.crt", true },
-		{ "/tlsx/ca.crt", NULL, NULL, false },       { "/tls", NULL, NULL, false },
-	};
-	_cleanup_json_ cJSON *spec = parsed_quoted(
-	    "{'containers':[{'volumeMounts':[{'name':'a','mountPath':'/tls/'},{'name':'b','mountPath':'/tls/more'},"
-	    "{'name':'a','mountPath':'/etc/ca.pem','subPath':'ca.crt'}]}],"
-	    "'volumes':[{'name':'a','secret':{'secretName':'plain'}},{'name':'b','projected':{'sources':["
-	    "{'configMap':{'name':'rest'}},{'secret':{'name':'listed','items':[{'key':'tls.crt','path':'ca.pem'}]}}]}}]"
-	    "}");
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_(kube_source_release) struct kube_source source = { 0 };
-
-		cr_expect_eq(kube_source_of_file(spec, json_first(json_get(spec, "containers")), rows[i].path, &source),
-		             rows[i].name != NULL, "%s", rows[i].path);
-		cr_expect(str_equal(source.name, rows[i].name) && str_equal(source.key, rows[i].key) &&
-		              source.is_fixed == rows[i].is_fixed,
-		          "%s", rows[i].path);
-	}
-}
-
 Test(inventory, tells_where_the_ca_and_the_token_come_from)
 {
 	static const char *const rows[][3] = {
@@ -132,8 +112,8 @@ Test(inventory, tells_where_the_ca_and_the_token_come_from)
 	known_sources_add(&known, "web", "secret", "consul-app-web", "CONSUL_HTTP_TOKEN", true);
 	known_sources_add(&known, "other", "secret", "database", "ca.crt", false);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		_cleanup_json_ cJSON *spec = parsed_quoted(rows[i][0]);
-		_cleanup_(credentials_release) struct held_credentials held = credentials_read(spec, "web", &known);
+		_cleanup_json_ cJSON *pod = json_object("spec", parsed_quoted(rows[i][0]), NULL);
+		_cleanup_(credentials_release) struct held_credentials held = credentials_read(pod, "web", &known);
 		_cleanup_free_ char *ca = credential_text(&held.ca), *token = credential_text(&held.token);
 
 		cr_expect(str_equal(ca, rows[i][1]) && str_equal(token, rows[i][2]), "%s", rows[i][0]);
@@ -167,6 +147,34 @@ Test(inventory, leaves_the_clients_of_other_servers_in_the_namespace_to_them)
 	cr_assert_eq(state.inventory.count, 1);
 	cr_expect_str_eq(state.inventory.workloads[0].name, "pod/misspelled");
 	cr_expect_eq(state.inventory.workloads[0].desired, 1);
+}
+
+#define CHART(component_, release_) "{chart: consul-helm, component: " component_ ", release: " release_ "}"
+#define CONTROLLER(namespace_, name_, labels_, container_)                                                             \
+	"{metadata: {name: " name_ ", namespace: " namespace_ ", uid: " name_                                          \
+	"}, spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: " labels_                            \
+	"}, spec: {containers: [{name: c, " container_ "}]}}}},"
+
+Test(inventory, decides_on_workloads_in_other_namespaces_or_reports_that_it_cannot)
+{
+	/* clang-format off */
+	_cleanup_json_ cJSON *list = parsed_yaml("{items: ["
+		CONTROLLER("ns", "injector", CHART("connect-injector", "mesh"), "")
+		CONTROLLER("kube-system", "cni", CHART("cni", "mesh"), "")
+		CONTROLLER("kube-system", "other-cni", CHART("cni", "other"), "")
+		CONTROLLER("far", "agents", "{}", "args: ['consul agent -retry-join=$(S)'], envFrom: [{configMapRef: {name: m}}]") "]}");
+	/* clang-format on */
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct collector collector;
+
+	sample_init(&state, 3);
+	collector_init(&collector, &state);
+	collect_controllers(&collector, KUBE_DAEMONSET, list);
+	collector_finish(&collector);
+	cr_expect_eq(state.inventory.count, 2);
+	cr_expect(inventory_find(&state.inventory, "kube-system", "daemonset/cni"));
+	cr_assert_eq(state.inventory.gap_count, 1);
+	cr_expect(strstr(state.inventory.gaps[0].subject, "daemonset/agents"));
 }
 
 static void read_log(const char *line, bool differs, int64_t last_ago_s, struct controller_log *ret_log)

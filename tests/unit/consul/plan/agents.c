@@ -134,13 +134,14 @@ Test(agents_plan, an_agent_that_was_broken_in_the_plan_does_not_wait)
 }
 
 /* Adds a DaemonSet whose only pod is ready on worker-0 and is not a member. */
-static struct inventory_workload *add_outsider(enum address_match servers)
+static struct inventory_workload *add_outsider(enum fact_answer servers)
 {
 	struct inventory_workload *other = ARRAY_PUSH(state.inventory.workloads, state.inventory.count);
 
-	*other = (struct inventory_workload){
-		.namespace_name = xstrdup("mesh"), .name = xstrdup("daemonset/other"), .desired = 1, .servers = servers
-	};
+	*other = (struct inventory_workload){ .namespace_name = xstrdup("mesh"),
+		                              .name = xstrdup("daemonset/other"),
+		                              .desired = 1,
+		                              .uses_servers.answer = servers };
 	*ARRAY_PUSH(other->pods, other->pod_count) = (struct inventory_pod){ .name = xstrdup("other-0"),
 		                                                             .uid = xstrdup("other"),
 		                                                             .node = xstrdup("worker-0"),
@@ -151,7 +152,7 @@ static struct inventory_workload *add_outsider(enum address_match servers)
 
 Test(agents_plan, the_agents_of_another_cluster_are_skipped_and_not_awaited)
 {
-	const struct inventory_workload *other = add_outsider(ADDRESS_UNKNOWN);
+	const struct inventory_workload *other = add_outsider(FACT_UNKNOWN);
 
 	cr_assert_eq(make(), 0);
 	cr_expect_eq(plan.count, 3);
@@ -167,7 +168,7 @@ Test(agents_plan, the_agents_of_another_cluster_are_skipped_and_not_awaited)
 
 Test(agents_plan, an_agent_of_another_cluster_restarts_if_its_pod_is_named)
 {
-	struct inventory_workload *other = add_outsider(ADDRESS_ELSEWHERE);
+	struct inventory_workload *other = add_outsider(FACT_NO);
 
 	strv_add(&names, "other-0");
 	cr_assert_eq(make(), 0);
@@ -179,21 +180,21 @@ Test(agents_plan, an_agent_of_another_cluster_restarts_if_its_pod_is_named)
 
 Test(agents_plan, agents_that_name_these_servers_restart_even_if_none_is_a_member)
 {
-	add_outsider(ADDRESS_HERE)->joins_only_here = true;
+	add_outsider(FACT_YES)->joins_only_here = true;
 	cr_assert_eq(make(), 0);
 	cr_expect_eq(plan.count, 4);
 }
 
 Test(agents_plan, broken_agents_with_unknown_servers_are_skipped)
 {
-	add_outsider(ADDRESS_UNKNOWN)->pods[0].ready = false;
+	add_outsider(FACT_UNKNOWN)->pods[0].ready = false;
 	cr_assert_eq(make(), 0);
 	cr_expect_eq(plan.count, 3);
 }
 
 Test(agents_plan, broken_agents_of_the_servers_release_restart)
 {
-	struct inventory_workload *other = add_outsider(ADDRESS_UNKNOWN);
+	struct inventory_workload *other = add_outsider(FACT_UNKNOWN);
 
 	replace_string(&other->namespace_name, xstrdup(state.namespace_name));
 	other->release = xstrdup("hashi");
@@ -204,7 +205,7 @@ Test(agents_plan, broken_agents_of_the_servers_release_restart)
 
 Test(agents_plan, sharing_a_nodes_address_with_a_member_proves_nothing)
 {
-	struct inventory_pod *outsider = add_outsider(ADDRESS_UNKNOWN)->pods;
+	struct inventory_pod *outsider = add_outsider(FACT_UNKNOWN)->pods;
 
 	outsider->has_node_address = true;
 	outsider->host_ip = xstrdup("192.168.0.1");

@@ -1,0 +1,64 @@
+/*
+ * consul/model/logs/app_log.h - finds the errors about Consul in an application's log, and the application's failed
+ * requests in the logs of agents, and determines whether those errors have ended. Pure.
+ */
+#ifndef CONSUL_MODEL_LOGS_APP_LOG_H
+#define CONSUL_MODEL_LOGS_APP_LOG_H
+
+#include "consul/model/redact.h"
+#include "util/fact.h"
+
+/* The kind tells which part of the application's path to Consul an error is about. */
+enum app_line_kind {
+	APP_LINE_PLAIN,
+	APP_LINE_SUCCESS, /* A request to Consul has succeeded. */
+	APP_LINE_ERROR,   /* An error of none of the following kinds. */
+	APP_LINE_SERVER,
+	APP_LINE_ADDRESS,
+	APP_LINE_TIMEOUT,
+	APP_LINE_TLS,
+	APP_LINE_TOKEN,
+	APP_LINE_REGISTRATION,
+	APP_LINE_LOOKUP,
+};
+
+struct app_line {
+	enum app_line_kind kind;
+	int64_t at;
+	char *words;  /* Safe to print. NULL if the line is not about Consul. */
+	char *logger; /* The container of the application, or the pod of the agent. */
+	bool is_of_agent;
+	bool is_vague; /* A working application can log such an error too. */
+	/* These parts of "AccessorID 'ACCESSOR' lacks permission 'RESOURCE:ACCESS' on "SEGMENT"" may be NULL. */
+	char *accessor, *resource, *access, *segment;
+};
+
+struct app_log {
+	struct app_line *lines; /* Oldest first. */
+	size_t count;
+};
+
+struct app_log_source {
+	const char *logger;
+	const char *sender;   /* For the log of an agent, the application's IP address. Otherwise NULL. */
+	const char *host;     /* The host in the application's Consul address, or NULL. */
+	bool has_nameservers; /* The pod's resolver could be Consul, so all failed lookups are relevant. */
+};
+
+/* Adds the lines of a log that was read with timestamps. */
+void app_log_add(struct app_log *log, const struct app_log_source *source, struct redactor *redactor, const char *text);
+void app_log_release(struct app_log *log);
+
+struct app_error {
+	const struct app_line *line; /* The newest line of the kind, or NULL. */
+	struct fact is_current;      /* Yes if the error keeps recurring, and no if the log shows that it has ended. */
+	bool is_last_word;           /* The application has logged only errors since. */
+	bool was_retried;
+};
+
+struct app_error app_log_error(const struct app_log *log, enum app_line_kind kind, int64_t now_s);
+
+/* Returns whether the text has the word "consul", also in a name such as consulHost, but not as part of "consultant". */
+bool text_mentions_consul(const char *text);
+
+#endif

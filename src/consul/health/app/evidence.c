@@ -1,0 +1,171 @@
+/*
+ * Each step first judges the application's settings: "failed" if they cannot work, and "warning" if they might not.
+ * This file then compares that result with what the application and Consul have logged, and with the findings of
+ * `health`.
+ */
+#include "judge.h"
+#include "util/clock.h"
+
+/* An error has ended if the application has continued, and has not repeated it for this long. */
+#define ISOLATED_S ((int64_t)150)
+
+static const struct {
+	enum app_line_kind kind;
+	const char *detail;
+} errors[APP_STEPS] = {
+	[APP_POD] = { APP_LINE_ERROR, "the log shows an error about Consul" },
+	[APP_SERVERS] = { APP_LINE_SERVER, "Consul responds to the pod with a server error" },
+	[APP_ADDRESS] = { APP_LINE_ADDRESS, "the log shows that the pod cannot connect to Consul" },
+	[APP_NETWORK] = { APP_LINE_TIMEOUT, "the log shows that the connection to Consul times out" },
+	[APP_TLS] = { APP_LINE_TLS, "the log shows a TLS error" },
+	[APP_TOKEN] = { APP_LINE_TOKEN, "Consul denies requests from this pod" },
+	[APP_SERVICE] = { APP_LINE_REGISTRATION, "the agent does not know the pod's service or check" },
+	[APP_DNS] = { APP_LINE_LOOKUP, "the log shows that a name does not resolve" },
+};
+
+struct app_error logged_error(const struct judge *judge, enum app_line_kind kind)
+{
+	const struct app *app = judge->app;
+	const struct app_error error = app_log_error(&app->log, kind, judge->state->taken_at);
+
+	if (fact_is_no(error.is_current) || str_equal(app->status.phase, "Succeeded") ||
+	    (kind == APP_LINE_TOKEN && fact_is_yes(app->has_permission)))
+		return (struct app_error){ .is_current = fact_of(false) };
+	if (!error.is_last_word && judge->state->taken_at - error.line->at > ISOLATED_S)
+		return (struct app_error){ .is_current = fact_of(false) };
+	return error;
+}
+
+bool has_succeeded(const struct judge *judge)
+{
+	const struct app_line *line = app_log_error(&judge->app->log, APP_LINE_SUCCESS, judge->state->taken_at).line;
+
+	return line && judge->state->taken_at - line->at <= APP_RECENT_S;
+}
+
+/* Returns whether the running program has the settings that the step has judged, and depends on what it has found. */
+static struct fact settings_apply(const struct judge *judge, enum app_step_id id)
+{
+	const struct app_settings *settings = &judge->app->settings;
+	const struct kube_value *const values[APP_STEPS] = {
+		[APP_ADDRESS] = &settings->address, [APP_TLS] = &settings->ca, [APP_TOKEN] = &settings->token
+	};
+
+	if (id == APP_NETWORK && has_succeeded(judge))
+		return fact_unknown("its requests have succeeded, and not every network plugin enforces policies");
+	if (!values[id])
+		return fact_of(true);
+	if (value_is_newer_than_container(judge, values[id]))
+		return fact_unknown("it started before that setting was last written");
+	return settings->is_complete;
+}
+
+static void weigh_silence(const struct judge *judge, enum app_step_id id)
+{
+	const struct fact applies = settings_apply(judge, id);
+	const bool is_confirmed = id == APP_ADDRESS && (logged_error(judge, APP_LINE_LOOKUP).line ||
+	                                                logged_error(judge, APP_LINE_TIMEOUT).line);
+	struct app_step *step = judge->step;
+
+	if (step->result == APP_FAILED && !fact_is_yes(applies) && !is_confirmed) {
+		step->result = APP_WARNING;
+		step_cause(judge, "The application may still work, because %s.", fact_why(applies));
+	} else if (step->result == APP_WARNING && (id == APP_TLS || id == APP_TOKEN) && has_succeeded(judge)) {
+		step->result = APP_NOT_CHECKED;
+		replace_string(&step->cause, NULL);
+		strv_release(&step->next);
+	}
+}
+
+/* An error proves a fault if it keeps recurring, if the step has found its cause, or if the application has given up.
+ */
+static bool is_proof(const struct judge *judge, enum app_step_id id, const struct app_error *error)
+{
+	const bool is_lasting = (id == APP_TLS || id == APP_TOKEN) && judge->step->result == APP_NOT_CHECKED;
+
+	if (fact_is_yes(error->is_current) || (id > APP_SERVERS && judge->step->result == APP_WARNING))
+		return true;
+	return error->is_last_word && !error->line->is_vague &&
+	       ((is_lasting && !error->was_retried) || app_failing_container(judge->app));
+}
+
+void weigh_logs(const struct judge *judge, enum app_step_id id)
+{
+	const struct app_error error = logged_error(judge, errors[id].kind);
+	const bool is_explained = id > APP_SERVERS && judge->step->result == APP_WARNING;
+	const bool follows_address =
+	    (id == APP_NETWORK || id == APP_DNS) && judge->report->steps[APP_ADDRESS].result == APP_FAILED;
+	_cleanup_free_ char *age = NULL;
+	enum app_result result;
+
+	if (!error.line)
+		weigh_silence(judge, id);
+	if (!error.line || judge->step->result == APP_FAILED || (follows_address && !is_explained))
+		return;
+	result = is_proof(judge, id, &error) ? APP_FAILED : APP_WARNING;
+	if (result == APP_WARNING && judge->state->taken_at - error.line->at > APP_RECENT_S)
+		return;
+	step_set(judge, result, "%s", is_explained ? judge->step->detail : errors[id].detail);
+	judge->step->has_error = true;
+	age = clock_format_age(judge->state->taken_at - error.line->at);
+	if (!is_explained || error.line->is_of_agent)
+		step_cause(judge, "%s %s logged %s ago: %s", error.line->is_of_agent ? "Consul in" : "Container",
+		           error.line->logger, age, error.line->words);
+	if (id == APP_SERVERS && judge->step->next.count == 0)
+		step_next(judge, judge->servers, "kubectl consul health --deep {set}");
+}
+
+/* -------------------------------------------------------------------------------------------- findings */
+
+static enum app_step_id step_of(const struct finding *finding)
+{
+	if (finding_is(finding, FINDING_LOGIN_TOKEN_LOST) || finding_is(finding, FINDING_SECRET_TOKEN_LOST))
+		return APP_TOKEN;
+	if (finding_is(finding, FINDING_CA_COPY_OUTDATED) || finding_is(finding, FINDING_PODS_HAVE_OLD_CA))
+		return APP_TLS;
+	return APP_POD;
+}
+
+static void add_finding(const struct judge *judge, const struct finding *finding)
+{
+	const struct finding *root = findings_root(&judge->assessment->findings, finding);
+
+	step_cause(judge, "`health` reports %s: %s.", root->kind->code, root->message);
+	if (root->cause)
+		step_cause(judge, "The %scause: %s.", root->basis == CAUSE_SEEN ? "" : "probable ", root->cause);
+	/* A lookup could lead back to this command. */
+	if (!root->command || (root->is_lookup && judge->step->has_error))
+		return;
+	strv_release(&judge->step->next);
+	strv_add(&judge->step->next, root->command);
+}
+
+/* A finding is about a whole workload, so it proves a fault only if --from names that workload. */
+void weigh_findings(struct judge judge)
+{
+	const struct app *app = judge.app;
+	_cleanup_free_ char *workload =
+	    app->has_pod ? pod_workload_name(app->pod, &app->status) : xstrdup(judge.workload);
+	struct app_step *servers = &judge.report->steps[APP_SERVERS];
+	bool has_failed = false;
+
+	ARRAY_FOR_EACH (step, judge.report->steps, APP_STEPS)
+		has_failed |= step->result == APP_FAILED;
+	ARRAY_FOR_EACH (finding, judge.assessment->findings.items, judge.assessment->findings.count) {
+		const bool is_certain = str_equal(workload, judge.workload) &&
+		                        (finding->workload || finding_is(finding, FINDING_LOGIN_TOKEN_LOST));
+
+		if (!finding_is_client_fault(finding) ||
+		    !finding_has_client(finding, app->reference.namespace_name, workload))
+			continue;
+		if (servers->has_error && finding_is(finding, FINDING_REQUESTS_FAIL)) {
+			judge.step = servers;
+			add_finding(&judge, finding);
+		} else if (!has_failed) {
+			judge.step = &judge.report->steps[step_of(finding)];
+			step_set(&judge, is_certain ? APP_FAILED : APP_WARNING, "%s", finding->kind->title);
+			add_finding(&judge, finding);
+			has_failed = is_certain;
+		}
+	}
+}

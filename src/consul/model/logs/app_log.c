@@ -1,0 +1,238 @@
+#include "consul/model/logs/app_log.h"
+
+#include <ctype.h>
+#include "consul/model/logs/container_log.h"
+#include "consul/model/logs/log_groups.h"
+#include "consul/model/logs/log_lines.h"
+#include "util/clock.h"
+
+/* Lines within this time after an error, such as a stack trace, do not show that the application has continued. */
+#define SAME_EVENT_S ((int64_t)2)
+
+/* The first matching row decides. Older versions of Consul also use status 500 for mistakes of the client. */
+static const struct {
+	enum app_line_kind kind;
+	const char *const *phrases;
+} kinds[] = {
+	{ APP_LINE_PLAIN, WORDS("response code: 404", "No key exists", "context canceled") },
+	{ APP_LINE_TOKEN, WORDS("ACL not found", "Permission denied", "lacks permission", "code: 403", "403 Forbidden",
+	                        "unable to login", "failed to login", "error logging in", "auth method login failed",
+	                        "Error loading token") },
+	{ APP_LINE_REGISTRATION, WORDS("Unknown service", "Unknown check", "does not have associated TTL") },
+	{ APP_LINE_ERROR, WORDS("too large", "No path to datacenter", "invalid session") },
+	{ APP_LINE_SERVER,
+	  WORDS("response code: 5", "Internal Server Error", "No cluster leader", "ACL support disabled") },
+	{ APP_LINE_ADDRESS, WORDS("request to an HTTPS server", "response to HTTPS client") },
+	{ APP_LINE_TLS, WORDS("x509: ", "error: tls: ", "provide a certificate", "PKIX", "certificate verify failed",
+	                      "Error loading CA") },
+	{ APP_LINE_LOOKUP, WORDS("no such host", ": lookup ", "NXDOMAIN", "UnknownHost", "ENOTFOUND", "bad address",
+	                         "not resolve", "service not known", "can't find", "server misbehaving") },
+	{ APP_LINE_ADDRESS, WORDS("onnection refused", "ECONNREFUSED") },
+	{ APP_LINE_TIMEOUT, WORDS("i/o timeout", "onnect timed out", "onnection timed out", "o route to host") },
+	{ APP_LINE_ERROR, WORDS("Unexpected response code") },
+};
+
+static bool find_kind(const char *text, enum app_line_kind *ret_kind)
+{
+	ARRAY_FOR_EACH (row, kinds, ARRAY_SIZE(kinds)) {
+		if (!str_has_any(text, row->phrases))
+			continue;
+		*ret_kind = row->kind;
+		return true;
+	}
+	return false;
+}
+
+bool text_mentions_consul(const char *text)
+{
+	while ((text = strcasestr(text, "consul"))) {
+		text += strlen("consul");
+		if (!isalpha((unsigned char)*text) || (text[-1] == 'l' && isupper((unsigned char)*text)))
+			return true;
+	}
+	return false;
+}
+
+static bool is_about_consul(const struct app_log_source *source, const char *text)
+{
+	static const char *const signs[] = { ":8500",
+		                             ":8501",
+		                             ":8502",
+		                             ":8503",
+		                             ":8600",
+		                             "/v1/kv/",
+		                             "/v1/agent/",
+		                             "/v1/catalog/",
+		                             "/v1/session/",
+		                             "/v1/acl/",
+		                             "consulcatalog",
+		                             "ACL not found",
+		                             "ACL auth method",
+		                             "ACL support disabled",
+		                             "lacks permission",
+		                             "No cluster leader",
+		                             "Unexpected response code",
+		                             "Error loading CA",
+		                             "Success! Data written",
+		                             "Registered service",
+		                             NULL };
+	const char *host = source->host;
+
+	return text_mentions_consul(text) || str_has_any(text, signs) ||
+	       str_starts_with(source->logger, "consul-connect-inject-init") ||
+	       (host && strchr(host, '.') && !str_equal(host, "127.0.0.1") && strstr(text, host));
+}
+
+/* Classifies a line of the application, and returns whether the line is about Consul. */
+static bool classify_own(const struct app_log_source *source, const char *text, struct app_line *line)
+{
+	const bool is_relevant = is_about_consul(source, text), is_known = find_kind(text, &line->kind);
+
+	/* nslookup prints "can't find" for each search domain, even if a later attempt succeeds. */
+	line->is_vague = !is_relevant || !is_known || strstr(text, "can't find");
+	if (!is_relevant && !(source->has_nameservers && line->kind == APP_LINE_LOOKUP)) {
+		line->kind = APP_LINE_PLAIN;
+		return false;
+	}
+	if (!is_known && container_line_is_error(text))
+		line->kind = APP_LINE_ERROR;
+	else if (!is_known && str_has_any_nocase(text, WORDS("success", "registered", "connected to")) &&
+	         !str_has_any_nocase(text, WORDS("unsuccess", "not ", "fail", "false")))
+		line->kind = APP_LINE_SUCCESS;
+	return true;
+}
+
+static bool is_from(const char *text, const char *address)
+{
+	for (const char *at = text; (at = strstr(at, address)); at++) {
+		const char after = at[strlen(address)];
+
+		if (at > text && strchr("=\" [", at[-1]) && (after == ':' || after == ']'))
+			return true;
+	}
+	return false;
+}
+
+/* Classifies a line of an agent. Returns the text to quote as a new string, or NULL if the line is irrelevant. */
+static char *classify_of_agent(const struct app_log_source *source, const char *text, struct app_line *line)
+{
+	_cleanup_(failed_request_release) struct failed_request request = { 0 };
+	_cleanup_free_ char *words = NULL;
+	const char *handshake = strstr(text, "TLS handshake error from");
+
+	if (!is_from(text, source->sender))
+		return NULL;
+	if (handshake)
+		return find_kind(text, &line->kind) ? xstrdup(handshake) : NULL;
+	words = log_line_words(text);
+	if (words)
+		failed_request_read(words, &request);
+	if (request.failure == REQUEST_NONE || request.failure == REQUEST_ABSENT)
+		return NULL;
+	/* The request has reached the agent, so a connection error is about a connection that the agent opened. */
+	if (!find_kind(request.error, &line->kind) || line->kind == APP_LINE_ADDRESS ||
+	    line->kind == APP_LINE_TIMEOUT || line->kind == APP_LINE_TLS || line->kind == APP_LINE_LOOKUP)
+		line->kind = request.failure == REQUEST_MALFORMED ? APP_LINE_ERROR : APP_LINE_SERVER;
+	return line->kind == APP_LINE_PLAIN ? NULL : xasprintf("%s: %s", request.endpoint, request.error);
+}
+
+/* Returns the text between `start` and the next character of `ends` as a new string, or NULL. */
+static char *part_after(const char *text, const char *start, const char *ends)
+{
+	const char *at = text ? strstr(text, start) : NULL;
+
+	if (!at)
+		return NULL;
+	at += strlen(start);
+	at += *at == '\\';
+	at += *at == '"';
+	return xstrndup(at, strcspn(at, ends));
+}
+
+static void set_words(const struct app_log_source *source, struct redactor *redactor, const char *text,
+                      struct app_line *line)
+{
+	_cleanup_secret_ char *hidden = redact_in_text(redactor, text);
+	const char *permission = strstr(hidden, "lacks permission '");
+
+	line->words = redact_quote(hidden);
+	line->logger = xstrdup(source->logger);
+	line->accessor = part_after(text, "AccessorID '", "'");
+	line->access = part_after(permission, ":", "'");
+	line->resource = line->access ? part_after(permission, "'", ":") : NULL;
+	line->segment = part_after(permission, "' on ", "\\\"");
+}
+
+/* Within one second, the lines of agents come first, because an agent logs an error before it responds. */
+static void insert(struct app_log *log, struct app_line line)
+{
+	size_t index = log->count;
+
+	*ARRAY_PUSH(log->lines, log->count) = line;
+	for (; index > 0 && log->lines[index - 1].at + line.is_of_agent > line.at; index--)
+		log->lines[index] = log->lines[index - 1];
+	log->lines[index] = line;
+}
+
+void app_log_add(struct app_log *log, const struct app_log_source *source, struct redactor *redactor, const char *text)
+{
+	while (*text) {
+		_cleanup_secret_ char *whole = str_next_line(&text), *stamp = xstrndup(whole, strcspn(whole, " "));
+		_cleanup_secret_ char *words = NULL;
+		const char *rest = whole + strlen(stamp) + strspn(whole + strlen(stamp), " ");
+		struct app_line line = { .is_of_agent = source->sender != NULL };
+
+		if (!*rest || clock_parse_rfc3339(stamp, &line.at) < 0)
+			continue;
+		if (line.is_of_agent)
+			words = classify_of_agent(source, rest, &line);
+		else if (classify_own(source, rest, &line))
+			words = xstrdup(rest);
+		if (words)
+			set_words(source, redactor, words, &line);
+		if (words || (!line.is_of_agent && !container_line_is_error(rest)))
+			insert(log, line);
+	}
+}
+
+struct app_error app_log_error(const struct app_log *log, enum app_line_kind kind, int64_t now_s)
+{
+	struct app_error error = { .is_current = fact_unknown("the log does not show a recovery") };
+	bool has_continued = false, has_succeeded = false, has_returned = false;
+	struct log_times times = { 0 };
+
+	ARRAY_FOR_EACH (line, log->lines, log->count) {
+		if (line->kind == kind) {
+			error.line = line;
+			has_returned |= has_continued;
+			has_continued = has_succeeded = false;
+			log_times_add(&times, line->at);
+		} else if (error.line) {
+			has_succeeded |= line->kind == APP_LINE_SUCCESS;
+			has_continued |=
+			    has_succeeded || (line->kind == APP_LINE_PLAIN && line->at > error.line->at + SAME_EVENT_S);
+		}
+	}
+	error.is_last_word = !has_continued;
+	error.was_retried = times.bursts > 1;
+	if (!error.line || (has_succeeded && !has_returned) ||
+	    (has_continued && error.was_retried && log_times_are_over(&times, now_s)))
+		error.is_current = fact_of(false);
+	else if (log_times_go_on(&times, now_s) && (!has_continued || has_returned) && !error.line->is_vague)
+		error.is_current = fact_of(true);
+	return error;
+}
+
+void app_log_release(struct app_log *log)
+{
+	ARRAY_FOR_EACH (line, log->lines, log->count) {
+		free(line->words);
+		free(line->logger);
+		free(line->accessor);
+		free(line->resource);
+		free(line->access);
+		free(line->segment);
+	}
+	free(log->lines);
+	*log = (struct app_log){ 0 };
+}

@@ -1,0 +1,282 @@
+#include "consul/model/settings/process.h"
+
+#include "util/buf.h"
+#include "util/hcl.h"
+#include "util/json.h"
+#include "util/yaml.h"
+
+#define SEPARATORS   " \t\n;"
+#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+
+enum { REFERENCES_MAX = 8, DEPTH_MAX = 2 };
+
+static void add_words(const char *text, struct strv *words)
+{
+	for (text += strspn(text, SEPARATORS); *text; text += strspn(text, SEPARATORS)) {
+		_cleanup_buf_ struct buf word = BUF_TEXT;
+
+		for (; *text && !strchr(SEPARATORS, *text); text++)
+			if (!strchr("\"'\\", *text))
+				buf_addc(&word, *text);
+		if (word.len > 0)
+			strv_add(words, buf_text(&word));
+	}
+}
+
+const char *process_host_name(const cJSON *pod)
+{
+	if (json_bool_at(pod, "spec.hostNetwork", false))
+		return json_string_at(pod, "spec.nodeName");
+	return json_string_at(pod, json_at(pod, "spec.hostname") ? "spec.hostname" : "metadata.name");
+}
+
+void process_add_words(const struct kube_scope *scope, struct strv *words)
+{
+	ARRAY_FOR_EACH (text, scope->container->command.items, scope->container->command.count)
+		add_words(*text, words);
+	ARRAY_FOR_EACH (text, scope->container->args.items, scope->container->args.count)
+		add_words(*text, words);
+}
+
+/* Adds the distinct texts that the command line or script gives to a flag or assigns to a variable. */
+static void add_texts(const struct kube_scope *scope, const char *name, struct strv *texts)
+{
+	const bool is_flag = *name == '-';
+	_cleanup_(strv_release_secret) struct strv words = STRV_INIT;
+
+	name += strspn(name, "-");
+	process_add_words(scope, &words);
+	for (size_t i = 0; i < words.count; i++) {
+		const char *word = words.items[i], *start = word + strspn(word, "-"), *next = words.items[i + 1];
+
+		if (is_flag != (start > word) || !str_starts_with(start, name))
+			continue;
+		if (start[strlen(name)] == '=')
+			strv_add_once(texts, start + strlen(name) + 1);
+		else if (is_flag && !start[strlen(name)])
+			strv_add_once(texts, next && *next != '-' ? next : "true");
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- expansion */
+
+static struct kube_value look_up(const struct kube_scope *scope, const char *name, int depth);
+
+/* Appends the value of the reference that follows a "$" to out, and advances *text past it, if the value is known. */
+static void add_reference(const struct kube_scope *scope, const char **text, int depth, struct buf *out)
+{
+	const size_t braces = **text == '{';
+	const char *start = *text + braces, *rest = start + strspn(start, NAME_LETTERS);
+	const char *end = braces ? rest + strcspn(rest, "}") : rest;
+	const bool has_default = braces && *rest == ':';
+	_cleanup_free_ char *name = xstrndup(start, (size_t)(rest - start));
+	_cleanup_value_ struct kube_value value = { 0 };
+
+	if (*name && (!braces || *end) && (rest == end || has_default))
+		value = look_up(scope, name, depth + 1);
+	if (!fact_is_yes(value.is_set) && str_equal(name, "HOSTNAME") && rest == end && (!braces || *end))
+		value.text = xstrdup_null(process_host_name(scope->pod));
+	if (value.text) {
+		buf_adds(out, value.text);
+	} else if (has_default && fact_is_no(value.is_set)) {
+		rest += rest[1] == '-' ? 2 : 1;
+		buf_addn(out, rest, (size_t)(end - rest));
+	} else {
+		buf_addc(out, '$');
+		return;
+	}
+	*text = end + braces;
+}
+
+static void expand(const struct kube_scope *scope, struct kube_value *value, int depth)
+{
+	_cleanup_buf_ struct buf out = { .max = BUF_TEXT_MAX, .secret = true };
+	_cleanup_secret_ char *original = TAKE(value->text);
+	const char *text = original, *host_name = process_host_name(scope->pod);
+	int references = 0;
+
+	if (!text)
+		return;
+	while (*text) {
+		if (host_name && str_starts_with(text, "$(hostname)")) {
+			buf_adds(&out, host_name);
+			text += strlen("$(hostname)");
+		} else if (*text++ == '$' && references++ < REFERENCES_MAX && out.len < STR_VISIBLE_MAX) {
+			add_reference(scope, &text, depth, &out);
+		} else {
+			buf_addc(&out, text[-1]);
+		}
+	}
+	if (strpbrk(buf_text(&out), "`{$"))
+		value->partial = xstrdup(buf_text(&out));
+	else
+		value->text = xstrdup(buf_text(&out));
+}
+
+void process_expand(const struct kube_scope *scope, struct kube_value *value)
+{
+	expand(scope, value, 0);
+}
+
+static struct kube_value value_of_word(const struct kube_scope *scope, const char *word, int depth)
+{
+	struct kube_value value = kube_expand(scope, word);
+
+	expand(scope, &value, depth);
+	return value;
+}
+
+/* Looks up a flag or a variable. An assignment in a script overrides the container's environment. */
+static struct kube_value look_up(const struct kube_scope *scope, const char *name, int depth)
+{
+	_cleanup_(strv_release_secret) struct strv texts = STRV_INIT;
+
+	add_texts(scope, name, &texts);
+	if (texts.count == 0 && *name != '-')
+		return kube_variable(scope, name);
+	if (texts.count == 1 && depth <= DEPTH_MAX)
+		return value_of_word(scope, texts.items[0], depth);
+	return (struct kube_value){ .is_set = fact_of(texts.count > 0) };
+}
+
+/* --------------------------------------------------------------------------------- configuration files */
+
+/*
+ * Returns the value at a dot-separated path, or NULL. A key may itself contain dots, and arrays are searched item by
+ * item.
+ */
+static const cJSON *setting_in(const cJSON *json, const char *path)
+{
+	JSON_FOR_EACH (item, json) {
+		const size_t length = item->string ? strlen(item->string) : 0;
+		const cJSON *found = NULL;
+
+		if (!item->string)
+			found = setting_in(item, path);
+		else if (str_equal(item->string, path))
+			found = item;
+		else if (str_starts_with(path, item->string) && path[length] == '.')
+			found = setting_in(item, path + length + 1);
+		if (found)
+			return found;
+	}
+	return NULL;
+}
+
+static cJSON *parse_properties(const char *text)
+{
+	cJSON *json = cJSON_CreateObject();
+
+	while (*text) {
+		_cleanup_free_ char *line = str_next_line(&text), *key = NULL, *value = NULL;
+		const char *equal = strchr(line, '=');
+
+		if (!equal || !strstr(line, "consul"))
+			continue;
+		key = str_trim(line, (size_t)(equal - line));
+		value = str_trim(equal + 1, strlen(equal + 1));
+		json_set(json, key, json_string(value));
+	}
+	return json;
+}
+
+/*
+ * Parses a .properties, HCL, YAML or JSON file. Returns NULL if the file has another format, is invalid, or does not
+ * mention Consul.
+ */
+static cJSON *parse_file(const char *name, const char *text)
+{
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	cJSON *json = NULL;
+
+	if (!strstr(text, "consul"))
+		return NULL;
+	if (str_ends_with(name, ".properties"))
+		return parse_properties(text);
+	if (str_ends_with(name, ".hcl"))
+		return hcl_parse(text, strlen(text), &json, &invalid) == 0 ? json : NULL;
+	if (str_ends_with(name, ".yml") || str_ends_with(name, ".yaml") || str_ends_with(name, ".json"))
+		return yaml_parse_first(text, strlen(text), &json, &invalid) == 0 ? json : NULL;
+	return NULL;
+}
+
+static struct kube_value setting_in_map(const struct kube_content *map, const char *path)
+{
+	if (!map->json && map->err.kind != ERR_NOT_FOUND)
+		return (struct kube_value){ .is_set = fact_unread(&map->err),
+			                    .source = { .kind = map->kind, .name = xstrdup(map->name) } };
+	JSON_FOR_EACH (file, json_get(map->json, "data")) {
+		_cleanup_json_secret_ cJSON *json =
+		    cJSON_IsString(file) && file->string ? parse_file(file->string, file->valuestring) : NULL;
+		const cJSON *setting = setting_in(json, path);
+
+		if (cJSON_IsString(setting) || cJSON_IsNumber(setting) || cJSON_IsBool(setting))
+			return (struct kube_value){
+				.is_set = fact_of(true),
+				.text = cJSON_IsString(setting) ? xstrdup(setting->valuestring) : json_text(setting),
+				.source = { .kind = map->kind,
+				            .name = xstrdup(map->name),
+				            .key = xstrdup(file->string) },
+			};
+	}
+	return (struct kube_value){ .is_set = fact_of(false) };
+}
+
+static struct kube_value setting_of(const struct kube_scope *scope, const char *path)
+{
+	_cleanup_strv_ struct strv maps = STRV_INIT;
+	struct kube_value value = { .is_set = fact_of(false) };
+
+	if (!scope->contents)
+		return (struct kube_value){ 0 };
+	kube_mounted_objects(scope, "configmap", &maps);
+	for (size_t i = 0; i < maps.count && !fact_is_yes(value.is_set); i++)
+		/* Kubernetes mounts this ConfigMap in almost every pod. */
+		if (!str_equal(maps.items[i], "kube-root-ca.crt"))
+			kube_value_fall_back(
+			    &value,
+			    setting_in_map(kube_contents_want(scope->contents, "configmap", maps.items[i]), path));
+	expand(scope, &value, 0);
+	return value;
+}
+
+/* --------------------------------------------------------------------------------------------- lookups */
+
+struct kube_value process_setting(const struct kube_scope *scope, const char *name)
+{
+	struct kube_value value = *name != '-' && strchr(name, '.') ? setting_of(scope, name) : look_up(scope, name, 0);
+
+	if (fact_is_no(value.is_set) || str_equal(value.text, "")) {
+		kube_value_release(&value);
+		value.is_set = fact_of(false);
+	} else {
+		replace_string(&value.name, xstrdup(name));
+	}
+	return value;
+}
+
+void process_add_values(const struct kube_scope *scope, const char *const *names, struct strv *values)
+{
+	for (; *names; names++) {
+		_cleanup_(strv_release_secret) struct strv texts = STRV_INIT;
+		_cleanup_value_ struct kube_value variable = kube_variable(scope, *names);
+
+		add_texts(scope, *names, &texts);
+		if (texts.count == 0 && fact_is_yes(variable.is_set) && !str_equal(variable.text, ""))
+			strv_addf(&texts, "$(%s)", *names);
+		ARRAY_FOR_EACH (text, texts.items, texts.count) {
+			_cleanup_value_ struct kube_value value = value_of_word(scope, *text, 0);
+
+			strv_add(values, kube_value_shown(&value));
+		}
+	}
+}
+
+struct kube_value process_file(const struct kube_scope *scope, const struct kube_value *path)
+{
+	if (path->text)
+		return kube_file(scope, path->text);
+	return (struct kube_value){ .is_set = path->is_set,
+		                    .name = xstrdup_null(path->name),
+		                    .source = { .kind = path->source.kind, .name = xstrdup_null(path->source.name) } };
+}
