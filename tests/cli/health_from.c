@@ -133,3 +133,36 @@ Test(health_from, explains_what_is_wrong_with_the_command_line)
 		cli_assert_says(&result, row->text);
 	}
 }
+
+#define LOGS_IN(metadata)                                                                                              \
+	LIST("{\"metadata\":{" metadata                                                                                \
+	     "\"namespace\":\"web\",\"name\":\"mesh\",\"uid\":\"u\",\"labels\":{\"consul.hashicorp.com/"               \
+	     "connect-inject-status\":\"injected\"}},\"spec\":{\"containers\":[{\"name\":\"a\",\"args\":[\"-"          \
+	     "addresses=consul.consul.svc\",\"-login-auth-method=m\"]}]},\"status\":{\"conditions\":[{\"type\":"       \
+	     "\"Ready\",\"status\":\"True\"}]}}")
+
+Test(health_deep, reads_a_pod_again_before_reporting_a_lost_token)
+{
+	static const char *const later[] = { LOGS_IN(""), LOGS_IN("\"deletionTimestamp\":\"2026-01-01T00:00:00Z\","),
+		                             LIST("") };
+
+	for (size_t i = 0; i < ARRAY_SIZE(later); i++) {
+		const struct apiserver_route changes[] = {
+			{ .path = "/api/v1/namespaces/consul/pods",
+			  .query = "limit=250",
+			  .answer = { .body = LOGS_IN("") } },
+			{ .path = "/api/v1/namespaces/web/pods",
+			  .query = "name%3Dmesh",
+			  .answer = { .body = later[i] } },
+			{ .pod = "*", .path = "/v1/acl/tokens", .answer = { .body = "[]" } },
+			{ 0 },
+		};
+		struct cluster_options options = with_acls;
+		_cleanup_result_ struct run_result result = { 0 };
+
+		options.api.routes = changes;
+		cli_run_with(&options, RUN_ARGV("health", "--deep"), &result);
+		cli_assert_verdict(&result, "HEALTHY", 0);
+		cr_expect_eq(cli_says(&result, "CON645"), i == 0, "%s", result.output);
+	}
+}

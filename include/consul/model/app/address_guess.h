@@ -20,4 +20,7 @@ char *app_guess_address_name(const struct kube_scope *scope) __attribute__((warn
  */
 void app_take_address_from_log(struct app *app);
 
+/* Sets mentions_consul. If no setting has an address, takes it from a URL of Consul's API in a command or variable. */
+void app_guess_address_in_commands(const struct kube_spec *spec, struct app_settings *settings);
+
 #endif

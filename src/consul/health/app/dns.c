@@ -41,15 +41,16 @@ static bool judge_service_name(const struct judge *judge)
 static void judge_no_recursors(const struct judge *judge)
 {
 	const struct app *app = judge->app;
+	const enum app_result result = logged_error(judge, APP_LINE_LOOKUP).line ? APP_FAILED : APP_WARNING;
 
 	if (app->dns.path == DNS_ALL_FORWARDED) {
-		step_set(judge, APP_WARNING, "the cluster DNS forwards to Consul, which has no recursors");
+		step_set(judge, result, "the cluster DNS forwards to Consul, which has no recursors");
 		step_cause(judge, "Names outside Kubernetes and Consul do not resolve. Forward only Consul's domain to "
 		                  "Consul, or set recursors in Consul's configuration.");
 		step_next(judge, judge->servers, "kubectl consul client dns {set}");
 		return;
 	}
-	step_set(judge, needs_service_name(app) ? APP_FAILED : APP_WARNING,
+	step_set(judge, needs_service_name(app) ? APP_FAILED : result,
 	         "the pod's resolver is Consul, which has no recursors");
 	step_cause(judge, "Without recursors, Consul resolves only names in its own domain. Lookups of Kubernetes "
 	                  "Services and external hosts fail.");

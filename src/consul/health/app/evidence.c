@@ -6,8 +6,8 @@
 #include "judge.h"
 #include "util/clock.h"
 
-/* An error has ended if the application has continued, and has not repeated it for this long. */
-#define ISOLATED_S ((int64_t)150)
+/* An older error that has not recurred is never more than a warning. */
+#define PROOF_S ((int64_t)60 * 60)
 
 static const struct {
 	enum app_line_kind kind;
@@ -28,10 +28,9 @@ struct app_error logged_error(const struct judge *judge, enum app_line_kind kind
 	const struct app *app = judge->app;
 	const struct app_error error = app_log_error(&app->log, kind, judge->state->taken_at);
 
-	if (fact_is_no(error.is_current) || str_equal(app->status.phase, "Succeeded") ||
-	    (kind == APP_LINE_TOKEN && fact_is_yes(app->has_permission)))
+	if (fact_is_no(error.is_current) || (kind == APP_LINE_TOKEN && fact_is_yes(app->has_permission)))
 		return (struct app_error){ .is_current = fact_of(false) };
-	if (!error.is_last_word && judge->state->taken_at - error.line->at > ISOLATED_S)
+	if (!error.is_last_word && judge->state->taken_at - error.line->at > APP_RECENT_S)
 		return (struct app_error){ .is_current = fact_of(false) };
 	return error;
 }
@@ -83,10 +82,14 @@ static bool is_proof(const struct judge *judge, enum app_step_id id, const struc
 {
 	const bool is_lasting = (id == APP_TLS || id == APP_TOKEN) && judge->step->result == APP_NOT_CHECKED;
 
-	if (fact_is_yes(error->is_current) || (id > APP_SERVERS && judge->step->result == APP_WARNING))
+	if (str_equal(judge->app->status.phase, "Succeeded"))
+		return false;
+	if (fact_is_yes(error->is_current))
 		return true;
-	return error->is_last_word && !error->line->is_vague &&
-	       ((is_lasting && !error->was_retried) || app_failing_container(judge->app));
+	if (!error->is_last_word || error->line->is_vague || judge->state->taken_at - error->line->at > PROOF_S)
+		return false;
+	return (id > APP_SERVERS && judge->step->result == APP_WARNING) || (is_lasting && !error->was_retried) ||
+	       app_failing_container(judge->app);
 }
 
 void weigh_logs(const struct judge *judge, enum app_step_id id)
@@ -105,7 +108,8 @@ void weigh_logs(const struct judge *judge, enum app_step_id id)
 	result = is_proof(judge, id, &error) ? APP_FAILED : APP_WARNING;
 	if (result == APP_WARNING && judge->state->taken_at - error.line->at > APP_RECENT_S)
 		return;
-	step_set(judge, result, "%s", is_explained ? judge->step->detail : errors[id].detail);
+	step_set(judge, result, "%s",
+	         is_explained ? judge->step->detail : errors[error.line->is_vague ? APP_POD : id].detail);
 	judge->step->has_error = true;
 	age = clock_format_age(judge->state->taken_at - error.line->at);
 	if (!is_explained || error.line->is_of_agent)

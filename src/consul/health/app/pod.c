@@ -89,7 +89,8 @@ static void judge_stopped_container(const struct judge *judge, const struct kube
 	_cleanup_free_ char *pod = shell_quote(app->status.name), *name = shell_quote(container->name);
 	_cleanup_free_ char *message = NULL;
 
-	step_set(judge, APP_FAILED, "%s: container %s %s%s", app->status.name, container->name,
+	step_set(judge, container->running && !end && !app->last_words.states_error ? APP_WARNING : APP_FAILED,
+	         "%s: container %s %s%s", app->status.name, container->name,
 	         reason ? "is in state " : "has not completed", reason ? reason : "");
 	if (cannot_start || !kube_container_has_run(container)) {
 		judge->step->is_independent = true;

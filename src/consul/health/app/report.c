@@ -96,7 +96,7 @@ static struct fact uses_consul(const struct judge *judge)
 	ARRAY_FOR_EACH (line, app->log.lines, app->log.count)
 		if (line->words)
 			return fact_of(true);
-	if (settings->host || settings->auth_method || app_is_in_mesh(app) ||
+	if (settings->host || settings->mentions_consul || settings->auth_method || app_is_in_mesh(app) ||
 	    json_at(app->pod, APP_INJECT_ANNOTATION) || app->dns.name || app->dns.has_answer || service >= APP_OK)
 		return fact_of(true);
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
@@ -126,6 +126,9 @@ static char *find_doubt(const struct judge *judge)
 	for (size_t i = APP_TLS; i < APP_STEPS; i++)
 		if (results[i].result == APP_NOT_CHECKED && i != APP_SERVICE)
 			return xasprintf("%s could not be checked", steps[i].name);
+	if (results[APP_TLS].result == APP_NOT_USED && results[APP_TOKEN].result == APP_NOT_USED &&
+	    !fact_is_unknown(app->settings.token.is_set))
+		return NULL;
 	if (!fact_is_yes(app->settings.is_complete))
 		return xstrdup(fact_why(app->settings.is_complete));
 	if (err_is_set(&app->agent_log_err))

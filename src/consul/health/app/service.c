@@ -125,7 +125,8 @@ static void judge_unregistered(const struct judge *judge)
 	const bool is_certain = should_register && (app_is_in_mesh(app) || app->settings.service) &&
 	                        app->status.ready && !app_pod_is_starting(&app->status, judge->state->taken_at);
 
-	if (should_register || logged_error(judge, APP_LINE_REGISTRATION).line || has_registered_sibling(app)) {
+	if (should_register || logged_error(judge, APP_LINE_REGISTRATION).line || has_registered_sibling(app) ||
+	    (app->settings.service && others == 0 && agent_is_newer(app))) {
 		step_set(judge, is_certain ? APP_FAILED : APP_WARNING, "no service instance belongs to this pod");
 		explain_unregistered(judge);
 	} else if (others > 0) {

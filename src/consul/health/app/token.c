@@ -46,7 +46,7 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 		next_client_app(judge, secret ? &app->settings.address : &app->settings.token);
 	} else {
 		step_set(
-		    judge, app->token.json ? APP_NOT_USED : APP_NOT_CHECKED,
+		    judge, app->token.json && !err_is_set(&app->agent_log_err) ? APP_NOT_USED : APP_NOT_CHECKED,
 		    "the pod's spec contains no token, so the agent's default token or the anonymous token applies");
 	}
 }

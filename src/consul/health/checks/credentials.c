@@ -12,6 +12,7 @@
 
 /* At most this many Secrets get their own finding. The last finding lists the remaining Secrets. */
 #define SECRET_FINDINGS_MAX ((size_t)4)
+#define LOGIN_PAUSE_S       ((int64_t)30)
 
 /* ----------------------------------------------------------------------------------------- lost tokens */
 
@@ -173,18 +174,22 @@ static void check_agent_secret(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------- the servers' log lines */
 
-/* Returns whether a login has succeeded after this time: there is a newer token, or a pod that logs in became ready. */
+/*
+ * Returns whether a login has succeeded after the last failure. That login may have used another auth method, so the
+ * failures must also have paused.
+ */
 static bool has_login_after(const struct cluster_state *state, int64_t at)
 {
 	const struct login_tokens *logins = &state->diagnostics.tokens.logins;
 
+	if (state->taken_at - at < LOGIN_PAUSE_S)
+		return false;
 	ARRAY_FOR_EACH (token, logins->items, logins->count)
 		if (token->created_at > at)
 			return true;
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-			if (workload->credentials.token.kind == CREDENTIAL_LOGIN && pod->ready &&
-			    pod->ready_since_at > at)
+			if (workload->credentials.token.kind == CREDENTIAL_LOGIN && pod->ready && pod->started_at > at)
 				return true;
 	return false;
 }

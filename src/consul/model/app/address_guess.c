@@ -117,6 +117,24 @@ static bool take_url(const char *line, struct app_settings *settings)
 	return false;
 }
 
+void app_guess_address_in_commands(const struct kube_spec *spec, struct app_settings *settings)
+{
+	_cleanup_(strv_release_secret) struct strv words = STRV_INIT;
+
+	ARRAY_FOR_EACH (scope, spec->scopes, spec->count) {
+		process_add_words(scope, &words);
+		ARRAY_FOR_EACH (env, scope->container->env, scope->container->env_count)
+			strv_addf(&words, "%s=%s", env->name, env->value ? env->value : "");
+	}
+	ARRAY_FOR_EACH (word, words.items, words.count) {
+		settings->mentions_consul |= text_mentions_consul(*word);
+		if (settings->host || fact_is_yes(settings->address.is_set) || !take_url(*word, settings))
+			continue;
+		settings->is_guess = true;
+		settings->is_complete = fact_unknown("it may have settings that its spec does not show");
+	}
+}
+
 void app_take_address_from_log(struct app *app)
 {
 	struct app_settings *settings = &app->settings;

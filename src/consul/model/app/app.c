@@ -118,6 +118,8 @@ const struct kube_container *app_failing_container(const struct app *app)
 
 	if (!app->has_pod || pod->ready || !pod->node || !container)
 		return NULL;
+	if (str_equal(container->terminated_reason, "Completed") && container->restarts == 0)
+		return NULL;
 	return !container->running || container == kube_pod_blocker(pod) ? container : NULL;
 }
 

@@ -287,6 +287,8 @@ static int64_t default_port(const struct reader *reader, bool uses_tls)
 
 	if (str_to_int64(port.text, &number) == 0)
 		return number;
+	if (reader->library == &libraries[LIBRARY_COMMON])
+		reader->settings->is_complete = fact_unknown("its spec does not show the port");
 	if (reader->library->default_port)
 		return reader->library->default_port;
 	return uses_tls ? 443 : 80;
@@ -363,7 +365,8 @@ static void read_service(const struct reader *reader, struct app_settings *setti
 	_cleanup_value_ struct kube_value service =
 	    uses_cli ? process_setting(reader->scope, "-name") : field_of(reader, SERVICE);
 
-	settings->service = TAKE(service.text);
+	if (!reader->library->names[REGISTERS] || field_is(reader, REGISTERS, true))
+		settings->service = TAKE(service.text);
 	settings->registers = uses_cli || field_is(reader, REGISTERS, true) ||
 	                      command_has(reader->scope, WORDS("/v1/agent/service/register"));
 }
@@ -382,7 +385,8 @@ void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct a
 	ret_settings->is_complete = fact_of(true);
 	if (guess)
 		reader.library = &guessed;
-	else if (reader.library == &libraries[LIBRARY_CLI] && command_has(reader.scope, WORDS(" consul ", "/consul ")))
+	else if (reader.library == &libraries[LIBRARY_CLI] &&
+	         command_has(reader.scope, WORDS(" consul ", "/consul ", "(consul ")))
 		reader.library = &libraries[LIBRARY_CLI_FLAGS];
 	if (guess || command_has(reader.scope, WORDS(" . /", " source ", " eval ", " unset ")))
 		ret_settings->is_complete = fact_unknown("it may have settings that its spec does not show");
@@ -391,6 +395,7 @@ void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct a
 	ret_settings->uses_grpc = reader.library->uses_grpc;
 	ret_settings->auth_method = credentials_auth_method(&spec);
 	read_address(&reader, ret_settings);
+	app_guess_address_in_commands(&spec, ret_settings);
 	read_tls(&reader, ret_settings);
 	read_token(&reader, ret_settings);
 	read_service(&reader, ret_settings);

@@ -53,6 +53,7 @@ bool text_mentions_consul(const char *text)
 	return false;
 }
 
+/* A host name such as db.service.consul does not show that a line is about the connection to Consul. */
 static bool is_about_consul(const struct app_log_source *source, const char *text)
 {
 	static const char *const signs[] = { ":8500",
@@ -78,7 +79,7 @@ static bool is_about_consul(const struct app_log_source *source, const char *tex
 		                             NULL };
 	const char *host = source->host;
 
-	return text_mentions_consul(text) || str_has_any(text, signs) ||
+	return (text_mentions_consul(text) && !strstr(text, ".consul")) || str_has_any(text, signs) ||
 	       str_starts_with(source->logger, "consul-connect-inject-init") ||
 	       (host && strchr(host, '.') && !str_equal(host, "127.0.0.1") && strstr(text, host));
 }
@@ -86,17 +87,19 @@ static bool is_about_consul(const struct app_log_source *source, const char *tex
 /* Classifies a line of the application, and returns whether the line is about Consul. */
 static bool classify_own(const struct app_log_source *source, const char *text, struct app_line *line)
 {
-	const bool is_relevant = is_about_consul(source, text), is_known = find_kind(text, &line->kind);
+	const bool is_direct = is_about_consul(source, text), is_known = find_kind(text, &line->kind);
+	const bool is_relevant = is_direct || text_mentions_consul(text);
 
+	line->is_vague = !is_known || !(line->kind == APP_LINE_LOOKUP ? is_relevant : is_direct);
 	/* nslookup prints "can't find" for each search domain, even if a later attempt succeeds. */
-	line->is_vague = !is_relevant || !is_known || strstr(text, "can't find");
+	line->is_vague |= strstr(text, "can't find") && !str_has_any(text, WORDS("consul:", "consul.:"));
 	if (!is_relevant && !(source->has_nameservers && line->kind == APP_LINE_LOOKUP)) {
 		line->kind = APP_LINE_PLAIN;
 		return false;
 	}
 	if (!is_known && container_line_is_error(text))
 		line->kind = APP_LINE_ERROR;
-	else if (!is_known && str_has_any_nocase(text, WORDS("success", "registered", "connected to")) &&
+	else if (!is_known && is_direct && str_has_any_nocase(text, WORDS("success", "registered", "connected to")) &&
 	         !str_has_any_nocase(text, WORDS("unsuccess", "not ", "fail", "false")))
 		line->kind = APP_LINE_SUCCESS;
 	return true;
@@ -149,14 +152,12 @@ static char *part_after(const char *text, const char *start, const char *ends)
 	return xstrndup(at, strcspn(at, ends));
 }
 
-static void set_words(const struct app_log_source *source, struct redactor *redactor, const char *text,
-                      struct app_line *line)
+static void set_words(struct redactor *redactor, const char *text, struct app_line *line)
 {
 	_cleanup_secret_ char *hidden = redact_in_text(redactor, text);
 	const char *permission = strstr(hidden, "lacks permission '");
 
 	line->words = redact_quote(hidden);
-	line->logger = xstrdup(source->logger);
 	line->accessor = part_after(text, "AccessorID '", "'");
 	line->access = part_after(permission, ":", "'");
 	line->resource = line->access ? part_after(permission, "'", ":") : NULL;
@@ -182,16 +183,19 @@ void app_log_add(struct app_log *log, const struct app_log_source *source, struc
 		const char *rest = whole + strlen(stamp) + strspn(whole + strlen(stamp), " ");
 		struct app_line line = { .is_of_agent = source->sender != NULL };
 
-		if (!*rest || clock_parse_rfc3339(stamp, &line.at) < 0)
+		/* Shell traces, which start with "+", may contain passwords. */
+		if (!*rest || *rest == '+' || clock_parse_rfc3339(stamp, &line.at) < 0)
 			continue;
 		if (line.is_of_agent)
 			words = classify_of_agent(source, rest, &line);
 		else if (classify_own(source, rest, &line))
 			words = xstrdup(rest);
 		if (words)
-			set_words(source, redactor, words, &line);
-		if (words || (!line.is_of_agent && !container_line_is_error(rest)))
-			insert(log, line);
+			set_words(redactor, words, &line);
+		else if (line.is_of_agent || container_line_is_error(rest))
+			continue;
+		line.logger = xstrdup(source->logger);
+		insert(log, line);
 	}
 }
 
@@ -207,7 +211,7 @@ struct app_error app_log_error(const struct app_log *log, enum app_line_kind kin
 			has_returned |= has_continued;
 			has_continued = has_succeeded = false;
 			log_times_add(&times, line->at);
-		} else if (error.line) {
+		} else if (error.line && (error.line->is_of_agent || str_equal(line->logger, error.line->logger))) {
 			has_succeeded |= line->kind == APP_LINE_SUCCESS;
 			has_continued |=
 			    has_succeeded || (line->kind == APP_LINE_PLAIN && line->at > error.line->at + SAME_EVENT_S);

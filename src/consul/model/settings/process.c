@@ -5,19 +5,25 @@
 #include "util/json.h"
 #include "util/yaml.h"
 
-#define SEPARATORS   " \t\n;"
+#define SEPARATORS   " \t\n;|&<>)"
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 
 enum { REFERENCES_MAX = 8, DEPTH_MAX = 2 };
 
+/* Skips comments. A closing parenthesis belongs to a word only if that word has opened it, as in $(NAME). */
 static void add_words(const char *text, struct strv *words)
 {
 	for (text += strspn(text, SEPARATORS); *text; text += strspn(text, SEPARATORS)) {
-		_cleanup_buf_ struct buf word = BUF_TEXT;
+		_cleanup_buf_ struct buf word = { .max = BUF_TEXT_MAX, .secret = true };
+		int depth = 0;
 
-		for (; *text && !strchr(SEPARATORS, *text); text++)
+		if (*text == '#')
+			text += strcspn(text, "\n");
+		for (; *text && (!strchr(SEPARATORS, *text) || (*text == ')' && depth > 0)); text++) {
+			depth += (*text == '(') - (*text == ')');
 			if (!strchr("\"'\\", *text))
 				buf_addc(&word, *text);
+		}
 		if (word.len > 0)
 			strv_add(words, buf_text(&word));
 	}
@@ -132,7 +138,8 @@ static struct kube_value look_up(const struct kube_scope *scope, const char *nam
 	_cleanup_(strv_release_secret) struct strv texts = STRV_INIT;
 
 	add_texts(scope, name, &texts);
-	if (texts.count == 0 && *name != '-')
+	/* In NAME=${NAME:-default}, the inner reference means the environment. */
+	if (*name != '-' && (texts.count == 0 || (depth > 0 && texts.count == 1 && strstr(texts.items[0], name))))
 		return kube_variable(scope, name);
 	if (texts.count == 1 && depth <= DEPTH_MAX)
 		return value_of_word(scope, texts.items[0], depth);
@@ -200,26 +207,32 @@ static cJSON *parse_file(const char *name, const char *text)
 	return NULL;
 }
 
+/* If several files or YAML documents may have the setting, as Spring's profiles do, it is unknown which applies. */
 static struct kube_value setting_in_map(const struct kube_content *map, const char *path)
 {
-	if (!map->json && map->err.kind != ERR_NOT_FOUND)
-		return (struct kube_value){ .is_set = fact_unread(&map->err),
-			                    .source = { .kind = map->kind, .name = xstrdup(map->name) } };
+	struct kube_value value = { .is_set = map->json || map->err.kind == ERR_NOT_FOUND ? fact_of(false)
+		                                                                          : fact_unread(&map->err),
+		                    .source = { .kind = map->kind, .name = xstrdup(map->name) } };
+
 	JSON_FOR_EACH (file, json_get(map->json, "data")) {
 		_cleanup_json_secret_ cJSON *json =
 		    cJSON_IsString(file) && file->string ? parse_file(file->string, file->valuestring) : NULL;
 		const cJSON *setting = setting_in(json, path);
+		const char *later = json ? strstr(strstr(file->valuestring, "consul"), "\n---") : NULL;
+		_cleanup_secret_ char *text = NULL;
 
-		if (cJSON_IsString(setting) || cJSON_IsNumber(setting) || cJSON_IsBool(setting))
-			return (struct kube_value){
-				.is_set = fact_of(true),
-				.text = cJSON_IsString(setting) ? xstrdup(setting->valuestring) : json_text(setting),
-				.source = { .kind = map->kind,
-				            .name = xstrdup(map->name),
-				            .key = xstrdup(file->string) },
-			};
+		if (!json || (!cJSON_IsString(setting) && !cJSON_IsNumber(setting) && !cJSON_IsBool(setting)))
+			continue;
+		text = cJSON_IsString(setting) ? xstrdup(setting->valuestring) : json_text(setting);
+		if (!fact_is_yes(value.is_set)) {
+			value.is_set = fact_of(true);
+			value.source.key = xstrdup(file->string);
+			value.text = xstrdup(text);
+		}
+		if (!str_equal(value.text, text) || (later && strstr(later, "consul")))
+			free_secret(TAKE(value.text));
 	}
-	return (struct kube_value){ .is_set = fact_of(false) };
+	return value;
 }
 
 static struct kube_value setting_of(const struct kube_scope *scope, const char *path)

@@ -138,7 +138,11 @@ int app_read_dns(const struct app_observer *observer, struct err *err)
 		return 0;
 	if (app_follow_route(observer, &dns->route, err) < 0)
 		return -1;
-	if (!dns->route.pod || dns->route.target_port == 0 || !route_leads_to_member(&dns->route, observer->state))
+	if (!dns->route.pod || dns->route.target_port == 0)
+		return 0;
+	/* The chart's DNS proxy is not a member, but it is in the inventory. */
+	if (!route_leads_to_member(&dns->route, observer->state) &&
+	    !inventory_at(&observer->state->inventory, json_string_at(dns->route.pod, "status.podIP")))
 		return 0;
 	if (dns->path == DNS_NAMESERVER &&
 	    app_read_namespace(observer, json_string_at(dns->route.pod, "metadata.namespace"), &dns->destination, err) <

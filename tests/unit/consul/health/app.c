@@ -204,6 +204,13 @@ Test(app, takes_the_address_from_variables_flags_and_files)
 		{ ENV("{name: DP_CONSUL_ADDRESSES, value: a}"), NULL, "a", 8502, true },
 		{ "containers: [{name: app, args: [-addresses, a, -tls-disabled, -grpc-port=9]}]", NULL, "a", 9,
 		  false },
+		{ "containers: [{name: app, args: ['export CONSUL_HTTP_ADDR=${CONSUL_HTTP_ADDR:-a:1}']}]", NULL, "a", 1,
+		  false },
+		{ "containers: [{name: app, args: ['L=$(consul members -http-addr=a:1) # -http-addr=b']}]", NULL, "a",
+		  1, false },
+		{ "containers: [{name: app, args: ['curl https://a:8501/v1/kv/x']}]", NULL, "a", 8501, true },
+		{ WITH_CONFIG(""), "{a.yml: 'spring.cloud.consul.host: a', b.yml: 'spring.cloud.consul.host: b'}", NULL,
+		  0, false },
 		{ ENV("{name: MY_CONSUL, value: 'https://a:8501'}"), NULL, "a", 8501, true },
 		{ ENV("{name: CONSUL_VERSION, value: 1.14.11}, {name: CONSUL_BIND_ADDRESS, value: a}"), NULL, NULL, 0,
 		  false },
@@ -770,10 +777,14 @@ Test(app, tells_a_current_error_from_one_that_has_ended)
 		enum app_result result;
 		enum app_verdict verdict;
 	} rows[] = {
-		{ "eee", APP_FAILED, APP_VERDICT_FAILED },        { "eseses", APP_FAILED, APP_VERDICT_FAILED },
-		{ "e", APP_WARNING, APP_VERDICT_UNKNOWN },        { "eeeu", APP_WARNING, APP_VERDICT_UNKNOWN },
-		{ "eee.....", APP_WARNING, APP_VERDICT_UNKNOWN }, { "eees", APP_OK, APP_VERDICT_OK },
-		{ "eeeu....", APP_OK, APP_VERDICT_OK },           { "eu................", APP_OK, APP_VERDICT_OK },
+		{ "eee", APP_FAILED, APP_VERDICT_FAILED },
+		{ "eseses", APP_FAILED, APP_VERDICT_FAILED },
+		{ "e", APP_WARNING, APP_VERDICT_UNKNOWN },
+		{ "eeeu", APP_WARNING, APP_VERDICT_UNKNOWN },
+		{ "eee.....", APP_WARNING, APP_VERDICT_UNKNOWN },
+		{ "eees", APP_OK, APP_VERDICT_OK },
+		{ "eeeu....", APP_OK, APP_VERDICT_OK },
+		{ "eu................", APP_WARNING, APP_VERDICT_UNKNOWN },
 	};
 	static const char *const texts[] = { ['e'] = "Unexpected response code: 500 (dial tcp: connection refused)",
 		                             ['s'] = "Success! Data written to: a",
@@ -815,4 +826,15 @@ Test(app, is_not_ok_while_a_finding_names_the_workload)
 	expect_step(scene, APP_POD, APP_WARNING, "CON609");
 	cr_expect_eq(scene->report.verdict, APP_VERDICT_UNKNOWN);
 	findings_release(findings);
+}
+
+Test(app, does_not_blame_consul_for_another_service_and_quotes_no_shell_trace)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	for (int64_t ago_s = 30; ago_s >= 0; ago_s -= 10)
+		log_line(scene, ago_s, "dial db.service.consul:5432: connection refused");
+	log_line(scene, 0, "+ mysql -phidden -h db.service.consul");
+	expect_step(scene, APP_ADDRESS, APP_WARNING, "5432");
+	cr_expect_eq(scene->report.log.count, 1);
 }

@@ -222,3 +222,36 @@ Test(credentials, gives_the_token_of_an_api_gateway_only_to_that_gateway)
 	state.inventory.unfinished_job = (struct chart_job){ .name = xstrdup("job/acl-init"), .pod = xstrdup("pod") };
 	cr_expect_not_null(find("chart-job-unfinished"));
 }
+
+Test(credentials, stops_reporting_failed_logins_after_a_login_has_succeeded)
+{
+	log_repeatedly(&state.servers[0].diagnostics.log,
+	               "[ERROR] agent.grpc-api.acl.login: failed to validate login: request_id=1 error=Unauthorized");
+	state.taken_at += 30;
+	cr_expect_not_null(find("logins-fail"));
+	add_token("", SAMPLE_NOW + 5, false);
+	cr_expect_null(find("logins-fail"));
+}
+
+#define FAILED_PUT(error)                                                                                              \
+	"[ERROR] agent.http: Request error: method=PUT url=/v1/kv/a from=192.0.2.7:4000 error=\"" error "\""
+
+Test(credentials, stops_reporting_requests_once_their_pod_is_gone)
+{
+	log_repeatedly(&state.servers[0].diagnostics.log, FAILED_PUT("token lacks permission 'key:write'"));
+	strv_add(&state.inventory.inspected.searched, "192.0.2.7");
+	cr_expect_not_null(find("requests-fail"), "the sender may be outside Kubernetes");
+	state.taken_at += 20;
+	cr_expect_null(find("requests-fail"));
+}
+
+Test(credentials, lists_failed_requests_under_the_lost_token)
+{
+	const struct finding *finding;
+
+	add_workload(COMPONENT_SYNC, "deployment/sync", "sync-1")->pods->ip = xstrdup("192.0.2.7");
+	log_repeatedly(&state.servers[0].diagnostics.log, FAILED_PUT("ACL not found"));
+	finding = find("requests-fail");
+	cr_assert_not_null(finding);
+	cr_expect(finding_is(findings_root(&assessment.findings, finding), FINDING_LOGIN_TOKEN_LOST));
+}
