@@ -161,6 +161,7 @@ Test(health_deep, reads_a_pod_again_before_reporting_a_lost_token)
 		_cleanup_result_ struct run_result result = { 0 };
 
 		options.api.routes = changes;
+		options.verifies = true;
 		cli_run_with(&options, RUN_ARGV("health", "--deep"), &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
 		cr_expect_eq(cli_says(&result, "CON645"), i == 0, "%s", result.output);

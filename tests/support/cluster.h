@@ -126,7 +126,7 @@ struct cluster_options {
 	bool secret_is_barred;  /* get on it is forbidden */
 	bool https;             /* the container declares 8501 only, and speaks TLS there */
 	bool https_too;         /* it declares both, and speaks both */
-	bool verifies;          /* the servers encrypt RPC, and verify both ends; they report that ACLs are off */
+	bool verifies;          /* the servers encrypt RPC, and verify both ends; they report whether ACLs are on */
 	size_t frame_bytes;     /* of execs and tunnels, as in their rows; 0: as they are */
 	size_t write_bytes;
 	struct apiserver_options api; /* its rows are looked at before the cluster's */

@@ -284,6 +284,14 @@ static void add_statistics(const struct cluster_state *state, size_t index, stru
 	         count_letters(state, index, 0));
 }
 
+static const char *security_of(const struct cluster_options *options)
+{
+	if (!options->verifies)
+		return "";
+	return options->acl_token ? ",\"VerifyIncoming\":true,\"VerifyOutgoing\":true,\"ACLsEnabled\":true"
+	                          : ",\"VerifyIncoming\":true,\"VerifyOutgoing\":true,\"ACLsEnabled\":false";
+}
+
 static void add_self(const struct cluster_state *state, size_t index, struct buf *out)
 {
 	const struct cluster_server *server = &state->servers[index];
@@ -301,7 +309,7 @@ static void add_self(const struct cluster_state *state, size_t index, struct buf
 	    "\"BootstrapExpect\":3,\"Datacenter\":\"dc1\",\"EncryptKey\":\"hidden\",\"HTTPPort\":8500,\"HTTPSPort\":%d,"
 	    "\"LeaveOnTerm\":%s,\"SkipLeaveOnInt\":true,\"NonVotingServer\":false%s},\"Member\":",
 	    state->options->https_too ? 8501 : -1, server->leaves_on_term ? "true" : "false",
-	    state->options->verifies ? ",\"VerifyIncoming\":true,\"VerifyOutgoing\":true,\"ACLsEnabled\":false" : "");
+	    security_of(state->options));
 	add_member(state, index, index, out);
 	buf_adds(out, ",\"Stats\":");
 	add_statistics(state, index, out);
