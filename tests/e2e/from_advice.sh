@@ -78,6 +78,14 @@ for each in injector edge; do
 	check "$each: the advice for the lost token runs" eval 'run_printed "$(advice "$each" token)" && settle "deployment/$each"'
 	check "$each: the new token works" kube exec "deployment/$each" -- consul acl token read -self -token-file /tmp/token
 done
+
+# ------------------------------------------------------------------------------------- an ACL job, and no token
+kube delete secret consul-acl-bootstrap >/dev/null
+kube create job mesh-server-acl-init --image "$E2E_IMAGE" --dry-run=client -o json -- sh -c 'echo "[ERROR] no bootstrap"; exit 1' |
+	jq '.spec.backoffLimit = 0 | .spec.template.metadata.labels = {chart: "consul-helm", component: "server-acl-init", release: "mesh"}' |
+	kube create -f - >/dev/null
+check 'health reports the job without a token' until_true 300 finding CON615 message
+check 'the job is the cause of the denied access' grep job/mesh-server-acl-init <(finding CON204 cause)
 drop_namespace
 
 # ----------------------------------------------------------------------------------- the CA of an API gateway

@@ -72,6 +72,7 @@ plugin health -n "$users" --from "$shop"
 expect "-n with the application's namespace finds the servers" 0 "^servers +ok +$namespace/consul is HEALTHY"
 plugin health -n "$namespace" --from "$users/pod/$(theirs get pods -o 'jsonpath={.items[0].metadata.name}')" -o 'jsonpath={.verdict}'
 expect 'a pod can be named' 0 '^OK$'
+app consul services deregister -id shop >/dev/null # The instance would outlive this pod.
 
 # ------------------------------------------------------------------------------------------------------ the token
 consul_in consul-0 acl token delete -id "$(token=$app_token consul_in consul-0 acl token read -self -format json | jq -r .AccessorID)" >/dev/null
