@@ -42,7 +42,8 @@ static void answer_acl(void *context, const struct apiserver_request *request, s
 		return;
 	}
 	if (str_equal(request->method, "PUT")) {
-		cr_assert_null(token);
+		cr_assert(!token || str_ends_with(request->path, "/accessor"));
+		cJSON_Delete(token);
 		token = cJSON_Parse(request->body);
 		json_set(token, "AccessorID", json_string("accessor"));
 	} else if (str_equal(request->method, "DELETE")) {
@@ -65,10 +66,11 @@ static void answer_catalog(void *context, const struct apiserver_request *reques
 
 static void begin(void)
 {
-	static struct apiserver_route routes[6] = {
+	static struct apiserver_route routes[7] = {
 		{ .pod = "consul-0", .path = "/v1/agent/self", .answer.body = SELF },
 		{ .pod = "*", .path = "/v1/acl/token*", .make = answer_acl },
 		{ .pod = "*", .path = "/v1/catalog/*/*", .make = answer_catalog },
+		{ .pod = "*", .path = "/v1/acl/policy", .answer.body = "{}" },
 	};
 	char template[] = "/tmp/kubectl-consul-machine-XXXXXX";
 
@@ -76,8 +78,8 @@ static void begin(void)
 	kept_start(&kept);
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--tls", "--wait=false", "--skip-preflight"), NULL, 0,
 	            "statefulset.apps/consul created");
-	routes[3] = kept.routes[0];
-	routes[4] = (struct apiserver_route){
+	routes[4] = kept.routes[0];
+	routes[5] = (struct apiserver_route){
 		.path = RECORD,
 		.answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" },
 	};
@@ -134,6 +136,14 @@ static bool is_signed_by(const char *ca)
 	return certificate_verify(certificate, ca, clock_wall_s(), &err) == 0;
 }
 
+static bool has_only_machine_policy(void)
+{
+	const cJSON *policies = json_get(token, "Policies");
+
+	return cJSON_GetArraySize(policies) == 1 &&
+	       str_equal(json_string_at(json_first(policies), "Name"), "kubectl-consul-machine");
+}
+
 static void expect_nothing_written(void)
 {
 	cr_expect_neq(access(directory, F_OK), 0);
@@ -167,7 +177,7 @@ Test(machine, writes_private_files_without_the_key_of_the_ca)
 	cr_expect_null(strstr(objects, json_string_at(token, "SecretID")));
 	cr_expect_null(strstr(config, scratch), "the directory must work at another path");
 	cr_expect_str_eq(json_string_at(json_first(json_get(token, "NodeIdentities")), "NodeName"), "vm1");
-	cr_expect_null(json_get(token, "Policies"));
+	cr_expect(has_only_machine_policy());
 	cr_expect(strstr(json_string_at(json_get(kept.objects, RECORD), "data.vm1"), "notAfter"));
 }
 
@@ -186,6 +196,17 @@ Test(machine, renews_the_certificate_only_with_overwrite_and_keeps_the_token)
 	secrets_after = read_file("agent-secrets.json");
 	cr_expect_str_neq(first, third);
 	cr_expect_str_eq(secrets, secrets_after);
+}
+
+Test(machine, a_renewal_adds_the_policy_to_the_token_of_an_earlier_release)
+{
+	EXPECT(0, "ACL token: created", "vm1", directory);
+	json_set(token, "Policies", NULL);
+	EXPECT(0, "would get operator:read", "vm1", directory, "--overwrite", "--dry-run");
+	cr_expect_null(json_get(token, "Policies"));
+	EXPECT(0, "now also has operator:read", "vm1", directory, "--overwrite");
+	cr_expect(has_only_machine_policy());
+	cr_expect(json_get(token, "NodeIdentities") && json_get(token, "ServiceIdentities"));
 }
 
 Test(machine, remove_revokes_the_token_and_removes_the_record)

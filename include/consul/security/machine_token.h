@@ -1,7 +1,9 @@
 /*
  * consul/security/machine_token.h - manages the ACL token of a machine outside Kubernetes.
  *
- * The token has a node identity and a service identity with the machine's name. Kubernetes does not store the token.
+ * The token has a node identity and a service identity with the machine's name, and the policy kubectl-consul-machine,
+ * which grants operator:read. Kubernetes does not store the token.
+ *
  * The plugin finds it by its description, and reads the secret from Consul. The functions block, and need a token with
  * acl = "write". Source: Consul's api-docs acl/tokens. Node identities are available since Consul 1.8.1.
  */
@@ -31,6 +33,10 @@ int machine_token_check_services(const struct acl_caller *caller, const char *na
 /* Creates the machine's token with this secret. */
 int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
 			 struct err *err) __attribute__((warn_unused_result));
+
+/* Attaches the policy to a token that an earlier release created without it. A dry run only sets *ret_changed. */
+int machine_token_update(const struct acl_caller *caller, const char *token, bool dry_run, bool *ret_changed, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Deletes all tokens of the machine, and stores their number in *ret_count. A dry run only counts the tokens. */
 int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count, struct err *err)

@@ -40,6 +40,7 @@ struct machine_run {
 	struct machine_directory directory;
 	struct machine_files files;
 	bool has_new_token;
+	bool has_updated_token;
 };
 
 static void machine_run_release(struct machine_run *run)
@@ -179,8 +180,11 @@ static void print_token(const struct machine_run *run)
 	else if (run->has_new_token)
 		print_line(run,
 		           "  ACL token: %s; can modify the node %s and the services %s and %s-sidecar-proxy, and read "
-		           "all nodes and services",
+		           "all nodes and services; also has operator:read",
 		           run->dry_run ? "would be created" : "created", run->name, run->name, run->name);
+	else if (run->has_updated_token)
+		print_line(run, "  ACL token: kept; %s operator:read, which Consul 2.1 needs",
+		           run->dry_run ? "would get" : "now also has");
 	else
 		print_line(run, "  ACL token: unchanged");
 }
@@ -304,6 +308,10 @@ static int add_machine(struct machine_run *run, struct err *err)
 	trial = record_of(run, true);
 	if (!run->dry_run && (machine_record_save(&trial, &run->files.machine, err) < 0 || write_all(run, err) < 0))
 		return -1;
+	if (run->client.token && !run->has_new_token &&
+	    machine_token_update(&run->client.caller, run->client.token, run->dry_run, &run->has_updated_token, err) <
+	        0)
+		return err_wrap(err, "cannot grant operator:read to the ACL token of machine %s", run->name);
 	print_result(run);
 	return 0;
 }

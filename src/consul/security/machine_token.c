@@ -8,6 +8,14 @@
 /* Consul returns this in place of the secret to a caller that has only acl = "read". */
 #define HIDDEN_SECRET "<hidden>"
 
+/* Since Consul 2.1, client agents poll the feature gates, which requires operator:read. */
+static const struct acl_grant grant = { .policy = "kubectl-consul-machine", .rules = "operator = \"read\"" };
+
+static cJSON *policy_links(void)
+{
+	return json_array(json_object("Name", json_string(grant.policy), NULL));
+}
+
 static char *description_of(const char *name)
 {
 	return xasprintf("machine %s, made by kubectl-consul", name);
@@ -101,14 +109,38 @@ int machine_token_create(const struct acl_caller *caller, const char *name, cons
                          struct err *err)
 {
 	_cleanup_free_ char *description = description_of(name);
-	cJSON *node = json_object("NodeName", json_string(name), "Datacenter", json_string(datacenter), NULL);
-	cJSON *service =
-	    json_object("ServiceName", json_string(name), "Datacenters", json_array(json_string(datacenter)), NULL);
+	cJSON *node, *service;
 
+	if (acl_policy_create(caller, &grant, err) < 0)
+		return -1;
+	node = json_object("NodeName", json_string(name), "Datacenter", json_string(datacenter), NULL);
+	service =
+	    json_object("ServiceName", json_string(name), "Datacenters", json_array(json_string(datacenter)), NULL);
 	return acl_put(caller, "/v1/acl/token",
 	               json_object("SecretID", json_string(token), "Description", json_string(description),
-	                           "NodeIdentities", json_array(node), "ServiceIdentities", json_array(service), NULL),
+	                           "NodeIdentities", json_array(node), "ServiceIdentities", json_array(service),
+	                           "Policies", policy_links(), NULL),
 	               "create an ACL token", err);
+}
+
+int machine_token_update(const struct acl_caller *caller, const char *token, bool dry_run, bool *ret_changed,
+                         struct err *err)
+{
+	_cleanup_json_secret_ cJSON *wanted =
+	    json_object("SecretID", json_string(token), "Policies", policy_links(), NULL);
+	_cleanup_json_secret_ cJSON *present = NULL;
+
+	if (acl_token_read(caller, token, &present, err) < 0)
+		return -1;
+	*ret_changed = present != NULL;
+	JSON_FOR_EACH (link, json_get(present, "Policies"))
+		if (str_equal(json_string_at(link, "Name"), grant.policy))
+			*ret_changed = false;
+	if (!*ret_changed || dry_run)
+		return 0;
+	if (acl_policy_create(caller, &grant, err) < 0)
+		return -1;
+	return acl_token_extend(caller, wanted, ret_changed, err);
 }
 
 int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count,
