@@ -137,6 +137,15 @@ static int add_tls(struct job_access *access, const struct server *server, const
 	               "Secret that a job can mount");
 }
 
+/* Returns true if the server advertises an address other than its pod's, and its node name leads to the pod in DNS. */
+static bool needs_pod_name(const struct cluster_state *state, const struct server *server)
+{
+	const struct member *member = server_member_in(&server->view, server);
+
+	return member && !str_equal(member->address, server->pod.ip) && str_equal(member->name, server->name) &&
+	       !str_is_empty(state->set.service_name);
+}
+
 int job_access_find(const struct cluster_state *state, const struct server *server, const cJSON *set,
                     struct job_access *ret, struct err *err)
 {
@@ -160,6 +169,9 @@ int job_access_find(const struct cluster_state *state, const struct server *serv
 	             json_stringf("%s://%s:%" PRId64, https_port > 0 ? "https" : "http", host,
 	                          port_of(service, server->container, port)));
 	add_variable(ret, "SERVER_PORT", json_stringf("%" PRId64, port));
+	if (needs_pod_name(state, server))
+		add_variable(ret, "SERVER_DOMAIN",
+		             json_stringf("%s.%s.svc", state->set.service_name, state->namespace_name));
 	return https_port > 0 ? add_tls(ret, server, set, host, err) : 0;
 }
 

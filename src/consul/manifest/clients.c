@@ -363,6 +363,15 @@ static int grpc_port(const struct manifest_settings *settings)
 	return manifest_has_grpc_tls(settings) ? PORT_GRPC_TLS : PORT_GRPC;
 }
 
+/*
+ * Returns whether dataplanes must find the servers only through DNS. The server watch returns the addresses that the
+ * servers advertise, and the gRPC port is not open at a node's address.
+ */
+static bool skips_server_watch(const struct manifest_settings *settings)
+{
+	return host_ports_of(settings->values).enabled;
+}
+
 static cJSON *secret_env(const struct manifest_settings *settings, const char *name, const char *suffix)
 {
 	if (settings->acls == MANIFEST_ACLS_OFF)
@@ -385,6 +394,7 @@ cJSON *clients_dataplane(const struct manifest_settings *settings)
 		"env", json_array(
 			pod_env("DP_CONSUL_ADDRESSES", json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
 			pod_env("DP_CONSUL_GRPC_PORT", json_stringf("%d", grpc_port(settings))),
+			pod_env("DP_SERVER_WATCH_DISABLED", skips_server_watch(settings) ? json_string("true") : NULL),
 			pod_env("DP_TLS_DISABLED", tls ? NULL : json_string("true")),
 			pod_env("DP_CA_CERTS", tls ? json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY) : NULL),
 			pod_env("DP_TLS_SERVER_NAME", tls ? json_stringf("server.%s.consul", settings->datacenter) : NULL),
@@ -452,6 +462,7 @@ cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_name
 			"hosts", json_array(json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
 			"httpsPort", json_int(tls ? PORT_HTTPS : PORT_HTTP),
 			"grpcPort", json_int(grpc_port(settings)),
+			"skipServerWatch", skips_server_watch(settings) ? json_bool(true) : NULL,
 			"tlsServerName", tls ? json_stringf("server.%s.consul", settings->datacenter) : NULL,
 			"k8sAuthMethodHost", acls ? json_string("https://kubernetes.default.svc:443") : NULL,
 			NULL),

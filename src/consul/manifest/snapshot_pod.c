@@ -84,6 +84,7 @@ static cJSON *way_to_servers(const struct schedule_settings *settings)
 		pod_env("CONSUL_HTTP_ADDR", json_stringf("%s://%s-client.%s.svc:%d", settings->https ? "https" : "http",
 							  settings->name, settings->namespace_name,
 							  settings->https ? PORT_HTTPS : PORT_HTTP)),
+		pod_env("SERVER_DOMAIN", json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
 		pod_env("CONSUL_CACERT", settings->https
 			? json_string(SNAPSHOT_TLS_DIRECTORY "/" MANIFEST_KEY_AUTHORITY) : NULL));
 }

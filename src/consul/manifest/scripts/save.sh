@@ -10,10 +10,13 @@ started=$(hundredths) leader_minutes=20 rehearsal_minutes=24
 is_past() { [ $(($(hundredths) - started)) -ge $(($1 * 6000)) ]; } # MINUTES
 
 # Prints the leader's HTTP address, or nothing if the Raft peers cannot be listed. SERVER_PORT is the pods' port, if the
-# Service uses a different port.
+# Service uses a different port. If SERVER_DOMAIN is set, the address is the DNS name of the leader's pod, because the
+# Raft address can be a node's address, where the HTTP port is closed.
 leader_address() {
-	consul operator raft list-peers 2>/dev/null | while read -r _ _ address state _; do
-		[ "$state" != leader ] || echo "${CONSUL_HTTP_ADDR%%://*}://${address%:*}:${SERVER_PORT:-${CONSUL_HTTP_ADDR##*:}}"
+	consul operator raft list-peers 2>/dev/null | while read -r node _ address state _; do
+		host=${address%:*}
+		[ -z "${SERVER_DOMAIN:-}" ] || host=$node.$SERVER_DOMAIN
+		[ "$state" != leader ] || echo "${CONSUL_HTTP_ADDR%%://*}://$host:${SERVER_PORT:-${CONSUL_HTTP_ADDR##*:}}"
 	done
 }
 

@@ -110,6 +110,24 @@ Test(clients, without_tls_and_acls_the_chart_uses_the_plain_ports)
 
 /* ------------------------------------------------------------------------------------------- dataplane */
 
+Test(clients, the_server_watch_is_disabled_only_with_node_addresses)
+{
+	for (int at_nodes = 0; at_nodes <= 1; at_nodes++) {
+		struct manifest_settings settings = secured(true);
+		_cleanup_json_ cJSON *values = json_object("nodeAddresses", json_bool(at_nodes), NULL);
+		_cleanup_json_ cJSON *helm = NULL, *pod = NULL;
+		const cJSON *env;
+
+		settings.values = values;
+		helm = clients_helm(&settings, false);
+		pod = clients_dataplane(&settings);
+		env = json_get(json_first(json_at(pod, "spec.containers")), "env");
+		cr_expect_eq(json_bool_at(helm, "externalServers.skipServerWatch", false), at_nodes);
+		cr_expect(str_equal(json_string_at(json_named(env, "DP_SERVER_WATCH_DISABLED"), "value"),
+		                    at_nodes ? "true" : NULL));
+	}
+}
+
 Test(clients, consul_dataplane_gets_only_variables_that_it_reads)
 {
 	/* From "Consul Dataplane CLI reference". */
