@@ -10,12 +10,14 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
-#include "consul/model/owners/owner_advice.h"
+#include "consul/model/owners/rotation_steps.h"
+#include "consul/observe/chart_secrets.h"
 #include "consul/observe/inventory.h"
 #include "consul/run/state_annotations.h"
 #include "consul/model/inventory/ca_steps.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/security/rotate_certs.h"
+#include "consul/security/rotate_chart.h"
 #include "consul/security/rotate_gossip_key.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
@@ -52,7 +54,8 @@ static const struct option rotate_option_table[] = {
 	               "the default if the plugin finds clients."),
 	OPTION(struct rotation, force, OPTION_FLAG, "force",
 	       .help = "Overwrite the servers' TLS Secret even if another tool, such as cert-manager, manages it. "
-	               "Without this option, the servers only reload that tool's certificate."),
+	               "Without this option, the servers only reload that tool's certificate. On servers from "
+	               "HashiCorp's chart, such a Secret is never overwritten."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -62,7 +65,10 @@ struct rotate_run {
 	const struct rotation *rotation;
 	struct consul_cluster *cluster;
 	struct key_pair authority;
-	char *key_in_use; /* The private key of the current CA. Wiped when freed. */
+	char *key_in_use;           /* The private key of the current CA. Wiped when freed. */
+	bool is_chart;              /* Whether the servers come from HashiCorp's chart. */
+	struct chart_secrets chart; /* The chart's Secrets at the last observation. */
+	bool only_loads;            /* Whether the chart's servers only load a certificate from another issuer. */
 	struct term_live live;
 	struct progress progress;
 	struct renew_result renewed;
@@ -73,6 +79,7 @@ struct rotate_run {
 	bool was_paused;     /* Whether an earlier run paused the rotation. */
 	bool cannot_mark;    /* Setting an annotation failed, so the next run will not detect a pause. */
 	bool has_changed;    /* Whether the current rotation has reported a change. */
+	bool has_renewed;    /* Whether this run has finished rotating the certificates. */
 	bool would_write;    /* Whether a dry run passed its checks and reached the first write. */
 	int64_t deadline_ms;
 };
@@ -110,7 +117,43 @@ static int mark(struct rotate_run *run, const char *annotation, const char *valu
 
 static bool changes_ca(const struct rotate_run *run)
 {
-	return run->rotation->authority || run->authority.certificate;
+	return run->rotation->authority || (run->authority.certificate && !run->is_chart);
+}
+
+/* Refuses unless all requested rotations are possible on the chart's servers, so that none is left half done. */
+static int check_chart(struct rotate_run *run, const struct cluster_state *state, struct err *err)
+{
+	const struct rotation *rotation = run->rotation;
+
+	if (run->chart.lacks_tls && (rotation->certificates || rotation->authority))
+		return err_set(err, ERR_REFUSED,
+		               "statefulset.apps/%s does not use TLS: there is no certificate to change",
+		               state->set.name);
+	if (rotation->authority)
+		return 0;
+	if (rotation->cluster_domain) {
+		err_set(err, ERR_REFUSED, "--cluster-domain does not apply to servers from HashiCorp's chart");
+		return err_hint(err, "omit the option; the chart's values determine the names in the certificate");
+	}
+	if (rotation->certificates && !run->has_renewed &&
+	    rotate_chart_check_certificate(state, &run->chart, run->authority.key != NULL, &run->only_loads, err) < 0)
+		return -1;
+	return rotation->gossip_key ? rotate_chart_check_gossip_key(state, &run->chart, err) : 0;
+}
+
+/* Observes the cluster. For the chart's servers, also reads and checks their Secrets. */
+static int read_state(struct rotate_run *run, struct cluster_state *ret_state, struct err *err)
+{
+	if (cluster_observe(run->cluster, OBSERVE_RELEASE | (changes_ca(run) ? CA_NOTES_WANTS : 0), CLUSTER_OBSERVE_MS,
+	                    ret_state, err) < 0)
+		return -1;
+	if (!run->is_chart)
+		return 0;
+	chart_secrets_release(&run->chart);
+	if (chart_secrets_read(run->cluster->client, ret_state, clock_sooner(run->deadline_ms, CLUSTER_OBSERVE_MS),
+	                       &run->chart, err) < 0)
+		return -1;
+	return check_chart(run, ret_state, err);
 }
 
 typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
@@ -128,9 +171,9 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	_cleanup_err_ struct err second = ERR_INIT;
 	bool was_marked;
 
-	if (cluster_observe(run->cluster, changes_ca(run) ? CA_NOTES_WANTS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	if (read_state(run, &state, err) < 0)
 		return -1;
-	if (!statefulset_is_ours(&state.set))
+	if (!statefulset_is_ours(&state.set) && !run->is_chart)
 		return rotate(run, &state, err);
 	was_marked = of_certificates ? state.rotates_certs : state.rotates_gossip_key;
 	run->has_changed = false;
@@ -182,7 +225,9 @@ static int run_certificates(struct rotate_run *run, struct cluster_state *state,
 		.cluster_domain = run->rotation->cluster_domain,
 		.authority = own,
 		.key_in_use = run->key_in_use,
-		.new_authority = run->rotation->authority || own,
+		.new_authority = changes_ca(run),
+		.chart = run->is_chart ? &run->chart : NULL,
+		.only_loads = run->only_loads,
 		.pauses = run->rotation->pauses,
 		.overwrites = run->rotation->force,
 	};
@@ -207,7 +252,8 @@ static int run_gossip_key(struct rotate_run *run, struct cluster_state *state, s
 
 	if (inventory_read_machines(cluster->client, state, run->deadline_ms, err) < 0)
 		return -1;
-	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
+	return rotate_gossip_key(cluster->client, state, &cluster->access,
+	                         run->is_chart ? &run->chart.gossip_key : NULL, &run->progress, run->deadline_ms, err);
 }
 
 /*
@@ -260,8 +306,10 @@ static int rotate(const struct cmd_context *context, struct rotate_run *run, str
 
 	if (connect_lock(context, run->cluster, "rotate", &run->live, run->deadline_ms, err) < 0)
 		return -1;
-	if (((rotation->certificates || rotation->authority) && with_mark(run, run_certificates, true, err) < 0) ||
-	    (rotation->gossip_key && with_mark(run, run_gossip_key, false, err) < 0))
+	if ((rotation->certificates || rotation->authority) && with_mark(run, run_certificates, true, err) < 0)
+		return hint_to_go_on(run, err);
+	run->has_renewed = true;
+	if (rotation->gossip_key && with_mark(run, run_gossip_key, false, err) < 0)
 		return hint_to_go_on(run, err);
 	return 0;
 }
@@ -272,9 +320,7 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	run->would_write = false;
-	if ((cluster_observe(run->cluster, changes_ca(run) ? CA_NOTES_WANTS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
-	     one(run, &state, err) < 0) &&
-	    !run->would_write)
+	if ((read_state(run, &state, err) < 0 || one(run, &state, err) < 0) && !run->would_write)
 		return -1;
 	err_release(err);
 	cmd_add_linef(&out, &run->context->output_term, "  ", "%s/%s: %s", state.namespace_name, state.set.name, what);
@@ -304,13 +350,17 @@ static void print_planned_clients(const struct rotate_run *run)
 		                   "it would not pause if the old CA has expired");
 }
 
-static const char *describe_certificates(const struct rotation *rotation)
+static const char *describe_certificates(const struct rotate_run *run)
 {
+	const struct rotation *rotation = run->rotation;
+
+	if (run->only_loads)
+		return "the servers would load the certificate that is already in their Secret";
 	if (rotation->pauses)
 		return "the rotation would pause as soon as the servers trust both the old CA and the new CA";
 	if (rotation->authority)
 		return "the CA would be replaced in three stages:";
-	if (rotation->files.certificate)
+	if (changes_ca(run))
 		return "the servers would get a new certificate signed by your CA; if that is not the current CA, the "
 		       "cluster would switch to it";
 	return "the servers would get a new certificate, and reload it one at a time";
@@ -318,7 +368,7 @@ static const char *describe_certificates(const struct rotation *rotation)
 
 static int try_certificates(struct rotate_run *run, struct err *err)
 {
-	if (try_one(run, run_certificates, describe_certificates(run->rotation), err) < 0)
+	if (try_one(run, run_certificates, describe_certificates(run), err) < 0)
 		return -1;
 	if (run->rotation->authority && !run->rotation->pauses)
 		fputs("  1. The servers trust both the old CA and the new CA.\n"
@@ -345,39 +395,66 @@ static int dry_run(struct rotate_run *run, struct err *err)
 	return 0;
 }
 
-static int refuse_owned(const struct rotation *rotation, const struct cluster_state *state, struct err *err)
+static int refuse_owned(const struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
+	const struct rotation *rotation = run->rotation;
 	_cleanup_strv_ struct strv way = STRV_INIT;
+	_cleanup_free_ char *hint = NULL;
 
-	if (rotation->authority || rotation->certificates)
-		owner_advice_rotate(state, rotation->authority ? OWNER_AUTHORITY : OWNER_CERTIFICATES, &way);
+	if (rotation->authority) {
+		ca_notes_warn_of_gaps(run->context, state);
+		rotation_steps_ca(state, &run->chart, &way);
+	} else if (rotation->certificates) {
+		rotation_steps_certificate(state, &run->chart, &way);
+	}
+	if (!run->is_chart) {
+		if (rotation->gossip_key)
+			rotation_steps_gossip_key(state, &run->chart, &way);
+		return owner_refuse(state, "a rotation", &way, err);
+	}
 	if (rotation->gossip_key)
-		owner_advice_rotate(state, OWNER_GOSSIP_KEY, &way);
-	return owner_refuse(state, "a rotation", &way, err);
+		strv_take(&way,
+		          printed_text(cluster_state_target(state),
+		                       "rotate the gossip key separately: kubectl consul rotate gossip-key {set}"));
+	hint = strv_join(&way, "\n", "\n");
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s comes from HashiCorp's chart, so you must replace its CA with the following steps",
+	        state->set.name);
+	err_hint(err, "%s", hint);
+	return err_label(err, "refused");
 }
 
 /*
- * Finds the servers, and refuses if another tool manages them. This runs before the Lease is acquired, so that no Lease
- * is left behind in a namespace without servers.
+ * Finds the servers, and refuses if another tool must perform the rotation. This runs before the Lease is acquired, so
+ * that no Lease is left behind in a namespace without servers.
  */
 static int find_servers(const struct cmd_context *context, struct rotate_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	if (connect_open(context, &run->cluster, err) < 0 ||
-	    cluster_observe(run->cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	    cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (!owner_is_other(&state))
+	run->is_chart = chart_runs_servers(&state);
+	if (!run->is_chart && !owner_is_other(&state))
 		return 0;
-	if (run->rotation->authority) {
-		cluster_state_release(&state);
-		if (cluster_observe(run->cluster, OBSERVE_RELEASE | CA_NOTES_WANTS, CLUSTER_OBSERVE_MS, &state, err) <
-		    0)
-			return -1;
-		ca_notes_warn_of_gaps(context, &state);
-	}
-	return refuse_owned(run->rotation, &state, err);
+	cluster_state_release(&state);
+	if (read_state(run, &state, err) < 0)
+		return -1;
+	return run->is_chart && !run->rotation->authority ? 0 : refuse_owned(run, &state, err);
+}
+
+/* There is no wait for the chart's servers, because their owner may be holding back a rollout on purpose. */
+static int finish(const struct rotate_run *run, int *ret_exit_code, struct err *err)
+{
+	const struct deploy_wait_options wait = { .deadline_ms = run->deadline_ms };
+
+	if (!run->is_chart)
+		return deploy_wait(run->context, run->cluster, &wait, ret_exit_code, err);
+	cmd_print(run->context, "%s/%s: the rotation is complete, and no server was restarted",
+	          run->cluster->namespace_name, run->cluster->name);
+	return 0;
 }
 
 int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
@@ -389,7 +466,6 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		.progress = { .notify = notify, .context = &run },
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
 	};
-	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
 	const bool is_dry = rotation->dry_run != CHANGE_DRY_RUN_NONE;
 	int status = key_files_read_authority(&rotation->files, clock_wall_s(), &run.authority, err);
 
@@ -417,14 +493,13 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		                   ? "these clients may not have the new CA yet; follow these steps in order:"
 		                   : "to give the clients the new CA, follow these steps now, in order:",
 		               &run.steps);
+	chart_secrets_release(&run.chart);
 	strv_release(&run.secrets);
 	strv_release(&run.steps);
 	key_pair_release(&run.authority);
 	free_secret(run.key_in_use);
 	free(run.renewed.bundle);
-	return status < 0 || is_dry || run.renewed.is_paused
-	           ? status
-	           : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
+	return status < 0 || is_dry || run.renewed.is_paused ? status : finish(&run, ret_exit_code, err);
 }
 
 static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)

@@ -81,6 +81,7 @@ ARGUMENTS = {
     "kubectl get %s %s {namespace} -o %s": [("secret", NAME, "'go-template={{index .data \"token\" | base64decode}}'")],
     "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
     "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
+    "kubectl create secret generic %s {namespace} --from-file": [(NAME, "tls.crt", "ca.pem", NAME)],
     "kubectl patch %s -p %s": [("deployment/" + NAME, "'{}'")],
     "kubectl scale %s --replicas=1": [("statefulset/" + NAME,)],
     "kubectl annotate %s --overwrite retried-at": [("statefulset/" + NAME, "1")],

@@ -49,6 +49,7 @@ struct certificate_request {
 	const char *common_name;  /* "server.dc1.consul" */
 	const struct strv *names; /* DNS names */
 	const struct strv *addresses; /* IP addresses as text */
+	const char *former; /* a certificate (PEM) whose other kinds of names, such as URIs, are kept; may be NULL */
 	int64_t days;
 };
 

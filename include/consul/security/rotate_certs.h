@@ -18,6 +18,9 @@
  *
  * A Secret that another tool renews is not written. In that case, the servers only load its certificate.
  *
+ * With HashiCorp's chart, only the server certificate is renewed. The new certificate has exactly the names of the old
+ * one. The caller must first check the Secrets (consul/security/rotate_chart.h).
+ *
  * Reloading requires the ACL permission agent:write. Servers reload one at a time, and the run stops if a server does
  * not present the new certificate.
  */
@@ -29,7 +32,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/cluster_state.h"
+#include "consul/model/owners/chart_secrets.h"
 #include "consul/run/poller.h"
 #include "consul/run/progress.h"
 #include "consul/security/ca.h"
@@ -37,6 +40,7 @@
 #include "util/err.h"
 
 struct renew_request {
+	const struct chart_secrets *chart; /* NULL unless the servers come from HashiCorp's chart */
 	const char *datacenter;
 	/* the new cluster domain, or NULL to keep it; other names are not affected */
 	const char *cluster_domain;

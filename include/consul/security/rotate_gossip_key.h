@@ -12,6 +12,9 @@
  * At the start, all servers must see each other as alive. Before each step, all agents must respond to a keyring query.
  * A server that is down would return with only the old key, and could not join.
  *
+ * With HashiCorp's chart, the steps are the same, but the Secret's entry contains only the key, and the new key is in the
+ * entry that chart_secret_next_entry names.
+ *
  * A server that starts without data between steps 3 and 4 gets the old key and cannot join. Its serf/local.keyring
  * keeps that key even after gossip.json changes (tested on 1.8.7). Step 4 therefore immediately follows step 3. To fix
  * such a server, delete /consul/data/serf in its pod, and then delete the pod. PVCs left over from scaling down have
@@ -31,7 +34,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/agent/gossip_keys.h"
-#include "consul/model/cluster_state.h"
+#include "consul/model/owners/chart_secrets.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
@@ -40,10 +43,12 @@
  * Rotates the gossip key. `state` must be recent. Fails with ERR_REFUSED if a server is missing, gossip is not
  * encrypted, or `deploy` did not create the Secret. Fails with ERR_FORBIDDEN, and reports the permission, if an RBAC or
  * ACL permission is missing. Errors from the callbacks in `progress` are returned unchanged.
+ *
+ * `chart` is the gossip key of HashiCorp's chart, or NULL for a cluster that `deploy` created.
  */
 int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
-		      const struct progress *progress, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
+		      const struct chart_secret *chart, const struct progress *progress, int64_t deadline_ms,
+		      struct err *err) __attribute__((warn_unused_result));
 
 /* ----------------------------------------------------------------------------------------------------- pure */
 

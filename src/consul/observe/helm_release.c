@@ -49,6 +49,21 @@ static cJSON *spec_in(const char *document, size_t length, const char *set_name)
 	                   cJSON_Duplicate(json_at(object, "spec.updateStrategy"), true), NULL);
 }
 
+/* The user's values take precedence over the defaults of a parent chart. Both can address Consul as a subchart. */
+static void read_ca_key(const cJSON *release, struct owner *owner)
+{
+	static const char *const places[] = { "config", "config.consul", "chart.values", "chart.values.consul" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(places) && !owner->ca_key_secret; i++) {
+		const cJSON *value = json_at(json_at(release, places[i]), "global.tls.caKey");
+
+		if (str_is_empty(json_string_at(value, "secretName")))
+			continue;
+		owner->ca_key_secret = xstrdup(json_string_at(value, "secretName"));
+		owner->ca_key_entry = xstrdup_null(json_string_at(value, "secretKey"));
+	}
+}
+
 int helm_release_decode(const cJSON *secret, const char *set_name, struct owner *owner, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *release = NULL;
@@ -76,6 +91,7 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	 */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));
+	read_ca_key(release, owner);
 	owner->has_expect = json_int_at(release, "config.server.bootstrapExpect", 0) > 0;
 	if (json_int_at(owner->spec, "replicas", -1) >= 0) {
 		owner->replicas_known = true;

@@ -140,6 +140,25 @@ static int push_address(GENERAL_NAMES *list, const char *text, struct err *err)
 	return 0;
 }
 
+static int push_other_names(GENERAL_NAMES *list, const char *former, struct err *err)
+{
+	_cleanup_x509s_ STACK_OF(X509) *chain = NULL;
+	_cleanup_names_ GENERAL_NAMES *names = NULL;
+
+	if (certificate_load(former, &chain, err) < 0)
+		return -1;
+	names = X509_get_ext_d2i(sk_X509_value(chain, 0), NID_subject_alt_name, NULL, NULL);
+	while (sk_GENERAL_NAME_num(names) > 0) {
+		GENERAL_NAME *name = sk_GENERAL_NAME_shift(names);
+
+		if (name->type == GEN_DNS || name->type == GEN_IPADD)
+			GENERAL_NAME_free(name);
+		else if (sk_GENERAL_NAME_push(list, name) <= 0)
+			abort();
+	}
+	return 0;
+}
+
 static int add_names(X509 *certificate, const struct certificate_request *request, struct err *err)
 {
 	_cleanup_names_ GENERAL_NAMES *list = GENERAL_NAMES_new();
@@ -152,6 +171,8 @@ static int add_names(X509 *certificate, const struct certificate_request *reques
 	for (size_t i = 0; request->addresses && i < request->addresses->count; i++)
 		if (push_address(list, request->addresses->items[i], err) < 0)
 			return -1;
+	if (request->former && push_other_names(list, request->former, err) < 0)
+		return -1;
 	if (sk_GENERAL_NAME_num(list) > 0 &&
 	    X509_add1_ext_i2d(certificate, NID_subject_alt_name, list, 0, X509V3_ADD_APPEND) != 1)
 		return certificate_failed(err, "add the names to a certificate");

@@ -159,18 +159,28 @@ static int check_key_in_use(const struct renew_state *state, const struct renew_
 
 /* --------------------------------------------------------------------------------- new certificates */
 
+static char *server_name(const struct renew_request *request)
+{
+	return xasprintf("server.%s.%s", request->datacenter, request->chart ? request->chart->domain : "consul");
+}
+
 static int issue(const struct key_pair *authority, const struct renew_order *order, const struct facts *facts,
                  struct key_pair *ret, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT, kept = STRV_INIT;
-	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", order->request->datacenter);
+	_cleanup_free_ char *common_name = server_name(order->request);
 	struct certificate_request request = {
-		.common_name = common_name, .names = &names, .addresses = &addresses, .days = CERTIFICATE_SERVER_DAYS
+		.common_name = common_name,
+		.names = &names,
+		.addresses = &addresses,
+		.former = facts->server.pem,
+		.days = order->request->chart ? CHART_CERTIFICATE_DAYS : CERTIFICATE_SERVER_DAYS,
 	};
 
-	certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
-	                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
-	                         &addresses);
+	if (!order->request->chart)
+		certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
+		                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
+		                         &addresses);
 	if (order->request->added) {
 		strv_add_except(&kept, &facts->server.names, order->request->dropped);
 		certificate_keep_names(order->request->added, NULL, &names, &addresses);
@@ -301,19 +311,33 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 }
 
 /*
- * Returns true if the certificate in the Secret is usable and does not expire soon, and request->overwrites is not set.
- * If an interrupted run has stored such a certificate, the servers load it, and no new certificate is issued.
+ * Returns true if the certificate in the Secret is usable, comes from the signing CA and does not expire soon, and
+ * request->overwrites is not set. If an interrupted run has stored such a certificate, the servers load it, and no new
+ * certificate is issued.
  */
 static bool is_fresh(const struct renew_state *state, const struct facts *facts, const struct renew_order *order)
 {
 	return facts->server.not_after - order->now_s >= CERTIFICATE_WARN_S && !err_is_set(&state->unusable) &&
-	       !order->request->overwrites;
+	       str_equal(facts->server.issuer, facts->authority.subject) && !order->request->overwrites;
+}
+
+static char *secret_name(const struct renew_order *order)
+{
+	return order->secret ? xstrdup(order->secret) : xasprintf("%s-tls", order->name);
+}
+
+static char *ca_secret_name(const struct renew_order *order)
+{
+	const struct chart_secrets *chart = order->request->chart;
+
+	return chart ? xstrdup(chart->ca.source.name) : xasprintf("%s-ca", order->name);
 }
 
 static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                      struct err *err)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
+	_cleanup_free_ char *ca = ca_secret_name(order), *secret = secret_name(order);
 
 	if (!facts->trusts_authority) {
 		err_set(err, ERR_REFUSED, "ca.crt in secret/%s-tls does not contain the CA from secret/%s-ca",
@@ -323,8 +347,7 @@ static int check_fit(const struct renew_state *state, const struct renew_order *
 		         "(tls.crt in the -tls Secret), then store that CA's certificate as tls.crt in the -ca Secret");
 	}
 	if (certificate_verify(state->certificate, state->authority.certificate, CERTIFICATE_ANY_TIME, &reason) < 0)
-		return err_set(err, ERR_REFUSED, "the CA in secret/%s-ca did not sign tls.crt in secret/%s-tls",
-		               order->name, order->name);
+		return err_set(err, ERR_REFUSED, "the CA in secret/%s did not sign tls.crt in secret/%s", ca, secret);
 	if (!order->request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
 		return err_set(err, ERR_REFUSED, "the CA that you passed (%s) is not the current CA (%s)",
 		               facts->given.subject, facts->authority.subject);
@@ -369,11 +392,6 @@ static int check_pause(const struct renew_order *order, const struct facts *fact
 	        facts->by_next ? "the servers' certificate is already signed by the new CA"
 	                       : "the current CA has expired, so it must be replaced in a single step");
 	return err_hint(err, "omit --pause");
-}
-
-static char *secret_name(const struct renew_order *order)
-{
-	return order->secret ? xstrdup(order->secret) : xasprintf("%s-tls", order->name);
 }
 
 static int load(const struct renew_state *state, const struct renew_order *order, struct renew_step *step,
@@ -537,19 +555,21 @@ static int settle(const struct run *run, const char *fingerprint, struct err *er
 static void notify_step(const struct run *run, enum renew_kind kind)
 {
 	static const struct {
-		const char *secret, *has;
+		char *(*secret)(const struct renew_order *order);
+		const char *has;
 	} rows[] = {
-		[RENEW_CERTIFICATE] = { "tls", "has a new certificate" },
-		[RENEW_PREPARE] = { "ca", "now also contains the new CA, which is not in use yet" },
-		[RENEW_TRUST_BOTH] = { "tls", "now trusts both the old CA and the new CA (step 1 of 3)" },
-		[RENEW_USE_NEW] = { "tls", "now has a certificate signed by the new CA (step 2 of 3)" },
-		[RENEW_TRUST_NEW] = { "tls", "now trusts only the new CA (step 3 of 3)" },
-		[RENEW_REPLACE] = { "tls", "now contains the new CA in place of the expired CA" },
-		[RENEW_ADOPT] = { "ca", "now contains only the new CA" },
+		[RENEW_CERTIFICATE] = { secret_name, "has a new certificate" },
+		[RENEW_PREPARE] = { ca_secret_name, "now also contains the new CA, which is not in use yet" },
+		[RENEW_TRUST_BOTH] = { secret_name, "now trusts both the old CA and the new CA (step 1 of 3)" },
+		[RENEW_USE_NEW] = { secret_name, "now has a certificate signed by the new CA (step 2 of 3)" },
+		[RENEW_TRUST_NEW] = { secret_name, "now trusts only the new CA (step 3 of 3)" },
+		[RENEW_REPLACE] = { secret_name, "now contains the new CA in place of the expired CA" },
+		[RENEW_ADOPT] = { ca_secret_name, "now contains only the new CA" },
 	};
+	_cleanup_free_ char *secret = rows[kind].has ? rows[kind].secret(run->order) : NULL;
 
-	if (rows[kind].has)
-		progress_notify(run->progress, "secret/%s-%s %s", run->order->name, rows[kind].secret, rows[kind].has);
+	if (secret)
+		progress_notify(run->progress, "secret/%s %s", secret, rows[kind].has);
 }
 
 /* Reads the Secrets and the certificates that the servers present, and updates the time in run->order. */
@@ -614,9 +634,11 @@ struct kube_ops {
 	const struct server **servers; /* the servers within the desired replicas */
 	size_t count;
 	char *tls_name, *ca_name;
-	cJSON *tls, *ca; /* the Secrets as they were last read */
-	bool slow;       /* RBAC forbids patching pods, so the kubelet cannot be made to update their files sooner */
+	const char *certificate_entry, *key_entry; /* the entries of the Secret tls_name */
+	cJSON *tls, *ca;                           /* the Secrets as they were last read */
+	bool slow; /* RBAC forbids patching pods, so the kubelet cannot be made to update their files sooner */
 	const struct progress *progress;
+	bool has_written;      /* this run has written a Secret */
 	bool skips_config_map; /* the ConfigMap is missing, belongs to another tool, or cannot be read */
 	const struct renew_order *order;
 	char *clients_have, *agents_have; /* the CA bundles that this run last sent to the clients and to the agents */
@@ -644,7 +666,9 @@ static int read_secret(const struct kube_ops *ops, const char *name, cJSON **sec
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err->kind = ERR_REFUSED;
-		return err_hint(err, "certificates can be renewed only for a cluster that deploy created with TLS");
+		return err_hint(
+		    err,
+		    "certificates can be renewed only for a cluster that deploy or HashiCorp's chart created with TLS");
 	}
 	if (secret == &ops->ca && !manifest_is_ours(*secret))
 		return err_set(err, ERR_REFUSED,
@@ -664,16 +688,22 @@ static int take_text(const cJSON *secret, const char *name, const char *key, cha
 
 static int read_servers_secret(struct kube_ops *ops, struct renew_state *state, struct err *err)
 {
-	_cleanup_free_ char *name = xasprintf("server.%s.consul", ops->order->request->datacenter);
+	_cleanup_free_ char *name = server_name(ops->order->request);
+	const struct chart_secrets *chart = ops->order->request->chart;
 	_cleanup_secret_ char *key = NULL;
 	_cleanup_err_ struct err unusable = ERR_INIT;
 
 	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 ||
-	    take_text(ops->tls, ops->tls_name, "ca.crt", &state->bundle, err) < 0 ||
-	    take_text(ops->tls, ops->tls_name, "tls.crt", &state->certificate, err) < 0 ||
-	    secret_text(ops->tls, "tls.key", &key, err) < 0)
+	    (!chart && take_text(ops->tls, ops->tls_name, "ca.crt", &state->bundle, err) < 0) ||
+	    take_text(ops->tls, ops->tls_name, ops->certificate_entry, &state->certificate, err) < 0 ||
+	    secret_text(ops->tls, ops->key_entry, &key, err) < 0)
 		return -1;
-	state->renewer = tls_secret_renewer(ops->tls);
+	if (chart) {
+		state->bundle = xstrdup(chart->ca.text);
+		state->authority = (struct key_pair){ xstrdup(chart->ca.text), xstrdup_null(chart->ca_key.text) };
+	} else {
+		state->renewer = tls_secret_renewer(ops->tls);
+	}
 	if (server_tls_check(&(struct server_tls){ state->certificate, key ? key : "", state->bundle, name, true },
 	                     ops->order->now_s, &unusable) < 0)
 		err_copy(&state->unusable, &unusable);
@@ -690,7 +720,7 @@ static int ops_read(void *context, struct renew_state *ret_state, struct err *er
 
 	if (read_servers_secret(ops, ret_state, err) < 0)
 		return -1;
-	if (!manifest_is_ours(ops->tls) || ops->order->request->only_loads)
+	if (ops->order->request->chart || !manifest_is_ours(ops->tls) || ops->order->request->only_loads)
 		return 0;
 	if (read_secret(ops, ops->ca_name, &ops->ca, err) < 0 ||
 	    take_text(ops->ca, ops->ca_name, "tls.crt", &ret_state->authority.certificate, err) < 0)
@@ -721,6 +751,8 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 	const struct secret_change tls[] = { { "ca.crt", step->bundle },
 		                             { "tls.crt", step->server.certificate },
 		                             { "tls.key", step->server.key } };
+	const struct secret_change chart[] = { { ops->certificate_entry, step->server.certificate },
+		                               { ops->key_entry, step->server.key } };
 	const struct secret_change prepared[] = { { "next.crt", step->next.certificate },
 		                                  { "next.key", step->next.key } };
 	const struct secret_change adopted[] = { { "tls.crt", step->authority.certificate },
@@ -728,6 +760,9 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 		                                 { "next.crt", NULL },
 		                                 { "next.key", NULL } };
 
+	ops->has_written = true;
+	if (ops->order->request->chart)
+		return change_secret(ops, &ops->tls, chart, ARRAY_SIZE(chart), err);
 	if (step->kind == RENEW_PREPARE)
 		return change_secret(ops, &ops->ca, prepared, ARRAY_SIZE(prepared), err);
 	if (step->kind == RENEW_ADOPT)
@@ -937,15 +972,18 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
                  const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
                  struct renew_result *ret_result, struct err *err)
 {
+	const struct chart_secrets *chart = request->chart;
 	struct kube_ops context = { .client = client,
 		                    .state = state,
 		                    .access = access,
 		                    .progress = progress,
-		                    .ca_name = xasprintf("%s-ca", state->set.name) };
+		                    .certificate_entry = chart ? chart->certificate.source.key : "tls.crt",
+		                    .key_entry = chart ? chart->private_key.source.key : "tls.key" };
 	struct renew_order order = { .request = request,
 		                     .connection = state->connection,
 		                     .name = state->set.name,
-		                     .secret = encryption_tls_secret(&state->set),
+		                     .secret =
+		                         chart ? chart->certificate.source.name : encryption_tls_secret(&state->set),
 		                     .namespace_name = state->namespace_name };
 	struct renew_ops ops = { .context = &context,
 		                 .server_name = ops_server_name,
@@ -962,8 +1000,14 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 	ops.count = context.count;
 	context.order = &order;
 	context.tls_name = secret_name(&order);
+	context.ca_name = ca_secret_name(&order);
 	if (status == 0)
 		status = renew_run(&ops, &order, progress, deadline_ms, err);
+	if (status == 0 && chart && !request->only_loads && !context.has_written)
+		progress_notify(progress,
+		                "this run only loaded the certificate that was already in secret/%s: run the command "
+		                "again to issue a new one",
+		                context.tls_name);
 	if (status == 0 && ret_result)
 		*ret_result = context.result;
 	else

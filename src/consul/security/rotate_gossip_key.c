@@ -251,13 +251,16 @@ struct rotation {
 	struct kube_client *client;
 	const struct cluster_state *state;
 	const struct access *access;
+	const struct chart_secret *chart;
 	const struct progress *progress;
 	int64_t deadline_ms;
 
 	const struct server *server; /* receives the requests, and forwards them to the other agents */
 	int64_t alive;               /* the number of alive agents, all of which must respond before each step */
-	char *name;                  /* the name of the Secret NAME-gossip */
-	cJSON *secret;               /* the Secret NAME-gossip */
+	char *name;                  /* the name of the Secret */
+	const char *entry;           /* the Secret's entry for the current key */
+	char *next_entry;            /* the Secret's entry for the new key */
+	cJSON *secret;               /* the Secret as it was last read */
 	char *current, *next;        /* the current and the new gossip key; both are secret */
 	struct keyring ring;
 	bool begun, used;
@@ -271,6 +274,7 @@ static void rotation_release(struct rotation *rotation)
 	free_secret(rotation->next);
 	json_free_secret(rotation->secret);
 	free(rotation->name);
+	free(rotation->next_entry);
 }
 
 /* ----------------------------------------------------------------------------------------- Secret */
@@ -279,11 +283,13 @@ static int take_secret(struct rotation *rotation, struct err *err)
 {
 	_cleanup_secret_ char *file = NULL, *current = NULL, *next = NULL;
 
-	if (secret_text(rotation->secret, MANIFEST_GOSSIP_FILE, &file, err) < 0)
+	if (secret_text(rotation->secret, rotation->entry, &file, err) < 0)
 		return -1;
-	if (keyring_decode_gossip(file ? file : "", &current, err) < 0)
+	if (rotation->chart && file)
+		current = str_trim(file, strlen(file));
+	else if (keyring_decode_gossip(file ? file : "", &current, err) < 0)
 		return err_wrap(err, "secret/%s", rotation->name);
-	if (secret_text(rotation->secret, KEY_NEXT, &next, err) < 0)
+	if (secret_text(rotation->secret, rotation->next_entry, &next, err) < 0)
 		return -1;
 	free_secret(rotation->current);
 	free_secret(rotation->next);
@@ -299,10 +305,10 @@ static int read_secret(struct rotation *rotation, struct err *err)
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err->kind = ERR_REFUSED;
-		return err_hint(
-		    err, "the plugin can change the gossip key only for a cluster that its deploy command created");
+		return err_hint(err, "the plugin can change the gossip key only for a cluster that its deploy command "
+		                     "or HashiCorp's chart created");
 	}
-	if (!manifest_is_ours(rotation->secret))
+	if (!rotation->chart && !manifest_is_ours(rotation->secret))
 		return err_set(err, ERR_REFUSED,
 		               "secret/%s was not created by deploy: change the key with the tool that created it",
 		               rotation->name);
@@ -434,7 +440,7 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 
 static int prepare(struct rotation *rotation, struct err *err)
 {
-	struct secret_change change = { .key = KEY_NEXT };
+	struct secret_change change = { .key = rotation->next_entry };
 	_cleanup_secret_ char *key = NULL;
 
 	if (random_base64(GOSSIP_KEY_BYTES, &key, err) < 0)
@@ -472,8 +478,8 @@ static int order(struct rotation *rotation, const struct keyring_step *step, str
 
 static int store(struct rotation *rotation, const char *key, struct err *err)
 {
-	_cleanup_secret_ char *file = keyring_gossip_file(key);
-	const struct secret_change changes[] = { { MANIFEST_GOSSIP_FILE, file }, { KEY_NEXT, NULL } };
+	_cleanup_secret_ char *file = rotation->chart ? xstrdup(key) : keyring_gossip_file(key);
+	const struct secret_change changes[] = { { rotation->entry, file }, { rotation->next_entry, NULL } };
 
 	if (change_secret(rotation, changes, ARRAY_SIZE(changes), err) < 0)
 		return -1;
@@ -488,9 +494,11 @@ static int refuse_other_key(const struct rotation *rotation, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "not all agents use the gossip key in secret/%s: someone else has changed the key",
 	        rotation->name);
-	return err_hint(err, "to see the gossip key in use, run `consul keyring -list` on a server; then write that "
-	                     "key to the Secret (under "
-	                     "\"" MANIFEST_GOSSIP_FILE "\"), or make all agents use the Secret's gossip key");
+	return err_hint(err,
+	                "to see the gossip key in use, run `consul keyring -list` on a server; then write that "
+	                "key to the Secret (under "
+	                "\"%s\"), or make all agents use the Secret's gossip key",
+	                rotation->entry);
 }
 
 static int do_step(struct rotation *rotation, const struct keyring_step *step, struct err *err)
@@ -648,7 +656,8 @@ static const struct server *first_that_answers(const struct cluster_state *state
 }
 
 int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
-                      const struct progress *progress, int64_t deadline_ms, struct err *err)
+                      const struct chart_secret *chart, const struct progress *progress, int64_t deadline_ms,
+                      struct err *err)
 {
 	_cleanup_(rotation_release) struct rotation rotation = {
 		.client = client,
@@ -658,7 +667,10 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 		.deadline_ms = deadline_ms,
 		.server = first_that_answers(state),
 		.alive = keyring_alive(state),
-		.name = xasprintf("%s-gossip", state->set.name),
+		.chart = chart,
+		.name = chart ? xstrdup(chart->source.name) : xasprintf("%s-gossip", state->set.name),
+		.entry = chart ? chart->source.key : MANIFEST_GOSSIP_FILE,
+		.next_entry = chart ? chart_secret_next_entry(chart) : xstrdup(KEY_NEXT),
 	};
 	int status = keyring_check(state, err);
 
@@ -676,6 +688,11 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 	if (rotation.resumed)
 		progress_notify(progress, "this run finished an earlier rotation, and did not generate a new key: run "
 		                          "the command again to get a new key");
+	if (chart)
+		progress_notify(
+		    progress,
+		    "if you keep copies of secret/%s, for example for agents of another release, update them now",
+		    rotation.name);
 	notify_leftovers(&rotation);
 	return 0;
 }

@@ -59,6 +59,7 @@ struct owner {
 	 * chart_version is also NULL if the release's chart is not named "consul", as with a parent chart.
 	 */
 	char *chart_version;
+	char *ca_key_secret, *ca_key_entry; /* The value global.tls.caKey, if it is set. */
 	bool has_expect; /* The values set server.bootstrapExpect, which must not be less than server.replicas. */
 	cJSON *spec; /* The StatefulSet's spec as the chart rendered it. */
 };

@@ -104,14 +104,6 @@ bool owner_takes_helm(const struct cluster_state *state);
  */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
-enum owner_secret { OWNER_CERTIFICATES, OWNER_AUTHORITY, OWNER_GOSSIP_KEY };
-
-/*
- * Adds the steps that rotate the given secret. For OWNER_AUTHORITY, the steps list the clients in the state's
- * inventory.
- */
-void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines);
-
 /*
  * Adds a line that explains how to pause Argo CD or Flux. Adds nothing for Helm, which acts only when the user runs it.
  */

@@ -36,12 +36,13 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 }
 
 /*
- * Suggests a rotation if the plugin manages the certificates. If the CA also expires soon, suggests `rotate ca`,
- * because no certificate is valid for longer than its CA.
+ * Suggests a rotation if the plugin or HashiCorp's chart manages the certificates. If the CA also expires soon,
+ * suggests `rotate ca`, because no certificate is valid for longer than its CA.
  */
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	if (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer)
+	if (diagnosis->state->owner.is_chart ||
+	    (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer))
 		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
 	else
 		remedy_describe_certificates(diagnosis, finding);
@@ -74,7 +75,7 @@ static void advise_loading(const struct diagnosis *diagnosis, const struct cert_
 
 	finding_set_cause(finding, "%s contains a newer certificate (valid until %.*s), which has not been loaded yet",
 	                  renewal->place, DATE_LENGTH, date);
-	if (encryption_has_our_certificates(&diagnosis->state->set))
+	if (encryption_has_our_certificates(&diagnosis->state->set) || diagnosis->state->owner.is_chart)
 		remedy_plugin(diagnosis, "rotate certs", finding);
 	else
 		remedy_reload(group, finding);

@@ -1,6 +1,7 @@
 #include "consul/model/inventory/ca_steps.h"
 
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/source_command.h"
 #include "util/format.h"
 
 /*
@@ -22,17 +23,6 @@ char *ca_steps_copy_text(const struct inventory_workload *workload)
 	return xasprintf("%s/%s in namespace %s", source->kind, source->name, workload->namespace_name);
 }
 
-static char *read_command(const struct cluster_state *state)
-{
-	const struct kube_source *source = &state->inventory.ca.source;
-	_cleanup_free_ char *template = xasprintf("go-template={{index .data \"%s\"%s}}", source->key,
-	                                          str_equal(source->kind, "secret") ? " | base64decode" : "");
-	_cleanup_free_ char *name = shell_quote(source->name), *output = shell_quote(template);
-
-	return printed_text(cluster_state_target(state), "kubectl get %s %s {namespace} -o %s", source->kind, name,
-	                    output);
-}
-
 /*
  * The returned command copies the cluster's CA into the workload's Secret or ConfigMap. It uses a patch, so that the
  * object's other keys are kept. It writes nothing if the CA cannot be read.
@@ -45,7 +35,7 @@ char *ca_steps_copy_command(const struct cluster_state *state, const struct inve
 
 	if (!state->inventory.ca.source.name)
 		return NULL;
-	read = read_command(state);
+	read = source_read_command(target, &state->inventory.ca.source);
 	target.namespace_name = workload->namespace_name;
 	return printed_text(
 	    target,

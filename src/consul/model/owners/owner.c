@@ -161,6 +161,8 @@ void owner_release(struct owner *owner)
 	free(owner->token_secret);
 	free(owner->token_key);
 	free(owner->chart_version);
+	free(owner->ca_key_secret);
+	free(owner->ca_key_entry);
 	cJSON_Delete(owner->spec);
 	*owner = (struct owner){ 0 };
 }

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 
-#include "consul/model/inventory/ca_steps.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -284,94 +283,4 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 	if (release)
 		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
 	return printed_text(cluster_state_target(state), "kubectl consul explain helm");
-}
-
-/* ------------------------------------------------------------------------------------------ secrets */
-
-static void rotate_gossip_key(const struct cluster_state *state, struct strv *lines)
-{
-	struct command_target target = cluster_state_target(state);
-
-	strv_take(lines, printed_text(target, "1. generate a key: kubectl consul exec {set} -- keygen"));
-	strv_take(
-	    lines,
-	    printed_text(target, "2. install it on all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
-	strv_take(lines, printed_text(target,
-	                              "3. make it the primary key: kubectl consul exec {set} -- keyring -use NEW-KEY"));
-	strv_addf(lines, "4. store the new key in the Secret specified by %s, so that new pods use it",
-	          state->owner.is_chart ? "the value global.gossipEncryption" : state->owner.title);
-	strv_take(lines,
-	          printed_text(target, "5. remove the old key: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
-}
-
-static void add_client_steps(const struct cluster_state *state, struct strv *lines)
-{
-	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(state, CA_GOAL_FUTURE);
-	_cleanup_strv_ struct strv steps = STRV_INIT;
-
-	ca_steps_lines(&holders, false, &steps);
-	strv_add(lines, steps.count > 0
-	                    ? "3. make the clients trust both the old and the new CA, with these steps in order:"
-	                    : "3. give all clients both CAs (the plugin has found no clients)");
-	ARRAY_FOR_EACH (step, steps.items, steps.count)
-		strv_addf(lines, RESTART_COMMAND_INDENT "%s", *step);
-}
-
-/*
- * Adds the numbered instructions for rotating the CA to `lines`. The Helm chart signs with the first certificate in
- * caCert, so step 4 moves the new CA to the front. The chart's client agents get their certificates only when they
- * start, so step 5 restarts them.
- */
-static void rotate_authority(const struct cluster_state *state, struct strv *lines)
-{
-	const struct owner *owner = &state->owner;
-	const struct inventory_workload *agents = inventory_first(&state->inventory, COMPONENT_AGENT);
-	const struct command_target target = cluster_state_target(state);
-	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL), *restart = printed_command(target, "restart");
-
-	if (owner->is_chart)
-		strv_add(lines, "1. append the new CA to the chart's CA Secret (the value global.tls.caCert)");
-	else
-		strv_addf(lines,
-		          "1. append the new CA to the servers' CA file; make this change in the source files from "
-		          "which %s is deployed",
-		          owner->title);
-	strv_addf(lines, "2. %s", restart);
-	add_client_steps(state, lines);
-	if (owner->is_chart)
-		strv_add(lines,
-		         "4. put the new CA first in the chart's CA Secret, and store the new CA's key in the Secret "
-		         "named by global.tls.caKey; then upgrade the release, which issues a server certificate");
-	else
-		strv_add(lines, "4. give the servers a certificate that the new CA has signed");
-	if (upgrade)
-		strv_addf(lines, RESTART_COMMAND_INDENT "%s", upgrade);
-	strv_addf(lines, "5. %s", restart);
-	if (agents && agents->release)
-		strv_take(lines, printed_text(target, RESTART_COMMAND_INDENT "kubectl consul restart --agents {set}"));
-	strv_add(lines, "6. remove the old CA, restart the servers again, and check the clients:");
-	strv_addf(lines, RESTART_COMMAND_INDENT "%s", restart);
-	strv_take(lines, printed_text(target, RESTART_COMMAND_INDENT "kubectl consul health --deep {set}"));
-}
-
-void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines)
-{
-	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL);
-
-	if (secret == OWNER_GOSSIP_KEY) {
-		rotate_gossip_key(state, lines);
-		return;
-	}
-	if (secret == OWNER_AUTHORITY) {
-		rotate_authority(state, lines);
-		return;
-	}
-	if (state->owner.is_chart)
-		strv_addf(lines,
-		          "1. upgrade the Helm release to issue a new certificate (the chart issues none if "
-		          "server.serverCert names your own Secret)%s%s",
-		          upgrade ? ": " : "", upgrade ? upgrade : "");
-	else
-		strv_addf(lines, "1. replace the certificates in the chart or manifests of %s", state->owner.title);
-	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart {set}"));
 }

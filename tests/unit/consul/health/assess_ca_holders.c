@@ -4,6 +4,7 @@
 #include "consul/model/inventory/ca_steps.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
+#include "consul/model/owners/rotation_steps.h"
 #include "consul/model/tls/certificate_pem.h"
 #include "support/pki.h"
 #include "unit/consul/sample.h"
@@ -405,11 +406,11 @@ Test(ca_holders, the_steps_for_helm_restart_the_clients_before_the_servers_chang
 
 	own_by_helm();
 	add(COMPONENT_MESH, "shop", "deployment/web", AFTER, new_ca.certificate);
-	owner_advice_rotate(&state, OWNER_AUTHORITY, &lines);
+	rotation_steps_ca(&state, &(struct chart_secrets){ 0 }, &lines);
 	at = text = strv_join(&lines, "\n", "\n");
 	for (const char *const *part =
-	         (const char *const[]){ "append the new CA", "restart --agents", "deployment/web -n shop",
-	                                "helm upgrade m", "restart --agents", "remove the old CA", NULL };
+	         (const char *const[]){ "store old-first.pem", "restart --agents", "deployment/web -n shop",
+	                                "store a server certificate", "restart --agents", "remove the old CA", NULL };
 	     *part; part++) {
 		at = strstr(at, *part);
 		cr_assert(at, "\"%s\" is missing or too early in:\n%s", *part, text);

@@ -307,7 +307,9 @@ static void trust_two(struct cluster_state *snapshot, unsigned int uses, int64_t
 {
 	_cleanup_(key_pair_release) struct key_pair signer = KEY_PAIR_INIT, other = KEY_PAIR_INIT, leaf = KEY_PAIR_INIT;
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
-	const struct certificate_request request = { "server.dc1.consul", &names, &addresses, 900 };
+	const struct certificate_request request = {
+		.common_name = "server.dc1.consul", .names = &names, .addresses = &addresses, .days = 900
+	};
 	_cleanup_free_ char *bundle = NULL;
 	struct certificates *trust = &snapshot->diagnostics.certs;
 	struct err err = ERR_INIT;
@@ -366,7 +368,9 @@ Test(conditions, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 {
 	const struct tls_pair pair = { .uses = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS };
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
-	const struct certificate_request request = { "server.dc1.consul", &names, &addresses, 90 };
+	const struct certificate_request request = {
+		.common_name = "server.dc1.consul", .names = &names, .addresses = &addresses, .days = 90
+	};
 	struct key_pair authorities[2] = { 0 }, leaves[2] = { 0 };
 	_cleanup_free_ char *bundle = NULL;
 	struct cluster_state snapshot;

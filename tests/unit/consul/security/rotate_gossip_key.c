@@ -66,7 +66,7 @@ static int run(struct fixture *fixture)
 
 	buf_clear(&fixture->told);
 	err_release(&fixture->scene.err);
-	return rotate_gossip_key(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
+	return rotate_gossip_key(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, NULL, &progress,
 	                         clock_monotonic_ms() + fixture->timeout_ms, &fixture->scene.err);
 }
 
