@@ -1,5 +1,5 @@
 /*
- * consul/clients/machine_files.h - generates the files that `client machine` writes for a cluster created by `deploy`.
+ * consul/clients/machine_files.h - generates the files that `client machine` writes.
  *
  * Consul's configuration cannot contain a certificate, only the path of a certificate file. The generated paths are
  * relative, and Consul resolves them against its working directory. The directory therefore works wherever it is
@@ -33,12 +33,13 @@ struct machine_files {
 
 /*
  * Reads the cluster, and fills ret_files, which must be zero-initialized. The function blocks, and changes nothing in
- * the cluster. token is NULL if ACLs are disabled. Fails with ERR_REFUSED if deploy did not create the cluster, if the
- * CA's key is missing, or during a rotation of the gossip key.
+ * the cluster. token is NULL if ACLs are disabled. Fails with ERR_REFUSED if neither deploy nor HashiCorp's chart
+ * created the cluster, if the CA's key is missing, or during a rotation of the gossip key. `self` holds the settings
+ * that the leader reports.
  */
 int machine_files_make(struct kube_client *client, const struct clients_request *request, const struct cluster_state *state,
-		       const char *name, const char *token, int64_t deadline_ms, struct machine_files *ret_files,
-		       struct err *err) __attribute__((warn_unused_result));
+		       const struct self *self, const char *name, const char *token, int64_t deadline_ms,
+		       struct machine_files *ret_files, struct err *err) __attribute__((warn_unused_result));
 
 void machine_files_release(struct machine_files *files);
 

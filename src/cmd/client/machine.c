@@ -3,6 +3,8 @@
  * Kubernetes.
  */
 #include "consul/clients/machine_record.h"
+#include "consul/model/owners/chart_secrets.h"
+#include "consul/observe/helm_release.h"
 #include "consul/observe/inventory.h"
 #include "consul/security/machine_token.h"
 #include "machine_directory.h"
@@ -211,14 +213,18 @@ static void print_next_step(const struct machine_run *run)
 static void warn_about_network(const struct machine_run *run)
 {
 	const struct cmd_context *context = run->client.context;
+	const char *change =
+	    chart_runs_servers(&run->client.state)
+	        ? "set server.exposeGossipAndRPCPorts=true in the chart's values, which restarts the servers"
+	        : "add \"nodeAddresses: true\" to your values file, run deploy with that file";
 
 	if (!run->files.joins_nodes)
 		cmd_notify(
 		    context,
 		    "Warning: the servers advertise their pod IP addresses, so the machine needs a route to the "
 		    "pod network. After the pods are replaced, the machine also needs the cluster's DNS to join. "
-		    "If the machine can reach only the nodes, add \"nodeAddresses: true\" to your values file, "
-		    "run deploy with that file, and run this command again with --overwrite.");
+		    "If the machine can reach only the nodes, %s, and run this command again with --overwrite.",
+		    change);
 	if (run->files.has_network_policy)
 		cmd_notify(context,
 		           "Warning: the cluster has NetworkPolicies. Whether they allow the machine's traffic "
@@ -263,15 +269,17 @@ static int choose_token(struct machine_run *run, struct err *err)
 
 static int make_files(struct machine_run *run, struct err *err)
 {
-	const struct client_run *client = &run->client;
+	struct client_run *client = &run->client;
 	const struct clients_request request = {
 		.target = cluster_state_target(&client->state),
 		.now_s = clock_wall_s(),
 		.authority = run->authority.certificate ? &run->authority : NULL,
 	};
 
-	return machine_files_make(client->caller.client, &request, &client->state, run->name, client->token,
-	                          client->caller.deadline_ms, &run->files, err);
+	if (helm_release_read(client->caller.client, &client->state, client->caller.deadline_ms, err) < 0)
+		return -1;
+	return machine_files_make(client->caller.client, &request, &client->state, client->self, run->name,
+	                          client->token, client->caller.deadline_ms, &run->files, err);
 }
 
 /*

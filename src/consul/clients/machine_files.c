@@ -9,6 +9,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "consul/observe/chart_secrets.h"
 #include "consul/security/client_credentials.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/batch.h"
@@ -28,6 +29,8 @@ struct making {
 	struct deploy_existing existing;
 	struct manifest_settings settings;
 	struct key_pair next_ca; /* The new CA during a rotation, once the servers trust both CAs. Otherwise empty. */
+	struct chart_secrets chart; /* Read instead of `existing` for servers from HashiCorp's chart. */
+	char *gossip_key;           /* Secret. NULL if gossip is not encrypted. */
 	struct machine_files *files;
 };
 
@@ -35,6 +38,8 @@ static void making_release(struct making *making)
 {
 	deploy_existing_release(&making->existing);
 	key_pair_release(&making->next_ca);
+	chart_secrets_release(&making->chart);
+	free_secret(making->gossip_key);
 }
 
 const char *machine_file_name(enum machine_file file)
@@ -55,6 +60,15 @@ static int read_secret(const struct making *making, const char *suffix, cJSON **
 
 	return secret_read(making->client, making->request->target.namespace_name, name, making->deadline_ms,
 	                   ret_secret, err);
+}
+
+static int refuse_unavailable(const char *what, const struct chart_secret *secret, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "cannot read %s for the machine: %s", what, secret->unavailable.message);
+	return err_hint(
+	    err,
+	    "this command needs %s in a Secret that you may read; otherwise, configure the machine's agent manually",
+	    what);
 }
 
 /* ------------------------------------------------------------------------------------------- addresses */
@@ -183,10 +197,20 @@ static int issue_certificate(const struct making *making, struct key_pair *ret_p
 	return client_credentials_issue(&keys, ret_pair, err);
 }
 
+/* `pair` is empty if the agent uses auto_encrypt. */
+static int add_tls_files(struct machine_files *files, const char *bundle, const struct key_pair *pair, struct err *err)
+{
+	/* certificate_bundle copies only certificates, even if the Secret's value also contains a private key. */
+	if (certificate_bundle(bundle, NULL, &files->texts[MACHINE_FILE_CA], err) < 0)
+		return -1;
+	if (pair->certificate)
+		files->texts[MACHINE_FILE_CERTIFICATE] = xasprintf("%s%s", pair->certificate, pair->key);
+	return machine_set_certificates(&files->machine, files->texts[MACHINE_FILE_CA], pair->certificate, err);
+}
+
 static int make_certificates(struct making *making, struct err *err)
 {
 	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
-	char **texts = making->files->texts;
 
 	if (making->settings.tls == MANIFEST_TLS_OFF)
 		return 0;
@@ -198,38 +222,87 @@ static int make_certificates(struct making *making, struct err *err)
 		return err_hint(err,
 		                "check that the Secret has this key, and that you have permission to get the Secret");
 	}
-	/* certificate_bundle copies only certificates, even if the Secret's value also contains a private key. */
-	if (certificate_bundle(making->existing.bundle, NULL, &texts[MACHINE_FILE_CA], err) < 0 ||
-	    read_next_ca(making, err) < 0 || (!uses_auto_encrypt(making) && issue_certificate(making, &pair, err) < 0))
+	if (read_next_ca(making, err) < 0 || (!uses_auto_encrypt(making) && issue_certificate(making, &pair, err) < 0))
 		return -1;
-	if (pair.certificate)
-		texts[MACHINE_FILE_CERTIFICATE] = xasprintf("%s%s", pair.certificate, pair.key);
-	return machine_set_certificates(&making->files->machine, texts[MACHINE_FILE_CA], pair.certificate, err);
+	return add_tls_files(making->files, making->existing.bundle, &pair, err);
+}
+
+static int make_chart_certificates(const struct making *making, struct err *err)
+{
+	const struct chart_secrets *chart = &making->chart;
+	const struct key_pair stored = { chart->ca.text, chart->ca_key.text };
+	const struct client_credentials_request keys = {
+		.datacenter = making->settings.datacenter,
+		.authority = making->request->authority ? making->request->authority : &stored,
+		.bundle = chart->ca.text,
+		.servers_chain = chart->certificate.text,
+		.now_s = making->request->now_s,
+	};
+	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
+
+	if (!keys.bundle)
+		return refuse_unavailable("the CA", &chart->ca, err);
+	if (!keys.authority->key) {
+		err_set(err, ERR_REFUSED, "the CA's key is needed to sign the machine's certificate: %s",
+		        chart->ca_key.unavailable.message);
+		return err_hint(err, "specify your CA with --tls-ca-cert and --tls-ca-key");
+	}
+	if (client_credentials_check_authority(&keys, err) < 0 || client_credentials_issue(&keys, &pair, err) < 0)
+		return -1;
+	return add_tls_files(making->files, keys.bundle, &pair, err);
 }
 
 /* --------------------------------------------------------------------------------------- configuration */
 
-static int make_secrets(const struct making *making, const char *token, struct err *err)
+static int refuse_during_rotation(const struct making *making, struct err *err)
 {
-	_cleanup_json_secret_ cJSON *secret = NULL, *config = NULL;
-	_cleanup_secret_ char *file = NULL, *key = NULL;
-
-	if (read_secret(making, "-gossip", &secret, err) < 0 ||
-	    secret_text(secret, MANIFEST_GOSSIP_FILE, &file, err) < 0)
-		return -1;
-	if (json_at(secret, "data.next")) {
-		err_set(err, ERR_REFUSED, "a rotation of the gossip key has not finished");
-		return printed_hint_command(err, cluster_state_target(making->state), "finish the rotation first",
-		                            "rotate gossip-key");
-	}
-	if (keyring_decode_gossip(file ? file : "", &key, err) < 0)
-		return err_wrap(err, "secret/%s-gossip", making->request->target.set_name);
-	config = clients_machine_secrets(key, token);
-	making->files->texts[MACHINE_FILE_SECRETS] = json_text_pretty(config);
-	return 0;
+	err_set(err, ERR_REFUSED, "a rotation of the gossip key has not finished");
+	return printed_hint_command(err, cluster_state_target(making->state), "finish the rotation first",
+	                            "rotate gossip-key");
 }
 
-static void make_config(const struct making *making)
+/* Reads the settings and the gossip key of a cluster that deploy created, and makes the TLS files. */
+static int prepare_from_deploy(struct making *making, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *secret = NULL;
+	_cleanup_secret_ char *file = NULL;
+
+	if (clients_read_cluster(making->client, making->request, making->deadline_ms, &making->existing,
+	                         &making->settings, err) < 0 ||
+	    read_secret(making, "-gossip", &secret, err) < 0 ||
+	    secret_text(secret, MANIFEST_GOSSIP_FILE, &file, err) < 0)
+		return -1;
+	if (json_at(secret, "data.next"))
+		return refuse_during_rotation(making, err);
+	if (keyring_decode_gossip(file ? file : "", &making->gossip_key, err) < 0)
+		return err_wrap(err, "secret/%s-gossip", making->request->target.set_name);
+	return make_certificates(making, err);
+}
+
+/* Does the work of prepare_from_deploy for the chart's servers, using the settings that the leader reports. */
+static int prepare_from_chart(struct making *making, const struct self *self, struct err *err)
+{
+	const struct chart_secret *key = &making->chart.gossip_key;
+	_cleanup_free_ char *image = xasprintf("consul:%s", self->version ? self->version : "unknown");
+
+	if (chart_secrets_read(making->client, making->state, making->deadline_ms, &making->chart, err) < 0)
+		return -1;
+	making->settings.datacenter = self->datacenter;
+	making->settings.names = manifest_names_of_image(image);
+	making->settings.tls = making->chart.lacks_tls ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON;
+	if (self->acls_enabled)
+		making->settings.acls = self->acls_allow == 1 ? MANIFEST_ACLS_ALLOW : MANIFEST_ACLS_DENY;
+	if (key->has_next)
+		return refuse_during_rotation(making, err);
+	if (!making->chart.lacks_gossip_key) {
+		if (!key->text)
+			return refuse_unavailable("the gossip key", key, err);
+		making->gossip_key = str_trim(key->text, strlen(key->text));
+	}
+	return making->chart.lacks_tls ? 0 : make_chart_certificates(making, err);
+}
+
+static void make_config(const struct making *making, const char *token)
 {
 	struct machine_files *files = making->files;
 	const struct clients_tls_files tls = {
@@ -240,13 +313,17 @@ static void make_config(const struct making *making)
 	};
 	_cleanup_json_ cJSON *config =
 	    clients_machine(&making->settings, files->machine.name, &files->join_addresses, &tls);
+	_cleanup_json_secret_ cJSON *secrets = clients_machine_secrets(making->gossip_key, token);
 
+	/* The agent expects the name server.DATACENTER.DOMAIN in the servers' certificate. */
+	json_set(config, "domain", json_string(making->chart.domain));
+	files->texts[MACHINE_FILE_SECRETS] = json_text_pretty(secrets);
 	files->texts[MACHINE_FILE_CONFIG] = json_text_pretty(config);
 }
 
 int machine_files_make(struct kube_client *client, const struct clients_request *request,
-                       const struct cluster_state *state, const char *name, const char *token, int64_t deadline_ms,
-                       struct machine_files *ret_files, struct err *err)
+                       const struct cluster_state *state, const struct self *self, const char *name, const char *token,
+                       int64_t deadline_ms, struct machine_files *ret_files, struct err *err)
 {
 	_cleanup_(making_release) struct making making = {
 		.client = client, .request = request, .state = state, .deadline_ms = deadline_ms, .files = ret_files
@@ -254,11 +331,11 @@ int machine_files_make(struct kube_client *client, const struct clients_request 
 
 	ret_files->machine =
 	    (struct machine){ .name = xstrdup(name), .written_at = request->now_s, .has_token = token != NULL };
-	if (clients_read_cluster(client, request, deadline_ms, &making.existing, &making.settings, err) < 0 ||
-	    make_secrets(&making, token, err) < 0 || make_certificates(&making, err) < 0 ||
+	if ((chart_runs_servers(state) ? prepare_from_chart(&making, self, err) : prepare_from_deploy(&making, err)) <
+	        0 ||
 	    find_join_addresses(&making, err) < 0)
 		return -1;
-	make_config(&making);
+	make_config(&making, token);
 	ret_files->has_network_policy = json_get(making.existing.values, VALUES_NETWORK_POLICY) != NULL;
 	return 0;
 }

@@ -13,7 +13,7 @@ void inventory_take_machines(struct cluster_state *state, const struct kube_call
 	struct machines *machines = &state->inventory.machines;
 	_cleanup_free_ char *name = xasprintf("%s" MACHINES_SUFFIX, state->set.name);
 
-	if (!statefulset_is_ours(&state->set))
+	if (!statefulset_is_ours(&state->set) && !state->owner.is_chart)
 		return;
 	machines->is_read = true;
 	if (err_is_set(&list->err) && list->err.kind != ERR_NOT_FOUND)
@@ -31,7 +31,7 @@ int inventory_read_machines(struct kube_client *client, struct cluster_state *st
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
 	_cleanup_json_ cJSON *config_map = NULL;
 
-	if (machines->is_read || !statefulset_is_ours(&state->set))
+	if (machines->is_read || (!statefulset_is_ours(&state->set) && !state->owner.is_chart))
 		return 0;
 	machines->is_read = true;
 	if (kube_client_get(client, path, deadline_ms, &config_map, &machines->err) == 0)
