@@ -11,6 +11,9 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
+#include "kube/objects/revisions.h"
+#include "kube/rest/batch.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -106,14 +109,37 @@ static void warn(const struct cmd_context *context, const struct upgrade *upgrad
 		cmd_notify(context, "Warning: %s", warnings.items[i]);
 }
 
-static int refuse_owned(const struct cmd_context *context, const struct cluster_state *state,
-                        const struct deploy_options *options, struct err *err)
+/* Sets *ret_image to the image that the last change of the pod template replaced, or to NULL if none is known. */
+static int read_previous_image(struct consul_cluster *cluster, const struct cluster_state *state, char **ret_image,
+                               struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS));
+	const struct kube_call *set =
+	    kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, state->namespace_name, state->set.name));
+	const struct kube_call *revisions =
+	    kube_batch_get(&batch, kube_selector_path(KUBE_REVISIONS, state->namespace_name, state->set.selector));
+	const char *previous, *present;
+
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	previous = json_string_at(
+	    manifest_consul_container(json_get(kube_revision_previous(revisions->json, set->json), "data")), "image");
+	present = json_string_at(manifest_consul_container(set->json), "image");
+	*ret_image = str_equal(previous, present) ? NULL : xstrdup_null(previous);
+	return 0;
+}
+
+static int refuse_owned(const struct cmd_context *context, struct consul_cluster *cluster,
+                        const struct cluster_state *state, const struct deploy_options *options, struct err *err)
 {
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_strv_ struct strv way = STRV_INIT;
 	const char *present = image_of(state);
 	_cleanup_free_ char *image = upgrade_image_for(options->given.image, present ? present : MANIFEST_IMAGE);
 
+	if (!image && read_previous_image(cluster, state, &image, err) < 0)
+		return -1;
 	if (!image) {
 		owner_advice_upgrade(state, "PREVIOUS-IMAGE", options->force, &way);
 		return owner_refuse(state, "a rollback", &way, err);
@@ -124,11 +150,11 @@ static int refuse_owned(const struct cmd_context *context, const struct cluster_
 		return err_hint(err, "%s", upgrade.advice);
 	}
 	warn(context, &upgrade);
-	if (upgrade.refusal && options->force)
-		owner_advice_upgrade(state, image, true, &way);
+	if (options->rollback || (upgrade.refusal && options->force))
+		owner_advice_upgrade(state, image, upgrade.refusal && options->force, &way);
 	else
 		add_owners_way(state, &upgrade, &way);
-	return owner_refuse(state, "an upgrade", &way, err);
+	return owner_refuse(state, options->rollback ? "a rollback" : "an upgrade", &way, err);
 }
 
 static void print_owners_way(const struct cmd_context *context, const struct cluster_state *state,
@@ -210,7 +236,7 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 	if (!options.given.image && !options.rollback)
 		return show(context, &state, err);
 	if (owner_is_other(&state))
-		return refuse_owned(context, &state, &options, err);
+		return refuse_owned(context, cluster, &state, &options, err);
 	owner_warn(context, &state.owner);
 	if (deploy_run(context, &options, cluster->name, ret_exit_code, err) < 0)
 		return -1;

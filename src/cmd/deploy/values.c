@@ -2,6 +2,7 @@
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "modes.h"
+#include "util/format.h"
 #include "util/yaml.h"
 
 /*
@@ -48,6 +49,21 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 	return 0;
 }
 
+static int refuse_foreign(const struct deploy_run *run, const cJSON *set, struct err *err)
+{
+	const struct command_target target = cluster_target(run->cluster);
+	_cleanup_(owner_release) struct owner owner = { 0 };
+	_cleanup_free_ char *release = NULL;
+
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s was not created by `deploy`, so there are no values to show",
+	        run->request.name);
+	owner_read(set, &owner);
+	if (owner.kind != OWNER_HELM || (target.connection && target.connection->is_beyond_helm))
+		return -1;
+	release = shell_quote(owner.release);
+	return printed_hint(err, target, "to show the values of its Helm release: helm get values %s {helm}", release);
+}
+
 int deploy_show_values(struct deploy_run *run, struct err *err)
 {
 	const char *name = run->request.name;
@@ -57,8 +73,7 @@ int deploy_show_values(struct deploy_run *run, struct err *err)
 	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &set, err) < 0)
 		return -1;
 	if (!manifest_is_ours(set))
-		return err_set(err, ERR_REFUSED,
-		               "statefulset.apps/%s was not created by `deploy`, so there are no values to show", name);
+		return refuse_foreign(run, set, err);
 	if (run->options->show_values == DEPLOY_SHOW_ALL && add_options(run, file, err) < 0)
 		return -1;
 	if (print_values(set, file, run->context->output, err) < 0)

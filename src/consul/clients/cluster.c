@@ -28,8 +28,7 @@ static int check_cluster(const struct clients_request *request, const struct dep
 		err_set(err, ERR_REFUSED,
 		        "%s was not created by kubectl consul, so the plugin does not know which Secrets it uses",
 		        resource);
-		return err_hint(err, "to add client agents, see the documentation of the tool that created the "
-		                     "StatefulSet; in HashiCorp's chart, set client.enabled");
+		return err_hint(err, "configure the client manually, or with the tool that created the StatefulSet");
 	}
 	return 0;
 }

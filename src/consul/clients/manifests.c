@@ -2,6 +2,7 @@
 
 #include "consul/deploy/read/agents_ca.h"
 #include "consul/manifest/clients.h"
+#include "consul/model/owners/chart_secrets.h"
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
@@ -17,6 +18,25 @@ static int refuse_without_mesh(const struct clients_request *request, struct err
 	        request->target.set_name);
 	return printed_hint(err, request->target,
 	                    "to enable it (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
+}
+
+static int refuse_chart(const struct clients_request *request, enum clients_kind kind, struct err *err)
+{
+	static const struct {
+		const char *reason, *advice;
+	} rows[] = {
+		[CLIENTS_AGENT] = { "runs its own client agents", "set client.enabled=true in the release's values" },
+		[CLIENTS_DATAPLANE] = { "injects consul-dataplane into pods",
+		                        "set connectInject.enabled=true in the release's values, and give your pods "
+		                        "the annotation consul.hashicorp.com/connect-inject: \"true\"" },
+		[CLIENTS_HELM] = { "needs no second release for the service mesh",
+		                   "set connectInject.enabled=true in the values of the existing release" },
+	};
+
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s comes from HashiCorp's chart, which %s",
+	        request->target.set_name, rows[kind].reason);
+	return printed_hint(err, request->target, "%s\nto change values safely, see: kubectl consul explain helm",
+	                    rows[kind].advice);
 }
 
 static char *dataplane_text(const struct manifest_settings *settings)
@@ -87,6 +107,8 @@ int clients_text(struct kube_client *client, const struct clients_request *reque
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_free_ char *text = NULL;
 
+	if (chart_runs_servers(state))
+		return refuse_chart(request, kind, err);
 	if (clients_read_cluster(client, request, deadline_ms, &existing, &settings, err) < 0)
 		return -1;
 	keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;

@@ -19,6 +19,9 @@ static int refuse_foreign(const char *resource, const cJSON *live, struct err *e
 
 	err_set(err, ERR_REFUSED, "%s exists and was not created by kubectl consul%s%s%s", resource,
 	        shown ? " (managed by \"" : "", shown ? shown : "", shown ? "\")" : "");
+	if (str_equal(json_string_at(live, "metadata.labels.chart"), "consul-helm"))
+		return err_hint(err, "the object comes from HashiCorp's chart: to change these servers, change the "
+		                     "release's values; to create a second cluster, choose another name with --name");
 	return err_hint(err, "choose another name with --name, or apply your own files with -f");
 }
 
