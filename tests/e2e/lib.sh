@@ -356,6 +356,12 @@ drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that si
 	done
 }
 
+# Runs one job of a schedule. A job that cannot connect to the leader logs the error, and then uses the Service.
+job_reaches_the_leader() { # CRONJOB
+	kube create job --from="cronjob/$1" direct && kube wait --for=condition=complete --timeout=10m job/direct &&
+		lacks 'dial tcp|x509' kube logs job/direct --all-containers
+}
+
 # round_trip ARGUMENT…: the file that a cluster prints has no difference to it, also for the API server.
 round_trip() {
 	"$KUBECTL_CONSUL" deploy --show-values=all "$@" >"$scratch/all.yaml" && "$KUBECTL_CONSUL" diff --values "$scratch/all.yaml" "$@"

@@ -5,42 +5,19 @@
 # with nodeAddresses. With fewer nodes, it is scaled to 1 and back instead.
 # shellcheck source=tests/e2e/lib.sh
 . tests/e2e/lib.sh
+# shellcheck source=tests/e2e/client/machine.sh
+. tests/e2e/client/machine.sh
 
 the_rest_is_long 'a machine outside Kubernetes'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only the lab can connect a network namespace to its nodes' && exit 0; }
 
 written=$scratch/workstation/vm1
-installed=$scratch/machine/consul.d
 gossip_port=$((21000 + $$ % 2000 * 4))
 nodes=$(kubectl get nodes -o name | wc -l)
-agent_pid=''
 
 ours() { plugin "$1" -n "$namespace" "${@:2}" </dev/null; }
 
 # ------------------------------------------------------------------------------------------------ the machine
-
-has_own_network() { [ "$(readlink "/proc/$1/ns/net")" != "$(readlink "/proc/$$/ns/net")" ]; }
-new_network() { # Sets $network to the ID of a process that holds a new network namespace.
-	unshare --net sleep infinity &
-	network=$!
-	at_exit "kill $network"
-	until_true 60 has_own_network "$network"
-}
-
-on_machine() { nsenter --target "$machine" --net -- "$@"; }
-machine_api() { on_machine curl -fsS -m 10 "${@:2}" "http://127.0.0.1:8500/v1/$1"; } # PATH [OPTION…]
-
-copy_directory() { mkdir -p "$installed" && cp -p "$written"/* "$installed"; }
-
-start_agent() {
-	(cd "$installed" && exec nsenter --target "$machine" --net -- "$scratch/consul" agent -config-dir .) \
-		>>"$scratch/agent.log" 2>&1 &
-	agent_pid=$!
-}
-
-stop_agent() { kill "$agent_pid" && wait "$agent_pid"; agent_pid=''; }
-kill_agent() { [ -z "$agent_pid" ] || kill -KILL "$agent_pid"; }
-at_exit kill_agent
 
 resolves() { # NAME ADDRESS: the agent's DNS server returns this address.
 	on_machine python3 - "$1" "$2" <<'END'
@@ -92,10 +69,7 @@ END
 new_namespace machines
 must_deploy --tls --acls --values "$scratch/values.yaml" --timeout 15m
 read_token
-copy_from_pod consul-0 "$(in_pod consul-0 sh -c 'command -v consul')" "$scratch/consul" && chmod +x "$scratch/consul"
-new_network && router=$network
-new_network && machine=$network
-read -r machine_ip router_ip pod_network < <(tests/lab/lab machine "$router" "$machine")
+create_machine consul-0
 mkdir "$scratch/workstation"
 KUBECTL_CONSUL=$(realpath "$KUBECTL_CONSUL")
 

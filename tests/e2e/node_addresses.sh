@@ -113,6 +113,8 @@ expect 'failover tells the servers from the agents on their nodes' 0 'seen alive
 plugin reap -n "$namespace" --yes
 expect 'reap removes no server' 0 'nothing to reap'
 report_writes 'the failover'
+plugin snapshot schedule -n "$namespace" --storage-size 100Mi
+check "a snapshot job reaches the leader's pod" job_reaches_the_leader consul-snapshot
 
 write_values false
 deploy_values

@@ -5,6 +5,9 @@ server:
   updatePartition: 0 # above 0, only pods from this ordinal on get a new template
   logLevel: info     # a setting to change
   resources: {}
+  exposeGossipAndRPCPorts: false # the servers advertise their nodes' addresses
+client:
+  enabled: false     # client agents; they require TLS, a gossip key and a token
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
 dns:
   enabled: false     # the Service RELEASE-consul-dns
@@ -12,7 +15,14 @@ telemetry: false     # as server.extraConfig would
 ui:
   enabled: true      # Consul 1.8 does not know the setting
 global:
+  domain: consul
   tls:
     enabled: false   # HTTPS only; each upgrade makes a new certificate for the servers
+    caCert: {secretName: "", secretKey: tls.crt}
+    caKey: {secretName: "", secretKey: tls.key}
+    serverAdditionalDNSSANs: []
+    serverAdditionalIPSANs: []
   gossipEncryption:
     autoGenerate: false
+    secretName: ""
+    secretKey: key

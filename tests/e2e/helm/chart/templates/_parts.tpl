@@ -5,7 +5,7 @@
 {{- define "settings" -}}
 {{- $n := int .Values.server.replicas -}}
 {{- $s := dict "server" true "bootstrap_expect" $n "client_addr" "0.0.0.0" "data_dir" "/consul/data"
-    "disable_update_check" true "log_level" .Values.server.logLevel
+    "domain" .Values.global.domain "disable_update_check" true "log_level" .Values.server.logLevel
     "retry_join" (list (printf "%s-consul-server.%s.svc:8301" .Release.Name .Release.Namespace)) -}}
 {{- $s = merge $s (dict "leave_on_terminate" true "autopilot" (dict "min_quorum" (add1 (div $n 2)))) -}}
 {{- if .Values.ui.enabled -}}
@@ -25,4 +25,22 @@
     "tokens" (dict "master" .Values.token)) -}}
 {{- end -}}
 {{- toJson $s -}}
+{{- end }}
+
+{{- define "caSecret" -}}
+{{ .Values.global.tls.caCert.secretName | default (print .Release.Name "-consul-ca-cert") }}
+{{- end }}
+
+{{- define "caKeySecret" -}}
+{{ .Values.global.tls.caKey.secretName | default (print .Release.Name "-consul-ca-key") }}
+{{- end }}
+
+{{- define "caVolume" -}}
+{name: ca, secret: {secretName: {{ include "caSecret" . }}, items: [{key: {{ .Values.global.tls.caCert.secretKey }}, path: tls.crt}]}}
+{{- end }}
+
+{{- define "gossipVariable" -}}
+{{- $gossip := .Values.global.gossipEncryption -}}
+{{- $secret := $gossip.secretName | default (print .Release.Name "-consul-gossip-encryption-key") -}}
+{name: GOSSIP_KEY, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: {{ $gossip.secretKey }} }}}
 {{- end }}

@@ -10,7 +10,7 @@ metadata:
 spec:
   restartPolicy: OnFailure
   {{- if $tls }}
-  volumes: [{name: ca, secret: {secretName: {{ .Release.Name }}-consul-ca-cert}}]
+  volumes: [{{ include "caVolume" . }}]
   {{- end }}
   containers:
   - name: allow

@@ -1,35 +1,51 @@
+{{- /*
+Stand-ins for the hook jobs of HashiCorp's chart. These Secrets are hooks, so they are not objects of the release. The CA and
+the gossip key are created only if they are missing. Every installation and upgrade issues a new server certificate.
+*/}}
 {{- $prefix := printf "%s-consul" .Release.Name }}
-{{- if .Values.global.tls.enabled }}
-{{- $ca := genCA "Consul Agent CA" 3650 }}
-{{- with lookup "v1" "Secret" .Release.Namespace (print $prefix "-ca-cert") }}
-{{- $key := lookup "v1" "Secret" $.Release.Namespace (print $prefix "-ca-key") }}
-{{- $ca = buildCustomCert (get .data "tls.crt") (get $key.data "tls.key") }}
-{{- end }}
-{{- $names := list "server.dc1.consul" "localhost" (printf "%s-server.%s.svc" $prefix .Release.Namespace) }}
-{{- $server := genSignedCert "server.dc1.consul" (list "127.0.0.1") $names 730 $ca }}
+{{- $namespace := .Release.Namespace }}
+{{- $tls := .Values.global.tls }}
+{{- if $tls.enabled }}
+{{- $ca := dict }}
+{{- with lookup "v1" "Secret" $namespace (include "caSecret" .) }}
+{{- $key := lookup "v1" "Secret" $namespace (include "caKeySecret" $) }}
+{{- $ca = buildCustomCert (get .data $tls.caCert.secretKey) (get $key.data $tls.caKey.secretKey) }}
+{{- else }}
+{{- $ca = genCA "Consul Agent CA" 3650 }}
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ $prefix }}-ca-cert}
+metadata:
+  name: {{ $prefix }}-ca-cert
+  annotations: {helm.sh/hook: pre-install}
 data: {tls.crt: {{ b64enc $ca.Cert }}}
 ---
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ $prefix }}-ca-key}
+metadata:
+  name: {{ $prefix }}-ca-key
+  annotations: {helm.sh/hook: pre-install}
 data: {tls.key: {{ b64enc $ca.Key }}}
+{{- end }}
+{{- $name := print "server.dc1." .Values.global.domain }}
+{{- $service := printf "%s-server.%s.svc" $prefix $namespace }}
+{{- $names := concat (list $name (print "*." $name) "localhost" $service (print "*." $service)) $tls.serverAdditionalDNSSANs }}
+{{- $server := genSignedCert $name (append $tls.serverAdditionalIPSANs "127.0.0.1") $names 730 $ca }}
 ---
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ $prefix }}-server-cert}
+type: kubernetes.io/tls
+metadata:
+  name: {{ $prefix }}-server-cert
+  annotations: {helm.sh/hook: "pre-install,pre-upgrade"}
 data: {tls.crt: {{ b64enc $server.Cert }}, tls.key: {{ b64enc $server.Key }}}
 {{- end }}
 {{- $gossip := print $prefix "-gossip-encryption-key" }}
-{{- if and .Values.global.gossipEncryption.autoGenerate .Release.IsInstall }}
+{{- if and .Values.global.gossipEncryption.autoGenerate (not (lookup "v1" "Secret" $namespace $gossip)) }}
 ---
-# Made once, and no part of the release.
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $gossip }}
   annotations: {helm.sh/hook: pre-install}
-stringData: {key: {{ randBytes 32 | quote }}}
+data: {key: {{ randBytes 32 | b64enc }}}
 {{- end }}

@@ -1,7 +1,8 @@
 {{- $name := printf "%s-consul-server" .Release.Name }}
 {{- $labels := include "labels" . }}
 {{- $tls := .Values.global.tls.enabled }}
-{{- $gossip := .Values.global.gossipEncryption.autoGenerate }}
+{{- $gossip := or .Values.global.gossipEncryption.autoGenerate .Values.global.gossipEncryption.secretName }}
+{{- $exposed := .Values.server.exposeGossipAndRPCPorts }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: {{ $name }}-config, labels: {{ $labels }}}
@@ -62,7 +63,7 @@ spec:
       - {name: settings, configMap: {name: {{ $name }}-config}}
       - {name: late, emptyDir: {}}
       {{- if $tls }}
-      - {name: ca, secret: {secretName: {{ .Release.Name }}-consul-ca-cert}}
+      - {{ include "caVolume" . }}
       - {name: cert, secret: {secretName: {{ $name }}-cert}}
       {{- end }}
       containers:
@@ -70,14 +71,13 @@ spec:
         image: {{ required "set server.image" .Values.server.image }}
         env:
         - {name: CONSUL_DISABLE_PERM_MGMT, value: "true"}
-        - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.{{ ternary "hostIP" "podIP" $exposed }}}}}
         {{- if $tls }}
         - {name: CONSUL_HTTP_ADDR, value: "https://localhost:8501"}
         - {name: CONSUL_CACERT, value: /consul/tls/ca/tls.crt}
         {{- end }}
         {{- if $gossip }}
-        - name: GOSSIP_KEY
-          valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-consul-gossip-encryption-key, key: key}}
+        - {{ include "gossipVariable" . }}
         {{- end }}
         resources: {{ toJson .Values.server.resources }}
         command:
@@ -90,7 +90,15 @@ spec:
           {{- if $gossip }} -encrypt="${GOSSIP_KEY}"{{ end }}
         ports:
         - {{ ternary "{name: https, containerPort: 8501}" "{name: http, containerPort: 8500}" $tls }}
+        {{- if $exposed }}
+        - {name: server, containerPort: 8300, hostPort: 8300}
+        - {name: serflan-tcp, containerPort: 8301, hostPort: 8301}
+        - {name: serflan-udp, containerPort: 8301, hostPort: 8301, protocol: UDP}
+        - {name: serfwan-tcp, containerPort: 8302, hostPort: 8302}
+        - {name: serfwan-udp, containerPort: 8302, hostPort: 8302, protocol: UDP}
+        {{- else }}
         - {name: server, containerPort: 8300}
+        {{- end }}
         # Ready as soon as it knows of a leader, even if it has no vote yet.
         readinessProbe:
           {{- if $tls }}
