@@ -78,6 +78,15 @@ struct cmd_context {
 	int interrupt_fd;                    /* Becomes readable after Ctrl-C or SIGTERM; see loop_set_interrupt. */
 };
 
+/* Describes a section of a command's help. */
+struct option_group {
+	const char *heading; /* NULL marks the end of a table. */
+	const char *names;   /* Space-separated names of options. Options that the command does not have are skipped. */
+};
+
+/* Use this macro for the groups of a command that only lists its common options before the others. */
+#define CMD_COMMON_OPTIONS(names_) ((const struct option_group[]){ { "Common options", (names_) }, { 0 } })
+
 struct command {
 	const char *name;     /* For example "health", or "snapshot save" in the group "snapshot". */
 	const char *alias;    /* Another name for the command, hidden from help and completion, or NULL. */
@@ -94,6 +103,8 @@ struct command {
 	const char *const *operand_choices;   /* The NULL-terminated list of valid operands, or NULL. */
 	const struct option *options; /* The command's option table, or NULL if it has no options. */
 	size_t options_size;          /* The size of the zero-initialized struct that the option table fills. */
+	/* The sections of the help, with the common options first, or NULL. Options in no group are listed last. */
+	const struct option_group *option_groups;
 	int failure_code;             /* If not 0, the exit code for errors that would otherwise exit with 1. */
 
 	/*

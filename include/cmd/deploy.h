@@ -92,6 +92,7 @@ struct deploy_options {
  */
 #define DEPLOY_OPTIONS_MAX 64
 extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
+extern const struct option_group deploy_option_groups[];
 
 /* Lists the sections of the values file that hold the options of other commands, such as `snapshot schedule`. */
 extern const struct values_options deploy_file_options[];

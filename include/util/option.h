@@ -65,7 +65,6 @@ struct option {
 	int64_t min, max;          /* The range of an OPTION_INT. If both are 0, there is no limit. */
 	int complete;              /* What the shell completes as the value, such as COMPLETE_FILE, or 0. */
 	bool hidden;               /* If true, the option is omitted from help and completion, and needs no help text. */
-	const char *heading;       /* A heading that starts a new section of the help at this row, or NULL. */
 	const char *key;           /* The option's key in a settings file, such as "keepDaily", or NULL. */
 	const char *help;          /* The help text, as one paragraph. */
 };
@@ -146,7 +145,7 @@ bool option_is_bare(const struct option *option);
 char *option_value_text(const struct option *option) __attribute__((warn_unused_result));
 
 /*
- * Appends the help for the table in kubectl's format, with an empty line between options:
+ * Appends the help for the table in kubectl's format:
  *
  *     -n, --namespace='':
  * 	If present, the namespace scope for this CLI request

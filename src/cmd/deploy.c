@@ -47,10 +47,11 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 
 const struct command cmd_deploy = {
 	.name = "deploy",
-	.group = "Cluster Management Commands",
+	.group = "Basic Commands",
 	.summary = "Create or update a cluster of Consul servers",
 	.also = "install create apply init",
 	.options = deploy_option_table,
+	.option_groups = deploy_option_groups,
 	.options_size = sizeof(struct deploy_options),
 	.run = run_deploy,
 };

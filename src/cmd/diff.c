@@ -23,6 +23,7 @@ const struct command cmd_diff = {
 	.summary = "Show what deploy would change",
 	.also = "plan drift",
 	.options = diff_option_table,
+	.option_groups = deploy_option_groups,
 	.options_size = sizeof(struct deploy_options),
 	.failure_code = CMD_EXIT_DIFF_FAILED,
 	.run = run_diff,

@@ -456,6 +456,7 @@ const struct command cmd_failover = {
 	.summary = "Crash a server on purpose and measure the recovery",
 	.also = "crash kill drill",
 	.options = failover_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("leader pod dry-run yes"),
 	.options_size = sizeof(struct failover_options),
 	.run = run_failover,
 };

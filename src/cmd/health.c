@@ -497,13 +497,21 @@ static int fail_health(const struct cmd_context *context, char *const *words, in
 	return 0;
 }
 
+static const struct option_group option_groups[] = {
+	{ "Common options", "all-namespaces from watch output" },
+	{ "Additional checks", "deep members" },
+	{ "Options for scripts", "wait fail-on no-headers template allow-missing-template-keys" },
+	{ 0 },
+};
+
 const struct command cmd_health = {
 	.name = "health",
 	.alias = "status",
-	.group = "Cluster Management Commands",
+	.group = "Basic Commands",
 	.summary = "Check every server, and report problems and their fixes",
 	.also = "members list get check info",
 	.options = health_option_table,
+	.option_groups = option_groups,
 	.options_size = sizeof(struct health_options),
 	.run = run_health,
 	.fail = fail_health,

@@ -86,12 +86,52 @@ static void add_members(const struct program *program, const struct command *gro
 	buf_addc(out, '\n');
 }
 
-static bool shows_options(const struct option *options)
+/* Appends a section with those of the named options that are not in `shown` yet, and adds their names to `shown`. */
+static void add_options(const struct command *command, const struct option_group *group, size_t width,
+                        struct strv *shown, struct buf *out)
 {
-	for (; options && options->name; options++)
-		if (!options->hidden)
-			return true;
-	return false;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	strv_split(&names, group->names, ' ');
+	ARRAY_FOR_EACH (name, names.items, names.count) {
+		const struct option *option = option_find(command->options, *name, 0);
+
+		if (!option || strv_contains(shown, *name))
+			continue;
+		strv_add(shown, *name);
+		option_help((const struct option[]){ *option, { 0 } }, width, &text);
+	}
+	if (text.len > 0)
+		buf_addf(out, "%s:\n%s\n", group->heading, buf_text(&text));
+}
+
+static void add_remaining_options(const struct command *command, size_t width, struct strv *shown, struct buf *out)
+{
+	const char *heading = command->option_groups ? "Other options" : "Options";
+	_cleanup_buf_ struct buf all = BUF_TEXT;
+
+	for (const struct option_group *group = command->option_groups; group && group->heading; group++)
+		add_options(command, group, width, shown, out);
+	for (const struct option *option = command->options; option && option->name; option++)
+		buf_addf(&all, "%s ", option->name);
+	add_options(command, &(struct option_group){ heading, buf_text(&all) }, width, shown, out);
+}
+
+static void add_usage(const struct cmd_context *context, const struct command *command, struct buf *out)
+{
+	_cleanup_free_ char *page = xstrndup(command->name, strcspn(command->name, " "));
+
+	buf_addf(out, "Usage:\n  %s %s ", context->program->name, command->name);
+	if (command->passes_operands)
+		buf_addf(out, "[options] %s\n\n", command->operands);
+	else if (command->operands)
+		buf_addf(out, "%s [options]\n\n", command->operands);
+	else
+		buf_adds(out, "[options]\n\n");
+	if (manual_find(page))
+		buf_addf(out, "Use \"%s explain %s\" to read the manual page.\n", context->program->name, page);
+	add_global_pointer(context, out);
 }
 
 struct command_help cmd_find_help(const struct program *program, const struct command *command)
@@ -102,33 +142,33 @@ struct command_help cmd_find_help(const struct program *program, const struct co
 	return (struct command_help){ 0 };
 }
 
+/* If the options are grouped, only the description's first paragraph precedes them, so that the common ones are on the
+ * first screen. */
 void cmd_print_help(const struct cmd_context *context, const struct command *command)
 {
 	struct command_help help = cmd_find_help(context->program, command);
 	size_t width = term_prose_width(&context->output_term);
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-	_cleanup_free_ char *page = NULL;
+	_cleanup_buf_ struct buf out = BUF_TEXT, description = BUF_TEXT;
+	_cleanup_strv_ struct strv shown = STRV_INIT;
+	const char *details;
 
 	if (help.description)
-		term_add_wrapped(&out, help.description, width, "");
+		term_add_wrapped(&description, help.description, width, "");
 	else
-		buf_addf(&out, "%s.", command->summary);
+		buf_addf(&description, "%s.", command->summary);
+	details = command->option_groups ? strstr(buf_text(&description), "\n\n") : NULL;
+	buf_addn(&out, buf_text(&description), description.len - (details ? strlen(details) : 0));
 	buf_adds(&out, "\n\n");
+	if (command->option_groups)
+		add_options(command, command->option_groups, width, &shown, &out);
 	if (help.examples)
 		add_examples(help.examples, context->output_term.width, &out);
 	if (command->is_group)
 		add_members(context->program, command, &out);
-	if (shows_options(command->options)) {
-		buf_adds(&out, "Options:\n");
-		option_help(command->options, width, &out);
-		buf_addc(&out, '\n');
-	}
-	buf_addf(&out, "Usage:\n  %s %s%s%s [options]\n\n", context->program->name, command->name,
-	         command->operands ? " " : "", command->operands ? command->operands : "");
-	page = xstrndup(command->name, strcspn(command->name, " "));
-	if (manual_find(page))
-		buf_addf(&out, "Use \"%s explain %s\" to read the manual page.\n", context->program->name, page);
-	add_global_pointer(context, &out);
+	if (details)
+		buf_addf(&out, "%s\n\n", details + strlen("\n\n"));
+	add_remaining_options(command, width, &shown, &out);
+	add_usage(context, command, &out);
 	print(context, &out);
 }
 

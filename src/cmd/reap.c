@@ -108,15 +108,22 @@ static int run_reap(const struct cmd_context *context, int *ret_exit_code, struc
 	return 0;
 }
 
+static const struct option_group option_groups[] = {
+	{ "Common options", "prune dry-run yes" },
+	{ "Entries left by dead pods", "services agents tokens only-cluster pod-cidr auth-method dead" },
+	{ 0 },
+};
+
 const struct command cmd_reap = {
 	.name = "reap",
-	.group = "Cluster Management Commands",
+	.group = "Basic Commands",
 	.summary = "Remove dead servers, or entries left by dead pods",
 	.also = "force-leave prune clean",
 	.operands = "[SERVER...]",
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_REMAINS,
 	.options = reap_option_table,
+	.option_groups = option_groups,
 	.options_size = sizeof(struct reap_options),
 	.run = run_reap,
 };

@@ -178,6 +178,7 @@ const struct command cmd_restart = {
 	.operand = COMPLETE_SERVER,
 	.also = "rollout reboot",
 	.options = restart_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("agents dry-run yes"),
 	.options_size = sizeof(struct restart_options),
 	.run = run_restart,
 };

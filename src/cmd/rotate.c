@@ -534,6 +534,7 @@ const struct command cmd_rotate = {
 	.operands_max = 3,
 	.operand_choices = rotate_choices,
 	.options = rotate_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("dry-run pause"),
 	.options_size = sizeof(struct rotation),
 	.run = run_rotate,
 };

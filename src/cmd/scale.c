@@ -85,13 +85,14 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 
 const struct command cmd_scale = {
 	.name = "scale",
-	.group = "Cluster Management Commands",
+	.group = "Basic Commands",
 	.summary = "Change the number of servers without losing the quorum",
 	.also = "resize replicas",
 	.operands = "N",
 	.operands_max = 1,
 	.operand = COMPLETE_SIZE,
 	.options = scale_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("dry-run yes delete-claims"),
 	.options_size = sizeof(struct scale_options),
 	.run = run_scale,
 };

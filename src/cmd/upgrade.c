@@ -252,6 +252,7 @@ const struct command cmd_upgrade = {
 	.operands = "[VERSION]",
 	.operands_max = 1,
 	.options = upgrade_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("dry-run snapshot via-versions rollback"),
 	.options_size = sizeof(struct deploy_options),
 	.run = run_upgrade,
 };

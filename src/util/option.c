@@ -371,16 +371,7 @@ static void add_option(const struct option *option, size_t width, struct buf *ou
 
 void option_help(const struct option *options, size_t width, struct buf *out)
 {
-	bool first = true;
-
-	for (const struct option *option = options; option && option->name; option++) {
-		if (option->hidden)
-			continue;
-		if (!first)
-			buf_addc(out, '\n');
-		if (option->heading)
-			buf_addf(out, "%s:\n", option->heading);
-		first = false;
-		add_option(option, width, out);
-	}
+	for (const struct option *option = options; option && option->name; option++)
+		if (!option->hidden)
+			add_option(option, width, out);
 }

@@ -26,7 +26,7 @@ Test(help, hidden_options_of_deploy_are_only_in_the_manual)
 	_cleanup_free_ char *help = output_of(NULL, RUN_ARGV("deploy", "--help"));
 	_cleanup_free_ char *completion = output_of(COMPLETER, RUN_ARGV("deploy", "--"));
 
-	cr_expect_leq(plugin_count(help, "\n"), 160);
+	cr_expect_leq(plugin_count(help, "\n"), 140);
 	for (const struct option *option = deploy_option_table; option->name; option++) {
 		_cleanup_free_ char *in_help =
 		    xasprintf(" --%s%s", option->name, str_equal(option->shown_default, OPTION_VARIES) ? ":" : "=");
@@ -57,4 +57,37 @@ Test(help, a_group_of_commands_has_no_empty_line)
 	cr_expect(strstr(overview, "\n\nAccess, Debugging and Backup Commands:\n  client ") &&
 	              !strstr(overview, "\n\n "),
 	          "%s", overview);
+}
+
+Test(help, the_overview_starts_with_the_basic_commands)
+{
+	_cleanup_free_ char *overview = output_of(NULL, RUN_ARGV("--help"));
+	const char *line = strstr(overview, "\n  ");
+
+	for (const char *const *name = RUN_ARGV("deploy", "health", "scale", "reap"); *name; name++) {
+		cr_assert(line && str_starts_with(line + strlen("\n  "), *name), "%s", overview);
+		line = strstr(line + 1, "\n  ");
+	}
+}
+
+Test(help, common_options_are_on_the_first_screen_and_no_option_is_lost)
+{
+	for (const struct command *const *command = cmd_commands; *command; command++) {
+		_cleanup_strv_ struct strv words = STRV_INIT;
+		_cleanup_free_ char *help = NULL;
+		const char *common;
+		size_t visible = 0;
+
+		if (!(*command)->option_groups)
+			continue;
+		strv_split(&words, (*command)->name, ' ');
+		strv_add(&words, "--help");
+		help = output_of(NULL, (const char *const *)words.items);
+		common = strstr(help, "\nCommon options:\n");
+		cr_assert_not_null(common, "%s", help);
+		cr_expect_lt(plugin_count(help, "\n") - plugin_count(strstr(common, "\n\n"), "\n"), 24, "%s", help);
+		for (const struct option *option = (*command)->options; option->name; option++)
+			visible += !option->hidden;
+		cr_expect_eq(plugin_count(help, ":\n\t"), visible, "%s", help);
+	}
 }

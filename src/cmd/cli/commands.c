@@ -4,9 +4,8 @@
 /* The commands are listed in the order in which the help overview shows them. */
 /* clang-format off */
 #define COMMANDS(each) \
-	each(deploy) each(diff) \
-	each(health) each(top) \
-	each(scale) each(reap) each(failover) each(recover) each(restart) each(replace) \
+	each(deploy) each(health) each(scale) each(reap) \
+	each(diff) each(top) each(failover) each(recover) each(restart) each(replace) \
 	each(upgrade) each(rotate) each(uninstall) \
 	each(client) each(client_app) each(client_dns) each(client_prometheus) each(client_agent) \
 	each(client_machine) each(client_dataplane) each(client_helm) \

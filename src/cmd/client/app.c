@@ -239,6 +239,7 @@ const struct command cmd_client_app = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = app_option_table,
+	.option_groups = CMD_COMMON_OPTIONS("to-namespace key-prefix remove"),
 	.options_size = sizeof(struct client_options),
 	.run = run_app,
 };

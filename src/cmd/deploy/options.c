@@ -52,7 +52,7 @@ static const struct option cluster_options[] = {
 };
 
 static const struct option run_options[] = {
-	DEPLOY_OPTION(preflight, OPTION_FLAG, "preflight", .heading = "How the command runs",
+	DEPLOY_OPTION(preflight, OPTION_FLAG, "preflight",
 	              .help = "Only run the preflight checks. A new image is tested in a temporary pod."),
 	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
 	              .help = "Skip the preflight checks, for example if nodes will be added later."),
@@ -104,6 +104,17 @@ static const struct option diff_options[] = {
 	DEPLOY_OPTION(force, OPTION_FLAG, "force",
 	              .help = "Show the differences even if Consul does not support the upgrade or downgrade."),
 	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
+	{ 0 },
+};
+
+const struct option_group deploy_option_groups[] = {
+	{ "Common options", "replicas acls image values dry-run" },
+	{ "Settings and storage",
+	  "datacenter mesh metrics set-config storage-size storage-class show-values values-schema" },
+	{ "Security", "acl-default-policy tls no-tls tls-ca-cert tls-ca-key cluster-domain reset-acls" },
+	{ "How the command runs", "yes snapshot wait pause preflight skip-preflight force-conflicts" },
+	{ "Manifests and GitOps", "output secrets filename recursive" },
+	{ "Consul Enterprise", "license-file license-secret" },
 	{ 0 },
 };
 

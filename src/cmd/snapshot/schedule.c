@@ -472,10 +472,18 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	return schedule_run(context, &options, err);
 }
 
+static const struct option_group option_groups[] = {
+	{ "Common options", "now schedule keep to show remove" },
+	{ "Retention", "keep-daily keep-weekly keep-monthly max-holds release yes" },
+	{ "Storage", "storage-size storage-class remote-secret service-account rclone-image prune-remote" },
+	{ 0 },
+};
+
 const struct command cmd_snapshot_schedule = {
 	.name = "snapshot schedule",
 	.summary = "Schedule regular snapshots to a PVC or an object store",
 	.options = schedule_option_table,
+	.option_groups = option_groups,
 	.options_size = sizeof(struct schedule_options),
 	.run = run_schedule,
 };

@@ -285,14 +285,14 @@ Test(option, help_has_kubectls_layout)
 	struct buf out = BUF_TEXT;
 
 	option_help(table, 0, &out);
-	cr_expect_str_eq(buf_text(&out), "    -w, --watch=false:\n\tGo on.\n\n"
-	                                 "    --wait=true:\n\tWait for it.\n\n"
-	                                 "    -n, --namespace='':\n\tThe scope.\n\n"
-	                                 "    --name='consul':\n\tThe set.\n\n"
-	                                 "    -r, --replicas=3:\n\tHow many.\n\n"
-	                                 "    --timeout=1m:\n\tHow long.\n\n"
-	                                 "    --dry-run='none':\n\tOnly show.\n\n"
-	                                 "    -o, --output='':\n\tFormat.\n\n"
+	cr_expect_str_eq(buf_text(&out), "    -w, --watch=false:\n\tGo on.\n"
+	                                 "    --wait=true:\n\tWait for it.\n"
+	                                 "    -n, --namespace='':\n\tThe scope.\n"
+	                                 "    --name='consul':\n\tThe set.\n"
+	                                 "    -r, --replicas=3:\n\tHow many.\n"
+	                                 "    --timeout=1m:\n\tHow long.\n"
+	                                 "    --dry-run='none':\n\tOnly show.\n"
+	                                 "    -o, --output='':\n\tFormat.\n"
 	                                 "    -f, --filename=[]:\n\tFiles.\n");
 	buf_release(&out);
 }
@@ -320,7 +320,7 @@ Test(option, help_shows_a_default_that_the_parser_does_not_store)
 	char *argv[] = { NULL };
 
 	option_help(rows, 0, &out);
-	cr_expect_str_eq(buf_text(&out), "    --keep=7:\n\tK.\n\n    --replicas=N:\n\tR.\n\n    --pause:\n\tP.\n");
+	cr_expect_str_eq(buf_text(&out), "    --keep=7:\n\tK.\n    --replicas=N:\n\tR.\n    --pause:\n\tP.\n");
 	cr_assert_eq(option_parse(&set, 1, argv, &words, &err), 0);
 	cr_expect_eq(values.keep, 0);
 	option_words_release(&words);
