@@ -94,6 +94,7 @@ struct command {
 	const char *group;    /* The heading under which the overview lists the command, or NULL to leave it unlisted. */
 	const char *summary;  /* A one-line description without a final period. */
 	const char *also;     /* Space-separated synonyms, or NULL. A user who types one gets this command as a suggestion. */
+	bool is_disruptive;   /* The command stops servers or removes something, so a vaguely similar word does not suggest it. */
 	const char *operands; /* The operands in the usage line, such as "CODE...", or NULL if there are none. */
 	/* With too few or too many operands, a usage error is reported instead of calling `run`. */
 	size_t operands_min;
@@ -231,6 +232,9 @@ void cmd_suggest(const char *word, const char *const *candidates, struct strv *l
  * -1.
  */
 int cmd_unknown(struct err *err, const char *message, const struct strv *suggestions);
+
+/* Adds a hint to `err` if options in `sets` are similar to `name`, which has no dashes. */
+void cmd_suggest_option(const char *name, const struct option_set *sets, size_t set_count, struct err *err);
 
 /* Calls cmd_unknown for a word that is not a subcommand of `group`, or not a top-level command if `group` is NULL. */
 int cmd_unknown_command(const struct program *program, const struct command *group, const char *word, struct err *err);

@@ -90,6 +90,7 @@ struct option_words {
 	struct strv operands; /* The operands, in order. */
 	struct strv given;    /* The names of the options that were specified. */
 	struct strv repeated; /* The names of the options whose value was overridden by a later use. */
+	char *unknown;        /* The name of the unknown option at which parsing failed, or NULL. */
 };
 
 #define OPTION_WORDS_INIT { 0 }

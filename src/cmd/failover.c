@@ -455,6 +455,7 @@ const struct command cmd_failover = {
 	.group = "Cluster Management Commands",
 	.summary = "Crash a server on purpose and measure the recovery",
 	.also = "crash kill drill",
+	.is_disruptive = true,
 	.options = failover_option_table,
 	.option_groups = CMD_COMMON_OPTIONS("leader pod dry-run yes"),
 	.options_size = sizeof(struct failover_options),

@@ -185,6 +185,7 @@ const struct command cmd_replace = {
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,
 	.also = "wipe rebuild",
+	.is_disruptive = true,
 	.options = replace_option_table,
 	.options_size = sizeof(struct replace_options),
 	.run = run_replace,

@@ -533,6 +533,7 @@ const struct command cmd_rotate = {
 	.operands_min = 1,
 	.operands_max = 3,
 	.operand_choices = rotate_choices,
+	.is_disruptive = true,
 	.options = rotate_option_table,
 	.option_groups = CMD_COMMON_OPTIONS("dry-run pause"),
 	.options_size = sizeof(struct rotation),

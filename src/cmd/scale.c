@@ -91,6 +91,7 @@ const struct command cmd_scale = {
 	.operands = "N",
 	.operands_max = 1,
 	.operand = COMPLETE_SIZE,
+	.is_disruptive = true,
 	.options = scale_option_table,
 	.option_groups = CMD_COMMON_OPTIONS("dry-run yes delete-claims"),
 	.options_size = sizeof(struct scale_options),

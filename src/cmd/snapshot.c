@@ -6,7 +6,7 @@ const struct command cmd_snapshot = {
 	.is_group = true,
 	.group = "Access, Debugging and Backup Commands",
 	.summary = "Save, verify, restore and schedule snapshots",
-	.also = "backup save restore dump export import",
+	.also = "backup dump export import",
 	.operands = "COMMAND",
 	.run = cmd_run_group,
 };

@@ -251,6 +251,7 @@ const struct command cmd_upgrade = {
 	.also = "update rollback downgrade",
 	.operands = "[VERSION]",
 	.operands_max = 1,
+	.is_disruptive = true,
 	.options = upgrade_option_table,
 	.option_groups = CMD_COMMON_OPTIONS("dry-run snapshot via-versions rollback"),
 	.options_size = sizeof(struct deploy_options),

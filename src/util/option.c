@@ -198,8 +198,10 @@ static int parse_long(struct parser *parser, const char *word, struct err *err)
 	if (length == 0 || *word == '-')
 		return err_set(err, ERR_USAGE, "bad flag syntax: --%s", word);
 	option = find_in_sets(parser->sets, parser->set_count, name, 0, &target);
-	if (!option)
+	if (!option) {
+		replace_string(&parser->words->unknown, xstrdup(name));
 		return err_set(err, ERR_USAGE, "unknown flag: --%s", name);
+	}
 	if (word[length] == '=')
 		value = word + length + 1;
 	else if (option_is_bare(option))
@@ -223,6 +225,7 @@ static int parse_letter(struct parser *parser, const char *letters, const char *
 	if (!option) {
 		_cleanup_free_ char *letter = xstrndup(shown, (unsigned char)*letters < 0x80 ? 1 : strlen(shown));
 
+		replace_string(&parser->words->unknown, xstrndup(letters, strcspn(letters, "=")));
 		return err_set(err, ERR_USAGE, "unknown shorthand flag: '%s' in -%s", letter, shown);
 	}
 	if (letters[1] == '=')
@@ -327,6 +330,7 @@ void option_words_release(struct option_words *words)
 	strv_release(&words->operands);
 	strv_release(&words->given);
 	strv_release(&words->repeated);
+	replace_string(&words->unknown, NULL);
 }
 
 void option_sets_release(const struct option_set *sets, size_t set_count)

@@ -91,3 +91,40 @@ Test(help, common_options_are_on_the_first_screen_and_no_option_is_lost)
 		cr_expect_eq(plugin_count(help, ":\n\t"), visible, "%s", help);
 	}
 }
+
+Test(help, a_suggestion_is_not_more_destructive_than_the_typed_word)
+{
+	static const struct {
+		const char *words[4];
+		const char *suggestion; /* The only suggestion, or NULL for none. */
+	} cases[] = {
+		{ { "install" }, "deploy" },
+		{ { "instal" }, "deploy" },
+		{ { "ninstall" }, "deploy" },
+		{ { "start" }, "deploy" },
+		{ { "restore", "x.snap" }, "snapshot restore" },
+		{ { "restor" }, "snapshot restore" },
+		{ { "unistall" }, "uninstall" },
+		{ { "restrat" }, "restart" },
+		{ { "read" }, NULL },
+		{ { "replica" }, NULL },
+		{ { "snapshot", "store" }, NULL },
+		{ { "deploy", "--acl" }, "--acls\n\t--acl-default-policy" },
+		{ { "deploy", "--replica=3" }, "--replicas" },
+		{ { "deploy", "-replicas=3" }, "--replicas" },
+		{ { "health", "--namespce" }, "--namespace" },
+		{ { "snapshot", "schedule", "--remote" }, "--remote-secret" },
+		{ { "uninstall", "--keys" }, NULL },
+		{ { "uninstall", "--undelete-data" }, NULL },
+	};
+
+	ARRAY_FOR_EACH (row, cases, ARRAY_SIZE(cases)) {
+		_cleanup_result_ struct run_result result = { 0 };
+		_cleanup_free_ char *expected =
+		    row->suggestion ? xasprintf("this?\n\t%s\n\n", row->suggestion) : xstrdup("for usage.");
+
+		cli_run(NULL, row->words, &result);
+		cli_assert_exit(&result, 1);
+		cr_expect(strstr(result.error_output, expected), "%s", result.error_output);
+	}
+}

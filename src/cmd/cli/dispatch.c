@@ -5,9 +5,8 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define PLUGIN_FILE  "kubectl-consul"
-#define PLUGIN_NAME  "kubectl consul"
-#define COMMANDS_MAX 64
+#define PLUGIN_FILE "kubectl-consul"
+#define PLUGIN_NAME "kubectl consul"
 
 const char *const cmd_dry_run_choices[] = { "none", "client", "server", NULL };
 
@@ -66,33 +65,6 @@ const struct command *cmd_find_in(const struct program *program, const struct co
 			return command;
 	}
 	return NULL;
-}
-
-static bool is_meant_by(const struct command *command, const char *word)
-{
-	_cleanup_strv_ struct strv words = STRV_INIT;
-
-	if (command->also)
-		strv_split(&words, command->also, ' ');
-	return strv_contains(&words, word);
-}
-
-int cmd_unknown_command(const struct program *program, const struct command *group, const char *word, struct err *err)
-{
-	_cleanup_strv_ struct strv suggestions = STRV_INIT;
-	_cleanup_free_ char *message = xasprintf("unknown command \"%s\" for \"%s%s%s\"", word, program->name,
-	                                         group ? " " : "", group ? group->name : "");
-	const char *names[COMMANDS_MAX + 1] = { NULL };
-	size_t count = 0;
-
-	for (size_t i = 0; count < COMMANDS_MAX && program->commands[i]; i++)
-		if (cmd_word_in(group, program->commands[i]))
-			names[count++] = cmd_word_in(group, program->commands[i]);
-	cmd_suggest(word, names, &suggestions);
-	for (size_t i = 0; suggestions.count == 0 && program->commands[i]; i++)
-		if (cmd_word_in(group, program->commands[i]) && is_meant_by(program->commands[i], word))
-			strv_add(&suggestions, cmd_word_in(group, program->commands[i]));
-	return cmd_unknown(err, message, &suggestions);
 }
 
 static int check_operands(const struct command *command, const struct strv *operands, struct err *err)
@@ -155,6 +127,8 @@ static int run_command(struct cmd_context *context, char *const *words, int *ret
 	_cleanup_free_ char **ended = command->passes_operands ? words_that_end(sets, ARRAY_SIZE(sets), words) : NULL;
 	int result = option_parse(sets, ARRAY_SIZE(sets), ended ? ended : words, &parsed, err);
 
+	if (parsed.unknown)
+		cmd_suggest_option(parsed.unknown, sets, ARRAY_SIZE(sets), err);
 	if (result == 0)
 		warn_of_repeated(context, &parsed);
 	global.name = global_plain_name(global.name);
@@ -189,6 +163,8 @@ static int run_program(struct cmd_context *context, char *const *words, struct e
 	};
 	int result = option_parse(sets, ARRAY_SIZE(sets), words, &parsed, err);
 
+	if (parsed.unknown)
+		cmd_suggest_option(parsed.unknown, sets, ARRAY_SIZE(sets), err);
 	option_sets_release(sets, ARRAY_SIZE(sets));
 	option_words_release(&parsed);
 	if (result < 0)

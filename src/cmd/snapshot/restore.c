@@ -504,6 +504,7 @@ const struct command cmd_snapshot_restore = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
+	.is_disruptive = true,
 	.options = restore_option_table,
 	.options_size = sizeof(struct restore_options),
 	.run = run_restore,

@@ -211,8 +211,7 @@ Test(dispatch, the_next_word_completes_the_name_of_a_group)
 	              "kubectl consul box open|1|none|test|x|");
 	expect_error("box opne", "unknown command \"opne\" for \"kubectl consul box\"",
 	             "\nDid you mean this?\n\topen\n");
-	expect_error("open", "unknown command \"open\" for \"kubectl consul\"",
-	             "See 'kubectl consul --help' for usage.");
+	expect_error("open", "unknown command \"open\" for \"kubectl consul\"", "\nDid you mean this?\n\tbox open\n");
 	expect_error("box open --bogus", "unknown flag: --bogus", "See 'kubectl consul box open --help' for usage.");
 	expect_error("help probe open", "unknown command \"open\" for \"kubectl consul probe\"",
 	             "See 'kubectl consul help --help' for usage.");
