@@ -157,12 +157,38 @@ static void explain_missing_file(const struct cmd_context *context, const struct
 	}
 }
 
+/* Returns consul's arguments. Users of `kubectl exec` start them with "consul", which is skipped. */
+static const char *const *consul_arguments(const struct cmd_context *context)
+{
+	const char *const *arguments = (const char *const *)context->words->operands.items;
+
+	return str_equal(arguments[0], "consul") ? arguments + 1 : arguments;
+}
+
+/* Returns a hint as a new string if one of consul's arguments looks like an option that selects the cluster, or NULL.
+ * The argument is still passed to consul, because it can be a value, and `consul lock` has its own -n. */
+static char *misplaced_option_hint(const struct cmd_context *context)
+{
+	static const char *const selectors[] = { "-n", "--namespace", "--context", "--kubeconfig", NULL };
+
+	for (const char *const *argument = consul_arguments(context); *argument; argument++) {
+		_cleanup_free_ char *name = xstrndup(*argument, strcspn(*argument, "="));
+
+		if (str_is_one_of(name, selectors) &&
+		    !option_was_given(context->words, str_equal(name, "-n") ? "namespace" : name + strlen("--")))
+			return xasprintf("%s was treated as an argument of consul; to select the cluster, put %s and "
+			                 "its value directly after \"exec\"",
+			                 name, name);
+	}
+	return NULL;
+}
+
 static int run_in(const struct cmd_context *context, struct consul_cluster *cluster, const struct server *server,
                   const struct buf *input, int *ret_exit_code, struct err *err)
 {
-	const char *const *arguments = (const char *const *)context->words->operands.items;
+	_cleanup_free_ char *misplaced = misplaced_option_hint(context);
 	_cleanup_pod_command_ struct pod_command command =
-	    cli_command(server, access_token(&cluster->access), arguments, input);
+	    cli_command(server, access_token(&cluster->access), consul_arguments(context), input);
 	int64_t timeout_ms = global_timeout_ms(context->global, 0);
 	int status;
 
@@ -174,6 +200,8 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 	*ret_exit_code = command.exit_code < 0 ? 0 : command.exit_code;
 	if (command.exit_code > 0)
 		explain_missing_file(context, server, buf_text(&command.error_output));
+	if (command.exit_code > 0 && misplaced)
+		cmd_notify(context, "hint: %s", misplaced);
 	/* If the output was closed, main detects that and exits as other programs do on a broken pipe. */
 	if (status < 0 && ferror(context->output) && err->kind == ERR_INTERRUPTED) {
 		err_release(err);
@@ -303,8 +331,13 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 		return err_set(err, ERR_USAGE, "%s requires --local",
 		               options->application ? "--app" : "--address-format");
 	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &cluster, err) < 0 ||
-	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
+	    choose_server_for_user(context, options->pod, &state, &server, err) < 0) {
+		_cleanup_free_ char *misplaced = misplaced_option_hint(context);
+
+		if (misplaced && err->kind != ERR_INTERRUPTED)
+			replace_string(&err->hint, TAKE(misplaced));
 		return -1;
+	}
 	return run_in(context, cluster, server, has_input ? &input : NULL, ret_exit_code, err);
 }
 

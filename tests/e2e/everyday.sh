@@ -11,6 +11,10 @@ plugin exec -n "$namespace" kv put greeting hello
 expect "exec runs Consul's command with the token" 0 'Data written to: greeting'
 plugin exec -n "$namespace" --pod consul-1 kv get -recurse greet
 expect 'in a server of choice, with options of its own' 0 '^greeting:hello$'
+plugin exec -n "$namespace" -- consul members
+expect 'the arguments may start with consul' 0 '^consul-0 .* alive'
+plugin exec kv get greeting -n "$namespace"
+expect 'a misplaced -n is explained' 1 'hint: -n was treated as an argument of consul'
 plugin exec -n "$namespace" -- kv get nosuch
 expect 'its exit code is passed on' 1 'No key exists'
 plugin exec -n "$namespace" -- kv put long - < <(seq 20000)

@@ -93,6 +93,8 @@ int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err)
 	return 0;
 }
 
+#define FIND_ELSEWHERE "to find servers in other namespaces: kubectl consul health -A {context}"
+
 static int none_found(const struct candidates *found, struct command_target target, bool is_explicit, struct err *err)
 {
 	_cleanup_free_ char *names = strv_join(&found->all, ", ", " and ");
@@ -101,19 +103,18 @@ static int none_found(const struct candidates *found, struct command_target targ
 	err_set(err, ERR_NOT_FOUND, "no Consul servers in namespace \"%s\": there is no StatefulSet \"%s\"",
 	        target.namespace_name, target.set_name);
 	if (is_explicit && found->all.count > 0)
-		return err_hint(err, "the namespace has these StatefulSets: %s; choose one with --name", names);
+		return printed_hint(err, target,
+		                    "the namespace has these StatefulSets: %s; choose one with --name\n" FIND_ELSEWHERE,
+		                    names);
 	if (found->clients.count > 0)
+		return printed_hint(err, target, "%s run%s Consul client agents, not servers\n" FIND_ELSEWHERE, clients,
+		                    found->clients.count == 1 ? "s" : "");
+	if (found->all.count > 0)
 		return printed_hint(
 		    err, target,
-		    "%s run%s Consul client agents, not servers; for another namespace use -n NAMESPACE; kubectl get "
-		    "statefulsets -A {context} shows the StatefulSets in all namespaces",
-		    clients, found->clients.count == 1 ? "s" : "");
-	if (found->all.count > 0)
-		return err_hint(err, "if one of the other StatefulSets (%s) runs Consul servers, select it with --name",
-		                names);
-	return printed_hint(err, target,
-	                    "for another namespace use -n NAMESPACE; kubectl get statefulsets -A {context} shows the "
-	                    "StatefulSets in all namespaces\nto create a cluster here: kubectl consul deploy {set}");
+		    "if one of the other StatefulSets (%s) runs Consul servers, select it with --name\n" FIND_ELSEWHERE,
+		    names);
+	return printed_hint(err, target, FIND_ELSEWHERE "\nto create a cluster here: kubectl consul deploy {set}");
 }
 
 int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,

@@ -519,8 +519,8 @@ static int refuse_clients(const struct cluster_state *state, struct err *err)
 		                    "%s\nto correct the pod template: kubectl edit %s %s {namespace}", lost,
 		                    kube_workload_word(state->set.workload), name);
 	return printed_hint(err, cluster_state_target(state),
-	                    "select the servers' StatefulSet with -n NAMESPACE and --name NAME; to list all "
-	                    "StatefulSets, run:\nkubectl get statefulsets -A {context}");
+	                    "select the servers' StatefulSet with -n NAMESPACE and --name NAME; to find the "
+	                    "servers, run:\nkubectl consul health -A {context}");
 }
 
 /* ------------------------------------------------------------------------------------------ asking the servers */
