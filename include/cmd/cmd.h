@@ -78,6 +78,15 @@ struct cmd_context {
 	int interrupt_fd;                    /* Becomes readable after Ctrl-C or SIGTERM; see loop_set_interrupt. */
 };
 
+enum cmd_detail { CMD_BRIEF, CMD_WIDE };
+
+extern const char *const cmd_detail_choices[];
+
+/* Defines -o for a command whose only additional format is "wide". The member is an enum cmd_detail. */
+#define CMD_OPTION_WIDE(type_, member_, help_)                                                                         \
+	OPTION(type_, member_, OPTION_CHOICE, "output", .letter = 'o', .choices = cmd_detail_choices,                  \
+	       .first_choice = CMD_WIDE, .wrong_choice = CMD_WRONG_OUTPUT("wide"), .help = (help_))
+
 /* Describes a section of a command's help. */
 struct option_group {
 	const char *heading; /* NULL marks the end of a table. */

@@ -35,6 +35,7 @@ struct uninstall_options {
 	bool keys;
 	bool keeps_backups;
 	const char *snapshot_path;
+	enum cmd_detail detail;
 	enum change_dry_run dry_run;
 };
 
@@ -53,6 +54,9 @@ static const struct option uninstall_option_table[] = {
 	               "all secrets stored in Consul."),
 	OPTION(struct uninstall_options, yes, OPTION_FLAG, "yes", .letter = 'y',
 	       .help = "Do not ask for confirmation. Required in scripts."),
+	CMD_OPTION_WIDE(
+	    struct uninstall_options, detail,
+	    "With \"wide\", print a line for each object. This is the default if the output is not a terminal."),
 	CHANGE_OPTION_DRY_RUN(struct uninstall_options, dry_run),
 	{ 0 },
 };
@@ -61,6 +65,8 @@ struct uninstall {
 	struct change_run base;
 	const struct uninstall_options *options;
 	struct uninstall_plan plan;
+	bool is_brief;       /* The output must fit on one screen. */
+	struct strv deleted; /* The deleted objects that have not been printed, because the output is brief. */
 };
 
 /* ----------------------------------------------------------------------------------------- what there is */
@@ -170,9 +176,30 @@ static void warn(void *context, const char *text, const struct err *cause)
 	cmd_notify(uninstall->base.context, "Warning: %s: %s", text, cause->message);
 }
 
+static void report_deleted(struct uninstall *uninstall, const char *kind, const char *name)
+{
+	if (uninstall->is_brief)
+		strv_addf(&uninstall->deleted, "%s/%s", kind, name);
+	else
+		fprintf(uninstall->base.context->output, "%s/%s deleted\n", kind, name);
+	fflush(uninstall->base.context->output);
+}
+
+/* Ends the brief output. The objects are listed only after a failure, because they then differ from the plan. */
+static void summarize(const struct uninstall *uninstall, bool is_complete)
+{
+	if (is_complete && uninstall->deleted.count > 0) {
+		cmd_print(uninstall->base.context, "%s/%s uninstalled", uninstall->plan.request.namespace_name,
+		          uninstall->plan.request.name);
+		return;
+	}
+	ARRAY_FOR_EACH (object, uninstall->deleted.items, uninstall->deleted.count)
+		cmd_print(uninstall->base.context, "%s deleted", *object);
+}
+
 static int delete_object(void *context, const struct uninstall_object *object, bool is_alone, struct err *err)
 {
-	const struct uninstall *uninstall = context;
+	struct uninstall *uninstall = context;
 	_cleanup_free_ char *path =
 	    kube_object_path(object->kind->resource, uninstall->base.cluster->namespace_name, object->name);
 	bool deleted = false;
@@ -186,8 +213,7 @@ static int delete_object(void *context, const struct uninstall_object *object, b
 		                             uninstall->base.deadline_ms, &deleted, err);
 	if (status < 0)
 		return err_wrap(err, "cannot delete %s/%s", object->kind->shown, object->name);
-	fprintf(uninstall->base.context->output, "%s/%s deleted\n", object->kind->shown, object->name);
-	fflush(uninstall->base.context->output);
+	report_deleted(uninstall, object->kind->shown, object->name);
 	return 0;
 }
 
@@ -281,7 +307,7 @@ static int wait_for_pods(void *context, struct err *err)
 
 		if (count == 0)
 			return 0;
-		if (poller_wait(&poller, line))
+		if (!(uninstall->is_brief && poller.waiting_for) && poller_wait(&poller, line))
 			fprintf(base->context->messages, "%s\n", line);
 		if (poller_is_last(&poller))
 			return fail_with_pods(uninstall, count, err);
@@ -314,7 +340,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
 		return -1;
-	fprintf(base->context->output, "lease.coordination.k8s.io/%s deleted\n", name);
+	report_deleted(uninstall, "lease.coordination.k8s.io", name);
 	return 0;
 }
 
@@ -387,7 +413,7 @@ static int print_plan(const struct uninstall *uninstall, struct err *err)
 	if (status < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	inventory_add_gap(&state.inventory, "client agents", &failure);
-	uninstall_screen(&uninstall->plan, &state.inventory, &context->output_term, &out);
+	uninstall_screen(&uninstall->plan, &state.inventory, uninstall->is_brief, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);
 	fflush(context->output);
 	return 0;
@@ -454,7 +480,10 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 	int status;
 
 	(void)ret_exit_code;
+	uninstall.is_brief = context->output_term.is_tty && options->detail == CMD_BRIEF;
 	status = run(&uninstall, err);
+	summarize(&uninstall, status == 0);
+	strv_release(&uninstall.deleted);
 	change_give_lease_back(&uninstall.base);
 	uninstall_plan_release(&uninstall.plan);
 	change_end(&uninstall.base);

@@ -155,7 +155,8 @@ Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
 	                                               "secret/consul-app-web created in namespace shop\n"
 	                                               "ACL token created\n"),
 	          "%s", result.error_output);
-	cr_expect(strstr(result.error_output, "The token can") < strstr(result.error_output, "is suitable for"));
+	cr_expect(strstr(result.error_output, "The token can") < strstr(result.error_output, "need client agents"));
+	cr_expect_null(strstr(result.error_output, "Patroni"));
 	cli_assert_says(&result, "The token can");
 	cr_expect(str_starts_with(result.output, "# Add this to a pod spec"), "%s", result.output);
 }
@@ -165,7 +166,7 @@ Test(client, a_secret_keeps_its_address_format_until_the_option_changes_it)
 	_cleanup_scene_ struct scene scene = { 0 };
 
 	begin(&scene, "");
-	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "add --address-format host-port");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "-o", "wide"), 0, "add --address-format host-port");
 	expect_key(&scene, "CONSUL_HTTP_ADDR", "http://consul.consul.svc:8500");
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--address-format", "host-port"), 0, "Restart the pods");
 	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "with CONSUL_HTTP_SSL=false");
@@ -291,10 +292,10 @@ Test(client, only_a_new_secret_is_led_to_the_agents_unasked)
 	begin(&scene, "");
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--through", "agent"), 4,
 	              "cannot determine the address of the client agents");
-	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "also includes servers that are not ready");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "-o", "wide"), 0, "also includes servers that are not ready");
 	scene.agents = "{\"status\":{\"numberReady\":1},\"spec\":{\"template\":{\"spec\":{\"containers\":["
 	               "{\"name\":\"consul\",\"ports\":[{\"name\":\"http\",\"hostPort\":8500}]}]}}}}";
-	output = cli_output_on(scene.cluster, RUN_ARGV(APP), 0, "again with --through agent");
+	output = cli_output_on(scene.cluster, RUN_ARGV(APP, "-o", "wide"), 0, "again with --through agent");
 	cr_expect_null(strstr(output, "HOST_IP"));
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--through", "agent"), 0, "http://$(HOST_IP):8500");
 	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "http://$(HOST_IP):8500");

@@ -1,6 +1,7 @@
 /* `uninstall` deletes what `deploy` made, and nothing else. */
 #include "kept.h"
 #include "cli.h"
+#include "plugin.h"
 
 #include "util/json.h"
 #include "util/mem.h"
@@ -198,4 +199,24 @@ Test(uninstall, deletes_the_backups_only_with_a_warning_and_can_keep_them)
 	cli_assert_says(&deleting,
 	                "holds the scheduled backups, will be deleted. To keep the backups, add --keep-backups");
 	cr_expect_null(json_get(kept.objects, backups));
+}
+
+Test(uninstall, a_terminal_shows_each_object_once_unless_the_output_is_wide)
+{
+	for (size_t wide = 0; wide <= 1; wide++) {
+		_cleanup_kept_ struct kept kept = { .lists = true };
+		_cleanup_result_ struct run_result result = { 0 };
+
+		kept_start(&kept);
+		add(&kept, CORE "services/consul-client", OURS);
+		add(&kept, CORE "services/consul-ui", OURS);
+		run_program(&(struct run_options){ .argv = RUN_ARGV("uninstall", "--yes", wide ? "-owide" : NULL),
+		                                   .kubeconfig = kept.kubeconfig,
+		                                   .terminal = true },
+		            &result);
+		cli_assert_exit(&result, 0);
+		cli_assert_says(&result, wide ? "service/consul-ui deleted" : "service: consul-client, consul-ui");
+		cr_expect_eq(plugin_count(result.output, "consul-ui"), 1 + wide, "%s", result.output);
+		cr_expect_null(json_get(kept.objects, CORE "services/consul-ui"));
+	}
 }

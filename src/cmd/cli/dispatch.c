@@ -9,6 +9,7 @@
 #define PLUGIN_NAME "kubectl consul"
 
 const char *const cmd_dry_run_choices[] = { "none", "client", "server", NULL };
+const char *const cmd_detail_choices[] = { "wide", NULL };
 
 struct root_options {
 	bool help;

@@ -37,6 +37,7 @@ static const struct option app_option_table[] = {
 	                      "together with CONSUL_HTTP_SSL, and is required by python-consul and Patroni. By "
 	                      "default, a new Secret gets a URL, and an existing Secret keeps its format."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke the application's tokens and delete its Secret."),
+	CMD_OPTION_WIDE(struct client_options, detail, "With \"wide\", also explain the limits of the chosen address."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };

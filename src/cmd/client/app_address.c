@@ -56,6 +56,11 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 {
 	const struct err *unread = &objects->agents->err;
 
+	if (run->options->detail == CMD_BRIEF) {
+		strv_addf(advice, "Service registrations and locks need %s (details: -o wide).",
+		          has_agents ? "--through agent" : "client agents");
+		return;
+	}
 	strv_add(
 	    advice,
 	    "The servers' address is suitable for service lookups and key/value access. However, a service "
@@ -184,7 +189,7 @@ static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts
 		json_set(texts, KEY_SSL, client_secret_is_edited(secret, KEY_SSL) ? NULL : json_string(ssl));
 	else if (omits_scheme)
 		split_url(texts, KEY_ADDRESS, KEY_SSL);
-	else if (!given)
+	else if (!given && run->options->detail == CMD_WIDE)
 		strv_add(advice, "For python-consul and Patroni, which reject a URL, add --address-format host-port.");
 }
 

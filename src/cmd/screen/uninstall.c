@@ -5,18 +5,28 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-static void add_objects(const struct uninstall_plan *plan, bool are_deleted, const char *heading, struct buf *out)
+static void add_objects(const struct uninstall_plan *plan, bool are_deleted, bool is_brief, const struct term *term,
+                        struct buf *out)
 {
-	bool is_first = true;
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	const char *kind = NULL;
 
 	ARRAY_FOR_EACH (object, plan->objects, plan->count) {
 		if (object->is_deleted != are_deleted)
 			continue;
-		if (is_first)
-			buf_addf(out, "%s\n", heading);
-		is_first = false;
-		buf_addf(out, "  %s/%s\n", object->kind->shown, object->name);
+		if (is_brief && lines.count > 0 && str_equal(kind, object->kind->shown)) {
+			char **last = &lines.items[lines.count - 1];
+
+			replace_string(last, xasprintf("%s, %s", *last, object->name));
+		} else {
+			strv_addf(&lines, "  %s%s%s", object->kind->shown, is_brief ? ": " : "/", object->name);
+		}
+		kind = object->kind->shown;
 	}
+	if (lines.count > 0)
+		buf_adds(out, are_deleted ? "To be deleted:\n" : "Kept, for the next deploy:\n");
+	ARRAY_FOR_EACH (line, lines.items, lines.count)
+		cmd_add_line(out, term, *line, "    ");
 }
 
 /* Only the agents of `client agent` get a command, because their labels prove that they belong to this cluster. */
@@ -98,11 +108,11 @@ static void add_fate_of_data(const struct uninstall_plan *plan, const struct ter
 		buf_adds(out, "The data is kept, but it will be difficult to reuse without the Secrets.\n");
 }
 
-void uninstall_screen(const struct uninstall_plan *plan, const struct inventory *inventory, const struct term *term,
-                      struct buf *out)
+void uninstall_screen(const struct uninstall_plan *plan, const struct inventory *inventory, bool is_brief,
+                      const struct term *term, struct buf *out)
 {
-	add_objects(plan, true, "To be deleted:", out);
-	add_objects(plan, false, "Kept, for the next deploy:", out);
+	add_objects(plan, true, is_brief, term, out);
+	add_objects(plan, false, is_brief, term, out);
 	ARRAY_FOR_EACH (object, plan->objects, plan->count)
 		if (object->is_outdated)
 			cmd_add_linef(out, term, "",

@@ -2,8 +2,7 @@
 containers:
 - name: app
   envFrom:
-  - secretRef:
-      name: "@secret@"
+  - secretRef: {name: "@secret@"}
 %if node_address
   env:
   - name: HOST_IP
@@ -19,14 +18,11 @@ containers:
 %end
 %if tls
   volumeMounts:
-  - name: consul-ca
-    mountPath: @path@
-    readOnly: true
+  - {name: consul-ca, mountPath: @path@, readOnly: true}
 volumes:
 - name: consul-ca
   secret:
     secretName: "@secret@"
     items:
-    - key: ca.crt
-      path: ca.crt
+    - {key: ca.crt, path: ca.crt}
 %end
