@@ -69,4 +69,7 @@ cJSON *yaml_plain(const char *text) __attribute__((warn_unused_result, nonnull))
  */
 char *yaml_text(const cJSON *json) __attribute__((warn_unused_result, nonnull));
 
+/* Works like yaml_text, but writes lists of strings in flow style, as in [get, list]. */
+char *yaml_compact_text(const cJSON *json) __attribute__((warn_unused_result, nonnull));
+
 #endif

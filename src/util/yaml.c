@@ -801,7 +801,7 @@ static void emit_number(yaml_emitter_t *emitter, const cJSON *json)
 	emit_scalar(emitter, isfinite(number) ? text : "null", YAML_PLAIN_SCALAR_STYLE);
 }
 
-static void emit_node(yaml_emitter_t *emitter, const cJSON *json)
+static void emit_node(yaml_emitter_t *emitter, const cJSON *json, bool is_compact)
 {
 	yaml_event_t event;
 
@@ -811,15 +811,17 @@ static void emit_node(yaml_emitter_t *emitter, const cJSON *json)
 		         &event, NULL, NULL, 1, json->child ? YAML_BLOCK_MAPPING_STYLE : YAML_FLOW_MAPPING_STYLE));
 		for (const cJSON *child = json->child; child; child = child->next) {
 			emit_key(emitter, child->string);
-			emit_node(emitter, child);
+			emit_node(emitter, child, is_compact);
 		}
 		emit(emitter, &event, yaml_mapping_end_event_initialize(&event));
 	} else if (cJSON_IsArray(json)) {
+		const bool is_block = json->child && !(is_compact && cJSON_IsString(json->child));
+
 		emit(emitter, &event,
 		     yaml_sequence_start_event_initialize(
-		         &event, NULL, NULL, 1, json->child ? YAML_BLOCK_SEQUENCE_STYLE : YAML_FLOW_SEQUENCE_STYLE));
+		         &event, NULL, NULL, 1, is_block ? YAML_BLOCK_SEQUENCE_STYLE : YAML_FLOW_SEQUENCE_STYLE));
 		for (const cJSON *child = json->child; child; child = child->next)
-			emit_node(emitter, child);
+			emit_node(emitter, child, is_compact);
 		emit(emitter, &event, yaml_sequence_end_event_initialize(&event));
 	} else if (cJSON_IsString(json)) {
 		emit_scalar(emitter, json->valuestring, style_of(json->valuestring));
@@ -832,7 +834,7 @@ static void emit_node(yaml_emitter_t *emitter, const cJSON *json)
 	}
 }
 
-char *yaml_text(const cJSON *json)
+static char *document_text(const cJSON *json, bool is_compact)
 {
 	struct buf out = BUF_TEXT;
 	yaml_emitter_t emitter;
@@ -844,9 +846,19 @@ char *yaml_text(const cJSON *json)
 	yaml_emitter_set_unicode(&emitter, 1);
 	emit(&emitter, &event, yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING));
 	emit(&emitter, &event, yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1));
-	emit_node(&emitter, json);
+	emit_node(&emitter, json, is_compact);
 	emit(&emitter, &event, yaml_document_end_event_initialize(&event, 1));
 	emit(&emitter, &event, yaml_stream_end_event_initialize(&event));
 	yaml_emitter_delete(&emitter);
 	return str_escape(buf_detach(&out));
+}
+
+char *yaml_text(const cJSON *json)
+{
+	return document_text(json, false);
+}
+
+char *yaml_compact_text(const cJSON *json)
+{
+	return document_text(json, true);
 }

@@ -1,5 +1,6 @@
 /* What deploy prints, writes and exits with: new clusters, dry runs, files, waiting, refusals, bad input. */
 #include "cli.h"
+#include "plugin.h"
 
 #include <signal.h>
 #include <string.h>
@@ -304,9 +305,20 @@ Test(deploy, missing_permissions_are_reported_with_a_role)
 		NAMESPACE_ROUTE,
 		{ 0 },
 	};
-	_cleanup_result_ struct run_result result = { 0 };
+	_cleanup_result_ struct run_result result = { 0 }, brief = { 0 }, full = { 0 };
+	struct run_options on_terminal = { .argv = RUN_ARGV("deploy"), .terminal = true, .columns = 80 };
+	_cleanup_free_ char *kubeconfig = NULL;
 
 	run_on_nothing(routes, RUN_ARGV("deploy"), &result);
+	kubeconfig =
+	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(server), .namespace_name = "consul" });
+	on_terminal.kubeconfig = kubeconfig;
+	run_program(&on_terminal, &brief);
+	cr_expect_lt(plugin_count(brief.output, "\n"), 24, "%s", brief.output);
+	cli_assert_says(&brief, "add --preflight");
+	on_terminal.argv = RUN_ARGV("deploy", "--preflight");
+	run_program(&on_terminal, &full);
+	cli_assert_says(&full, "kind: Role");
 	cli_assert_exit(&result, 4);
 	cli_assert_says(&result, "kind: Role");
 	cli_assert_says(&result, "1 problem found; nothing was changed");

@@ -52,6 +52,21 @@ void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *ro
 
 /* ---------------------------------------------------------------------------------------------- preflight */
 
+/* On a terminal, a Role would push the problems off the screen. It is omitted if --preflight can print it instead. */
+static void omit_role(const struct deploy_run *run, struct preflight *found)
+{
+	if (!run->context->messages_term.is_tty || run->options->mode != DEPLOY_APPLY ||
+	    run->options->secrets == DEPLOY_SECRETS_ONLY ||
+	    !option_find(run->context->command->options, "preflight", 0))
+		return;
+	ARRAY_FOR_EACH (check, found->items, found->count)
+		if (check->outcome == PREFLIGHT_PROBLEM && str_equal(check->name, "permissions")) {
+			replace_string(&check->paste, NULL);
+			replace_string(&check->hint,
+			               xstrdup("to print a Role that an administrator can apply, add --preflight"));
+		}
+}
+
 /* Runs the preflight checks, and fails with ERR_REFUSED if the number of problems is `at_least` or more. */
 static int run_checks(struct deploy_run *run, const struct preflight_request *request, size_t at_least, struct err *err)
 {
@@ -64,6 +79,7 @@ static int run_checks(struct deploy_run *run, const struct preflight_request *re
 	if (preflight(run->cluster->client, request, deploy_deadline_ms(run), &found, err) < 0)
 		return -1;
 	problems = preflight_problems(&found);
+	omit_role(run, &found);
 	preflight_screen(&found, !all, all ? &context->output_term : &context->messages_term, &screen);
 	if (all || problems >= at_least)
 		fputs(buf_text(&screen), all ? context->output : context->messages);

@@ -86,7 +86,7 @@ static const struct row {
 	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, PERMISSION_OPTIONAL, "nodes are not checked" },
 	{ NEED_UNSCHEDULE, "get delete", "batch", "cronjobs", 0, PERMISSION_NEEDED, NULL },
 	{ REVOKES, "get delete", "", "secrets", 0, PERMISSION_NEEDED, NULL },
-	{ SCHEDULES, "create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
+	{ SCHEDULES, "get create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES | NEED_UNSCHEDULE, "delete", "", "configmaps", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "delete", "", "secrets", 0, PERMISSION_LATER, NULL },
 	{ ISSUES, "get", "cert-manager.io", "issuers", 0, PERMISSION_LATER, NULL },
@@ -349,7 +349,7 @@ static cJSON *subject(const char *user)
 
 static void add_document(struct buf *out, cJSON *json)
 {
-	_cleanup_free_ char *text = yaml_text(json);
+	_cleanup_free_ char *text = yaml_compact_text(json);
 
 	buf_adds(out, text);
 	cJSON_Delete(json);
