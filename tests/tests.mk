@@ -311,5 +311,9 @@ release-check:
 lint: deps-lint
 	$(Q)nice tests/lint
 
+.PHONY: lint-workflows
+lint-workflows:
+	$(Q)tests/workflows
+
 compdb:
 	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/compdb > compile_commands.json
