@@ -14,6 +14,8 @@
 struct schedule_options {
 	struct schedule_request request;
 	bool skips_try;
+	bool now;
+	bool has_settings; /* Whether the command line has an option that changes the schedule. */
 	bool show;
 	bool remove;
 	bool release;
@@ -54,6 +56,10 @@ int schedule_try(const struct cmd_context *context, struct consul_cluster *clust
 
 /* Prints those lines of a snapshot script's output that start with "warning: ". */
 void schedule_print_warnings(const struct cmd_context *context, const char *output);
+
+/* Starts a job of the existing schedule, and waits until the job has ended. After a timeout or Ctrl-C, the job continues. */
+int schedule_run_job(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Prints that the schedule has not saved a snapshot yet, and the command that starts a job now. */
 void schedule_notify_no_backup(const struct cmd_context *context, const struct consul_cluster *cluster);

@@ -14,6 +14,15 @@
 
 static struct kept kept;
 static struct cluster *cluster;
+static const char *job; /* The response to requests for a Job. If NULL, they are forbidden. */
+
+static void answer_job(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	(void)context;
+	(void)request;
+	answer->status = job ? 200 : 403;
+	answer->body = job ? job : FORBIDDEN;
+}
 
 static void begin(void)
 {
@@ -23,7 +32,8 @@ static void begin(void)
 		  .answer.body =
 		      "{\"Config\":{\"Datacenter\":\"dc1\",\"Server\":true,\"Version\":\"1.14.11\"},"
 		      "\"DebugConfig\":{\"ACLsEnabled\":false},\"Stats\":{\"raft\":{\"state\":\"Leader\"}}}" },
-		{ .method = "POST", .path = "*/jobs", .answer = { .status = 403, .body = FORBIDDEN } },
+		{ .method = "POST", .path = "*/jobs", .make = answer_job },
+		{ .path = "*/jobs/j", .make = answer_job },
 		{ .method = "POST", .path = "*/pods", .answer = { .status = 403, .body = FORBIDDEN } },
 		{ .path = "*/services",
 		  .answer.body = "{\"items\":[{\"metadata\":{\"name\":\"consul\"},"
@@ -152,7 +162,7 @@ Test(schedule, a_new_schedule_says_that_no_backup_exists)
 	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--keep", "9"), &result);
 	cr_expect_null(strstr(result.error_output, "No backup"));
 	json_set(kept.objects, CRON_JOB, NULL);
-	run(RUN_ARGV(SCHEDULE), 0, "kubectl create job consul-snapshot-first --from cronjob/consul-snapshot -n consul");
+	run(RUN_ARGV(SCHEDULE), 0, "kubectl consul snapshot schedule --now -n consul");
 }
 
 Test(schedule, remembers_the_limit_of_holds)
@@ -189,4 +199,38 @@ Test(schedule, only_a_name_that_is_too_long_is_shortened)
 	cr_expect_str_eq(fits, "payments-platform-service-discovery-staging-snapshot");
 	cr_expect_eq(strlen(first), 52);
 	cr_expect_str_neq(first, second);
+}
+
+#define JOB_WITH(condition_)                                                                                           \
+	"{\"metadata\":{\"name\":\"j\"},\"status\":{\"conditions\":[{\"status\":\"True\"," condition_ "}]}}"
+
+Test(schedule, now_succeeds_only_if_the_job_completes)
+{
+	struct cli_timeout timeout = { "1000ms" };
+	_cleanup_result_ struct run_result result = { 0 };
+
+	run(RUN_ARGV(SCHEDULE, "--now"), 1, "the schedule exists, but its job could not be started");
+	job = JOB_WITH("\"type\":\"Failed\",\"reason\":\"DeadlineExceeded\"");
+	run(RUN_ARGV(SCHEDULE, "--now"), 1, "job j failed: DeadlineExceeded");
+	job = JOB_WITH("\"type\":\"Suspended\"");
+	do
+		cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--now", "--timeout", timeout.text), &result);
+	while (cli_was_too_early(&timeout, &result, "timed out waiting for job j"));
+	cli_assert_exit(&result, 124);
+}
+
+Test(schedule, now_changes_only_what_was_requested)
+{
+	size_t patches;
+
+	job = JOB_WITH("\"type\":\"Complete\"");
+	run(RUN_ARGV(SCHEDULE, "--now", "--remove"), 1, "--now cannot be combined");
+	run(RUN_ARGV(SCHEDULE, "--now", "--dry-run"), 0, "no backup was taken");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "POST", "*/jobs"), 0);
+	run(RUN_ARGV(SCHEDULE, "--now"), 0, "job.batch/j completed");
+	patches = apiserver_count(cluster_api(cluster), "PATCH", "*");
+	run(RUN_ARGV(SCHEDULE, "--now"), 0, "job.batch/j completed");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PATCH", "*"), patches);
+	run(RUN_ARGV(SCHEDULE, "--now", "--keep", "3"), 0, "job.batch/j completed");
+	cr_expect_eq(live().keep, 3);
 }

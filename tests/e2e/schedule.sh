@@ -11,13 +11,15 @@ must_deploy --replicas 1 --acls
 
 plugin snapshot schedule -n "$namespace" --schedule 'at noon'
 expect 'a wrong schedule is refused' 1 '--schedule'
-plugin snapshot schedule -n "$namespace" --keep 2 --storage-size 100Mi
+plugin snapshot schedule -n "$namespace" --keep 2 --storage-size 100Mi --now
 expect 'schedule makes a CronJob' 0 '^cronjob.batch/consul-snapshot created$' '^persistentvolumeclaim/consul-snapshots created$'
 job() { # NAME: one of the schedule, at once
 	kube create job --from=cronjob/consul-snapshot "$1" >/dev/null
 	kube wait --for=condition=complete --timeout=5m "job/$1"
 }
-check 'its job saves a snapshot' job first
+expect '--now waits for the first job' 0 '^job.batch/consul-snapshot-[a-z0-9]+ completed$'
+plugin snapshot list -n "$namespace" -o wide
+expect 'the backup exists when --now returns' 0 ' claim +yes +consul '
 
 # Runs jobs at the same time, changed by a filter of jq. They have no owner, because the CronJob keeps only one completed job.
 unowned_jobs() { # FILTER NAME...
@@ -59,6 +61,11 @@ expect 'it warns of snapshots that do not fit' 0 'the PVC is too small.*100.* Mi
 # The exit code depends on the clusters of other tests.
 is_among_all() { plugin health -A; grep -E "^HEALTHY +$namespace +consul " <<<"$out"; }
 check 'health -A has a line for the cluster' until_true 300 is_among_all
+
+kube patch cronjob consul-snapshot --type json -p '[{"op": "replace", "path": "/spec/jobTemplate/spec/backoffLimit", "value": 0},
+	{"op": "replace", "path": "/spec/jobTemplate/spec/template/spec/containers/0/command/2", "value": "echo broken; exit 1"}]' >/dev/null
+plugin snapshot schedule -n "$namespace" --now
+expect "--now fails with the job's error" 1 'job consul-snapshot-[a-z0-9]+ failed: broken'
 
 plugin snapshot schedule -n "$namespace" --remove
 expect 'the schedule can be removed' 0 '^cronjob.batch/consul-snapshot deleted$' 'persistentvolumeclaim/consul-snapshots'

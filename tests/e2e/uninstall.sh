@@ -5,6 +5,9 @@ source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'uninstall with backups and agents'
 
 cluster=payments-platform-service-discovery-production-west1
+mkdir "$scratch/bin"
+ln -s "$KUBECTL_CONSUL" "$scratch/bin/kubectl-consul"
+export PATH=$scratch/bin:$PATH
 
 ours() { plugin "$@" -n "$namespace" --name "$cluster"; }
 paste_command() { bash -c "$(grep -oE "kubectl $1 .*" <<<"$out"$'\n'"$err" || echo false)"; } # VERB
@@ -15,7 +18,7 @@ consul() { "$KUBECTL_CONSUL" exec -n "$namespace" --name "$cluster" -- "$@"; }
 check 'a key is stored' until_true 120 consul kv put kept yes
 ours snapshot schedule --verify=false --timeout 6m
 expect 'a schedule is created' 0
-check 'the printed command starts a backup' paste_command create
+check 'the printed command starts a backup' paste_command consul
 check 'the backup succeeds' kube wait --for condition=complete --timeout 10m job --all
 ours health -o wide
 expect 'health finds the schedule' 0 CON540

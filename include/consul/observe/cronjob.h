@@ -9,6 +9,16 @@
 
 #include "consul/model/cluster_state.h"
 
+enum job_phase { JOB_RUNNING, JOB_COMPLETE, JOB_FAILED };
+
+enum job_phase cronjob_job_phase(const cJSON *job);
+
+/*
+ * Returns the warnings of a completed job, or the reason why another job has failed or makes no progress. The result is
+ * a new string that is safe to print, or NULL. `pods` is a list that may contain other pods, or NULL.
+ */
+char *cronjob_job_message(const cJSON *job, const cJSON *pods, int64_t now_s) __attribute__((warn_unused_result));
+
 /* Fills state->schedule from three lists, each of which may be NULL. */
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
 

@@ -77,6 +77,9 @@ const struct option schedule_option_table[] = {
 	OPTION(struct schedule_options, request.storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
 	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
 	       .help = "StorageClass of the PVC. Defaults to the default StorageClass of the Kubernetes cluster."),
+	OPTION(struct schedule_options, now, OPTION_FLAG, "now",
+	       .help = "Also take a backup now, and wait until it is stored. Without other options, an existing "
+	               "schedule is not changed."),
 	OPTION(struct schedule_options, show, OPTION_FLAG, "show", .help = "Only show the current schedule."),
 	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove", .key = "remove",
 	       .help = "Remove the schedule. The stored snapshots are kept."),
@@ -360,12 +363,10 @@ static bool has_changed(const struct apply_list *list)
 
 void schedule_notify_no_backup(const struct cmd_context *context, const struct consul_cluster *cluster)
 {
-	_cleanup_free_ char *name = schedule_object_name(cluster, KUBE_CRONJOBS);
-	_cleanup_free_ char *command = printed_text(
-	    cluster_target(cluster), "kubectl create job %s-first --from cronjob/%s {namespace}", name, name);
+	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule --now");
 
 	fflush(context->output);
-	cmd_notify(context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");
+	cmd_notify(context, "No backup exists yet from this schedule. To take one now:");
 	cmd_notify(context, "  %s", command);
 }
 
@@ -413,11 +414,35 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 		return err_set(err, ERR_USAGE, "--show and --remove cannot be combined");
 	if (options->release && (options->show || options->remove))
 		return err_set(err, ERR_USAGE, "--release cannot be combined with --show or --remove");
+	if (options->now && (options->show || options->remove || options->release))
+		return err_set(err, ERR_USAGE, "--now cannot be combined with --show, --remove or --release");
 	if (options->request.cron && cron_parse(options->request.cron, &cron, err) < 0) {
 		err->kind = ERR_USAGE;
 		return err_wrap(err, "--schedule");
 	}
 	return remote_name_check(options->request.to.path, "--to", err);
+}
+
+static int create_or_update(struct schedule_run *run, struct err *err)
+{
+	const struct schedule_options *options = run->options;
+	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
+	bool is_new;
+
+	if (choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
+	    schedule_read_last(run->cluster, run->deadline_ms, &run->last, err) < 0)
+		return -1;
+	is_new = !run->last || schedule_is_removed(run->last);
+	/* --now alone does not write an existing CronJob, which a GitOps tool may own. */
+	if ((is_new || !options->now || options->has_settings) && make(run, err) < 0)
+		return -1;
+	if (is_real && is_new && !options->now && !json_at(run->last, "status.lastSuccessfulTime"))
+		schedule_notify_no_backup(run->context, run->cluster);
+	if (!options->request.is_of_file && !schedule_is_removed(run->last))
+		schedule_warn_if_off(run->context, run->cluster);
+	if (options->now && !is_real)
+		cmd_print(run->context, "dry run: no backup was taken");
+	return options->now && is_real ? schedule_run_job(run->context, run->cluster, err) : 0;
 }
 
 static int run_steps(struct schedule_run *run, struct err *err)
@@ -435,15 +460,7 @@ static int run_steps(struct schedule_run *run, struct err *err)
 		return schedule_remove(run->context, run->cluster, options, err);
 	if (options->release)
 		return schedule_release(run->context, options, err);
-	if (choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
-	    schedule_read_last(run->cluster, run->deadline_ms, &run->last, err) < 0 || make(run, err) < 0)
-		return -1;
-	if (options->dry_run == CMD_DRY_RUN_NONE && (!run->last || schedule_is_removed(run->last)) &&
-	    !json_at(run->last, "status.lastSuccessfulTime"))
-		schedule_notify_no_backup(run->context, run->cluster);
-	if (!options->request.is_of_file && !schedule_is_removed(run->last))
-		schedule_warn_if_off(run->context, run->cluster);
-	return 0;
+	return create_or_update(run, err);
 }
 
 int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
@@ -463,11 +480,12 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	struct schedule_options options = *(const struct schedule_options *)context->options;
 
 	(void)ret_exit_code;
-	for (const struct option *option = context->command->options; options.release && option->name; option++)
-		if (option->key && option_was_given(context->words, option->name))
-			return err_set(err, ERR_USAGE,
-			               "--release cannot be combined with options that change the schedule; run two "
-			               "separate commands");
+	for (const struct option *option = context->command->options; option->name; option++)
+		options.has_settings |= option->key && option_was_given(context->words, option->name);
+	if (options.release && options.has_settings)
+		return err_set(err, ERR_USAGE,
+		               "--release cannot be combined with options that change the schedule; run two "
+		               "separate commands");
 	schedule_note_given(&options.request, context->words);
 	return schedule_run(context, &options, err);
 }

@@ -171,6 +171,31 @@ static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_s
 		schedule->held_because = redact_quote(space + 1);
 }
 
+enum job_phase cronjob_job_phase(const cJSON *job)
+{
+	if (condition_of(job, "Complete", "True"))
+		return JOB_COMPLETE;
+	return condition_of(job, "Failed", "True") ? JOB_FAILED : JOB_RUNNING;
+}
+
+char *cronjob_job_message(const cJSON *job, const cJSON *pods, int64_t now_s)
+{
+	const bool is_complete = cronjob_job_phase(job) == JOB_COMPLETE;
+	const char *words = is_complete ? NULL : message_or_reason(condition_of(job, "Failed", "True"));
+	int64_t pod_at = 0;
+
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
+		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, now_s);
+
+		if (is_owned_by(pod, job) && !str_is_empty(said) &&
+		    time_at(pod, "metadata.creationTimestamp") >= pod_at) {
+			words = said;
+			pod_at = time_at(pod, "metadata.creationTimestamp");
+		}
+	}
+	return words ? redact_quote(words) : NULL;
+}
+
 /*
  * Records the job's result if it is the newest one. A job that is still running without problems is ignored, so the
  * result of the previous job remains in effect.
@@ -178,30 +203,22 @@ static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_s
 static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods, struct cluster_state *state)
 {
 	struct schedule_state *schedule = &state->schedule;
-	const bool is_complete = condition_of(job, "Complete", "True");
-	const char *words = is_complete ? NULL : message_or_reason(condition_of(job, "Failed", "True"));
-	int64_t job_at = time_at(job, "metadata.creationTimestamp"), pod_at = 0;
+	const bool is_complete = cronjob_job_phase(job) == JOB_COMPLETE;
+	const int64_t job_at = time_at(job, "metadata.creationTimestamp");
+	_cleanup_free_ char *words = cronjob_job_message(job, pods, state->taken_at);
 
 	if (is_complete && schedule->remote && time_at(job, "status.completionTime") > schedule->copied_at &&
 	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = time_at(job, "status.completionTime");
-	JSON_FOR_EACH (pod, json_get(pods, "items")) {
-		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, state->taken_at);
-
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
 		if (is_owned_by(pod, job))
 			take_held(cron_job, pod, schedule);
-		if (is_owned_by(pod, job) && !str_is_empty(said) &&
-		    time_at(pod, "metadata.creationTimestamp") >= pod_at) {
-			words = said;
-			pod_at = time_at(pod, "metadata.creationTimestamp");
-		}
-	}
 	if ((!is_complete && !words) || job_at < schedule->job_at)
 		return;
 	schedule->job_at = job_at;
 	schedule->job_fails = !is_complete;
 	replace_string(&schedule->job, xstrdup_null(json_string_at(job, "metadata.name")));
-	replace_string(&schedule->job_words, words ? redact_quote(words) : NULL);
+	replace_string(&schedule->job_words, TAKE(words));
 }
 
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state)
