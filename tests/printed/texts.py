@@ -82,7 +82,7 @@ ARGUMENTS = {
     "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
     "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
     "kubectl create secret generic %s {namespace} --from-file": [(NAME, "tls.crt", "ca.pem", NAME)],
-    "kubectl patch %s -p %s": [("deployment/" + NAME, "'{}'")],
+    "kubectl delete %s {namespace}": [("deployment/" + NAME,)],
     "kubectl scale %s --replicas=1": [("statefulset/" + NAME,)],
     "kubectl annotate %s --overwrite retried-at": [("statefulset/" + NAME, "1")],
     "kubectl consul deploy --secrets=only {set}%s": [("",), (" --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE",)],
