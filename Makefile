@@ -71,7 +71,7 @@ LINK_RELEASE  := $(LINK_ALL)
 else
 PKG_CONFIG    := pkg-config
 SYSTEM_CFLAGS :=
-SYSTEM_LIBS   := -ldl
+SYSTEM_LIBS   := -ldl -lpthread
 SYSTEM_HARDEN := -fstack-clash-protection
 LINK_ALL      := -Wl,--as-needed
 LINK_RELEASE  := -pie -Wl,-z,relro,-z,now $(LINK_ALL)

@@ -6,11 +6,10 @@
 #include <string.h>
 
 #include <openssl/evp.h>
-#define ZLIB_CONST
-#include <zlib.h>
 
 #include "consul/snapshot/tar.h"
 #include "state_bin.h"
+#include "util/gzip_stream.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -30,8 +29,6 @@
 
 #define SUM_BYTES 32
 #define SHOWN_MAX 100 /* The maximum length of a name or line from SHA256SUMS in an error message. */
-/* This is the size of zlib's input and output chunks. */
-#define PIECE ((size_t)32 * 1024)
 
 struct entry {
 	char *name;
@@ -41,8 +38,7 @@ struct entry {
 };
 
 struct snapshot_check {
-	z_stream gzip;
-	bool gzip_ended;
+	struct gzip_stream *gzip;
 	struct tar tar;
 	EVP_MD_CTX *digest; /* The checksum state of the current entry. */
 	struct entry entries[ENTRIES_MAX];
@@ -54,7 +50,6 @@ struct snapshot_check {
 	uint64_t bytes;
 	bool accepts_bare, is_bare;
 	bool has_failed;
-	unsigned char out[PIECE];
 };
 
 static const struct {
@@ -140,6 +135,11 @@ static int on_entry_end(void *context, struct err *err)
 
 /* -------------------------------------------------------------------------------------- new, free */
 
+static int on_decompressed(void *tar, const void *data, size_t length, struct err *err)
+{
+	return tar_feed(tar, data, length, err);
+}
+
 struct snapshot_check *snapshot_check_new(void)
 {
 	static const struct tar_events events = { .on_entry = on_entry,
@@ -152,11 +152,8 @@ struct snapshot_check *snapshot_check_new(void)
 	check->meta = (struct buf)BUF_INIT(META_MAX);
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
 	check->digest = EVP_MD_CTX_new();
-	/*
-	 * In zlib's windowBits argument, 16 selects the gzip format, and 15 accepts any window size. Creating the
-	 * digest and calling inflateInit2 fail only if memory is exhausted.
-	 */
-	if (!check->digest || inflateInit2(&check->gzip, 16 + 15) != Z_OK)
+	check->gzip = gzip_stream_new(on_decompressed, &check->tar);
+	if (!check->digest)
 		abort();
 	return check;
 }
@@ -185,7 +182,7 @@ void snapshot_check_free(struct snapshot_check *check)
 {
 	if (!check)
 		return;
-	inflateEnd(&check->gzip);
+	gzip_stream_free(check->gzip);
 	EVP_MD_CTX_free(check->digest);
 	tar_release(&check->tar);
 	state_bin_release(&check->state);
@@ -196,62 +193,16 @@ void snapshot_check_free(struct snapshot_check *check)
 	free(check);
 }
 
-/* -------------------------------------------------------------------------------------------- gzip */
-
-static int fail_for_gzip(const struct snapshot_check *check, struct err *err)
-{
-	const char *why = check->gzip.msg ? check->gzip.msg : "unreadable";
-
-	if (check->gzip.total_out == 0 && strstr(why, "header"))
-		return err_set(err, ERR_INVALID, "it is not a gzip archive");
-	return err_set(err, ERR_INVALID, "the archive is damaged (%s)", why);
-}
-
-/* Decompresses zlib's pending input, until that input is used up or the gzip stream ends. */
-static int unpack(struct snapshot_check *check, struct err *err)
-{
-	z_stream *gzip = &check->gzip;
-	int status;
-
-	do {
-		gzip->next_out = check->out;
-		gzip->avail_out = PIECE;
-		status = inflate(gzip, Z_NO_FLUSH);
-		if (status == Z_MEM_ERROR)
-			abort();
-		/* Z_BUF_ERROR only means that all input was consumed and all output was returned. */
-		if (status != Z_OK && status != Z_STREAM_END && status != Z_BUF_ERROR)
-			return fail_for_gzip(check, err);
-		if (tar_feed(&check->tar, check->out, PIECE - gzip->avail_out, err) < 0)
-			return -1;
-	} while (status == Z_OK && (gzip->avail_in > 0 || gzip->avail_out == 0));
-	check->gzip_ended = status == Z_STREAM_END;
-	return 0;
-}
+/* ------------------------------------------------------------------------------------------- input */
 
 static int feed(struct snapshot_check *check, const unsigned char *data, size_t length, struct err *err)
 {
 	if (check->accepts_bare && check->bytes == 0 && length > 0)
 		check->is_bare = *data == HEADER_FIRST_BYTE;
-	if (check->is_bare) {
-		check->bytes += length;
+	check->bytes += length;
+	if (check->is_bare)
 		return state_bin_feed(&check->state, data, length, err);
-	}
-	while (length > 0) {
-		size_t count = length < PIECE ? length : PIECE;
-
-		if (check->gzip_ended)
-			return err_set(err, ERR_INVALID, "there is data after the end of the archive");
-		check->gzip.next_in = data;
-		check->gzip.avail_in = (uInt)count;
-		if (unpack(check, err) < 0)
-			return -1;
-		count -= check->gzip.avail_in;
-		data += count;
-		length -= count;
-		check->bytes += count;
-	}
-	return 0;
+	return gzip_stream_feed(check->gzip, data, length, err);
 }
 
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
@@ -396,21 +347,21 @@ static int finish_bare(const struct snapshot_check *check, struct snapshot_info 
 int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
 {
 	static const char *const needed[] = { META, SUMS };
-	const struct entry *state = find_entry(check, STATE);
+	const struct entry *state;
 
 	assert(!check->has_failed);
 	if (check->bytes == 0)
 		return err_set(err, ERR_INVALID, "it is empty");
 	if (check->is_bare)
 		return finish_bare(check, ret_info, err);
-	if (!check->gzip_ended)
-		return err_set(err, ERR_INVALID, "the archive is truncated: it ends after %" PRIu64 " bytes",
-		               check->bytes);
+	if (gzip_stream_finish(check->gzip, err) < 0)
+		return -1;
 	if (check->tar.state != TAR_END)
 		return err_set(err, ERR_INVALID, "the archive is truncated: the tar end marker is missing");
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
 		if (!find_entry(check, needed[i]))
 			return err_set(err, ERR_INVALID, "the archive has no %s", needed[i]);
+	state = find_entry(check, STATE);
 	if (!state)
 		return err_set(err, ERR_INVALID, "the archive has no " STATE);
 	if (check_sums(check, err) < 0)
