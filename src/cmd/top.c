@@ -60,45 +60,55 @@ static int check_usage(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-static int read_file(const struct cmd_context *context, const char *path, struct space *space, char **ret_name,
-                     struct snapshot_info *ret_info, struct err *err)
+static int read_file(const struct cmd_context *context, const char *path, struct space *space,
+                     struct snapshot_file *file, struct err *err)
 {
-	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
-
-	file.visitor = space_visitor(space);
-	file.accepts_bare = true;
-	if (snapshot_file_read(context, path, false, &file, err) < 0) {
+	file->visitor = space_visitor(space);
+	file->accepts_bare = true;
+	if (snapshot_file_read(context, path, false, file, err) < 0) {
 		if (err->kind == ERR_CONFIG)
 			err_hint(
 			    err,
 			    "the arguments must be snapshot files; to analyze the keys under a prefix, use --prefix");
 		return -1;
 	}
-	space_end_snapshot(space, &file.info);
-	if (file.info.is_bare && space->kinds[SPACE_INTERNAL].now.count == 0)
-		return err_set(err, ERR_INVALID, "%s is not a complete snapshot of Consul", file.shown);
-	*ret_name = TAKE(file.shown);
-	*ret_info = file.info;
+	space_end_snapshot(space, &file->info);
+	if (file->info.is_bare && space->kinds[SPACE_INTERNAL].now.count == 0)
+		return err_set(err, ERR_INVALID, "%s is not a complete snapshot of Consul", file->shown);
 	return 0;
 }
 
-/*
- * Reads the snapshot files. The newer file is read first, because it determines the prefixes and names that are
- * compared.
- */
+/* Reads the older file. If it has prefixes that were not measured in `newer`, reads that file again. */
+static int compare_with(const struct cmd_context *context, const char *path, struct snapshot_file *newer,
+                        struct top_report *report, struct err *err)
+{
+	_cleanup_(snapshot_file_release) struct snapshot_file older = SNAPSHOT_FILE_INIT;
+
+	if (read_file(context, path, &report->space, &older, err) < 0)
+		return -1;
+	report->old_name = TAKE(older.shown);
+	report->old_info = older.info;
+	if (!prefix_tree_adopt(report->space.keys, report->space.earlier_keys))
+		return 0;
+	newer->visitor = space_recounter(&report->space);
+	return snapshot_file_visit_again(context, newer, err);
+}
+
 static int read_files(const struct cmd_context *context, struct top_report *report, struct err *err)
 {
 	const struct strv *files = &context->words->operands;
+	_cleanup_(snapshot_file_release) struct snapshot_file newer = SNAPSHOT_FILE_INIT;
 
 	report->source = TOP_FILE;
+	newer.is_read_twice = files->count == 2;
 	if (files->count == 2)
 		prefix_tree_keep_small(report->space.keys);
-	if (read_file(context, files->items[files->count - 1], &report->space, &report->source_name, &report->info,
-	              err) < 0)
+	if (read_file(context, files->items[files->count - 1], &report->space, &newer, err) < 0)
 		return -1;
-	if (files->count == 2 &&
-	    read_file(context, files->items[0], &report->space, &report->old_name, &report->old_info, err) < 0)
+	if (files->count == 2 && compare_with(context, files->items[0], &newer, report, err) < 0)
 		return -1;
+	report->source_name = TAKE(newer.shown);
+	report->info = newer.info;
 	if (report->info.saved_at > 0 && report->old_info.saved_at > report->info.saved_at)
 		cmd_notify(context, "Warning: %s was saved after %s. To see the growth, specify the older file first.",
 		           report->old_name, report->source_name);

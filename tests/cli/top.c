@@ -222,6 +222,31 @@ Test(top, shows_a_small_prefix_that_grew_although_the_total_shrank)
 	cr_expect_eq(json_int_at(json, "data.kinds.keys.oldCount", -1), 300901);
 }
 
+/* The one key that remains of "zone/" is too small to be kept when the newer file is first read. */
+Test(top, names_the_prefixes_that_shrank_or_disappeared)
+{
+	_cleanup_buf_ struct buf before = BUF_TEXT, after = BUF_TEXT;
+	_cleanup_file_ struct file old_file = { "" }, new_file = { "" };
+	_cleanup_result_ struct run_result result;
+
+	buf_adds(&before, START);
+	add_keys(&before, "app/config/a/", 2);
+	add_keys(&before, "app/config/b/", 2);
+	add_keys(&before, "half/", 800);
+	add_keys(&before, "leases/a", 5000);
+	add_keys(&before, "zone/", 400);
+	buf_adds(&after, START);
+	add_keys(&after, "half/", 400);
+	add_keys(&after, "leases/b", 150000);
+	add_keys(&after, "zone/", 1);
+	old_file = write_archive(&before, 0);
+	new_file = write_bytes(after.data, after.len);
+	cli_run(NULL, RUN_ARGV("top", old_file.path, new_file.path), &result);
+	cli_assert_exit(&result, 0);
+	cli_assert_says(&result, "leases/* +145,000 ");
+	cli_assert_says(&result, "app/config/* -4 -220B gone zone/* -399 -18Ki - half/* -400 -18Ki -");
+}
+
 Test(top, reads_a_real_snapshot)
 {
 	_cleanup_json_ cJSON *json = json_of(RUN_ARGV("top", ARCHIVE, "-o", "json"));

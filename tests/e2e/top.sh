@@ -106,7 +106,7 @@ check 'keys are deleted' consul_in consul-0 kv delete -recurse jobs/
 check 'a large key is added' consul_in consul-0 kv put app/big/blob "$(printf '%060000d' 0)"
 ours snapshot save "$scratch/new.snap"
 plugin top "$scratch/old.snap" "$scratch/new.snap"
-expect 'two files show what grew' 0 '^  app/big/blob +\+1 +\+59Ki' '^keys +-2,999 '
+expect 'two files show what grew and what was deleted' 0 '^  jobs/results/\* +-3,000 .* gone' '^  app/big/blob +\+1 +\+59Ki' '^keys +-2,999 '
 kube delete deployment web --wait=false >/dev/null
 
 # --------------------------------------------------------------------------------------- no server can start

@@ -45,6 +45,14 @@ void prefix_tree_finish(struct prefix_tree *tree);
 void prefix_tree_add_before(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
 
 /*
+ * Moves the prefixes that only `earlier` has into `tree`, and returns whether there were any. `earlier` is the finished
+ * tree of the earlier snapshot. Such a prefix has either disappeared or become too small to be kept. To find out which,
+ * pass all keys of the newer snapshot to prefix_tree_recount if the result is true.
+ */
+bool prefix_tree_adopt(struct prefix_tree *tree, struct prefix_tree *earlier);
+void prefix_tree_recount(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
+
+/*
  * Returns whether the keys arrived in sorted order. If they did not, some of a row's keys may be counted in the row of
  * a shorter prefix instead.
  */
@@ -73,6 +81,9 @@ struct prefix_rows {
  *
  * The threshold starts at PREFIX_ALWAYS_PERCENT. To show more detail, it is lowered in steps to as little as 1%, as
  * long as the result has at most `wanted` rows. It is not lowered for names that look generated, such as UUIDs.
+ *
+ * A comparison also has rows for the prefixes that lost more than PREFIX_ALWAYS_PERCENT of all lost bytes. Smaller
+ * losses are included as long as the losses add at most `wanted` rows, and no more than 100.
  */
 void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct prefix_rows *ret_rows);
 

@@ -30,6 +30,7 @@ struct space {
 	struct measure total;
 	struct measure kinds[SPACE_KINDS];
 	struct prefix_tree *keys;
+	struct prefix_tree *earlier_keys; /* the prefixes of the earlier snapshot, for prefix_tree_adopt */
 	struct tally services;      /* instances and their bytes, by service name */
 	struct tally check_outputs; /* the size of each health check's output, by "NODE/CHECK" */
 	struct tally auth_methods;  /* tokens and their bytes, by auth method; "" for tokens that no login created */
@@ -46,6 +47,9 @@ struct space space_make(const char *prefix);
 void space_release(struct space *space);
 
 struct snapshot_visitor space_visitor(struct space *space);
+
+/* Returns a visitor that passes the keys to prefix_tree_recount. */
+struct snapshot_visitor space_recounter(struct space *space);
 
 /* Finishes reading a snapshot. Any data that could not be parsed is counted as SPACE_UNKNOWN. */
 void space_end_snapshot(struct space *space, const struct snapshot_info *info);

@@ -110,7 +110,7 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 	snapshot_check_visit(reading.check, ret_file->visitor);
 	if (ret_file->accepts_bare)
 		snapshot_check_accept_bare(reading.check);
-	status = keep ? keep_it(&reading, err) : 0;
+	status = keep || ret_file->is_read_twice ? keep_it(&reading, err) : 0;
 	if (status == 0)
 		status = read_all(&reading, err);
 	snapshot_check_free(reading.check);
@@ -130,6 +130,8 @@ int snapshot_file_visit_again(const struct cmd_context *context, const struct sn
 	int status;
 
 	snapshot_check_visit(reading.check, file->visitor);
+	if (file->accepts_bare)
+		snapshot_check_accept_bare(reading.check);
 	status = lseek(file->fd, 0, SEEK_SET) == 0 ? read_all(&reading, err) : fail(&reading, "read", err);
 	snapshot_check_free(reading.check);
 	return status;

@@ -13,6 +13,7 @@
 struct snapshot_file {
 	struct snapshot_visitor visitor; /* Optional. The caller sets it before the file is read. */
 	bool accepts_bare; /* Set by the caller if a state.bin without an archive is acceptable. */
+	bool is_read_twice; /* Set by the caller to allow snapshot_file_visit_again without `keep`. */
 	char *shown; /* The name to use in messages, such as "standard input". */
 	struct snapshot_info info;
 	struct snapshot_services services; /* Filled only if snapshot_file_read had `keep` set. */
@@ -32,7 +33,7 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
                        struct err *err) __attribute__((warn_unused_result));
 void snapshot_file_release(struct snapshot_file *file);
 
-/* Reads the snapshot again, and calls file->visitor. The file must have been read with `keep` set to true. */
+/* Reads the snapshot again, and calls file->visitor. The file must have been read with `keep` or is_read_twice. */
 int snapshot_file_visit_again(const struct cmd_context *context, const struct snapshot_file *file, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -72,7 +72,10 @@ static void add_data_row(const struct data_table *data, const char *indent, cons
 		top_add_cell(data->table, TERM_PLAIN, top_count_text(now->count));
 		top_add_cell(data->table, TERM_PLAIN, top_quantity_text(now->bytes));
 	}
-	top_add_cell(data->table, TERM_CYAN, bar_text(data, measure_growth(measure)));
+	if (now->count == 0 && before->count > 0)
+		table_add_styled(data->table, TERM_RED, "gone");
+	else
+		top_add_cell(data->table, TERM_CYAN, bar_text(data, measure_growth(measure)));
 }
 
 static bool has_changed(const struct measure *measure)
@@ -107,8 +110,9 @@ static void add_prefixes(const struct data_table *data)
 	}
 	ARRAY_FOR_EACH (row, rows.items, rows.count) {
 		_cleanup_free_ char *label = top_prefix_label(row);
+		const bool is_shown = measure_growth(&row->measure) < 0 || is_noticeable(&inside, &row->measure);
 
-		if (is_noticeable(&inside, &row->measure) && (row->is_rest || !str_equal(row->path, report->prefix)))
+		if (is_shown && (row->is_rest || !str_equal(row->path, report->prefix)))
 			add_data_row(&inside, "  ", label, &row->measure);
 	}
 }

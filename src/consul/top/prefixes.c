@@ -277,7 +277,8 @@ void prefix_tree_finish(struct prefix_tree *tree)
 	sort_children(&tree->open[0].node);
 }
 
-void prefix_tree_add_before(struct prefix_tree *tree, const void *text, size_t length, uint64_t bytes)
+/* Counts a key in the prefixes that the finished tree already has. */
+static void count_key(struct prefix_tree *tree, const void *text, size_t length, uint64_t bytes, bool is_before)
 {
 	struct node *node = &tree->open[0].node;
 	char segment[PATH_BYTES_MAX];
@@ -288,13 +289,64 @@ void prefix_tree_add_before(struct prefix_tree *tree, const void *text, size_t l
 	for (size_t start = 0, depth = 1; node; depth++) {
 		const struct node wanted = { .name = segment, .length = segment_end(&key, start, depth) - start };
 
-		amount_add(&node->measure.before, (struct amount){ 1, bytes });
+		amount_add(is_before ? &node->measure.before : &node->measure.now, (struct amount){ 1, bytes });
 		if (node->child_count == 0)
 			return;
 		memcpy(segment, key.text + start, wanted.length);
 		node = bsearch(&wanted, node->children, node->child_count, sizeof(wanted), compare_nodes);
 		start += wanted.length;
 	}
+}
+
+void prefix_tree_add_before(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes)
+{
+	count_key(tree, key, length, bytes, true);
+}
+
+void prefix_tree_recount(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes)
+{
+	count_key(tree, key, length, bytes, false);
+}
+
+static void clear_now(struct node *node, bool moves_to_before)
+{
+	node->measure = (struct measure){ .before = moves_to_before ? node->measure.now : node->measure.before };
+	ARRAY_FOR_EACH (child, node->children, node->child_count)
+		clear_now(child, moves_to_before);
+}
+
+static bool adopt_children(struct node *node, struct node *earlier)
+{
+	const size_t sorted = node->child_count;
+	bool has_adopted = false;
+
+	ARRAY_FOR_EACH (child, earlier->children, earlier->child_count) {
+		struct node *same =
+		    sorted > 0 ? bsearch(child, node->children, sorted, sizeof(*child), compare_nodes) : NULL;
+
+		if (same) {
+			has_adopted |= adopt_children(same, child);
+			continue;
+		}
+		clear_now(child, true);
+		add_child(node, child);
+		*child = (struct node){ 0 };
+		has_adopted = true;
+	}
+	return has_adopted;
+}
+
+bool prefix_tree_adopt(struct prefix_tree *tree, struct prefix_tree *earlier)
+{
+	struct node *root = &tree->open[0].node;
+
+	tree->is_unsorted |= earlier->is_unsorted;
+	prune(earlier, &earlier->open[0].node);
+	if (!adopt_children(root, &earlier->open[0].node))
+		return false;
+	sort_children(root);
+	clear_now(root, false);
+	return true;
 }
 
 bool prefix_tree_is_exact(const struct prefix_tree *tree)
@@ -332,20 +384,48 @@ static int64_t largest_growth(const struct node *node)
 	return largest;
 }
 
+/* Returns the bytes that were lost below a node. The growth of one prefix does not cancel the loss of another. */
+static int64_t total_loss(const struct node *node)
+{
+	const int64_t own = -measure_growth(&node->measure);
+	int64_t of_children = 0;
+
+	ARRAY_FOR_EACH (child, node->children, node->child_count)
+		of_children += total_loss(child);
+	return own > of_children ? own : of_children;
+}
+
+/* Both limits are numbers of bytes. */
+struct limits {
+	int64_t growth, loss;
+};
+
 struct selection {
 	/*
-	 * A prefix gets its own row if its keys grew by more than this many bytes. Keys that are already counted in the
-	 * row of a longer prefix are excluded.
+	 * A prefix gets its own row if its keys exceed one of these limits. Keys that are already counted in the row of
+	 * a longer prefix are excluded.
 	 */
-	int64_t row_above;
-	/*
-	 * A key segment that looks generated, such as a UUID, appears in a row only if its keys grew by more than this
-	 * many bytes.
+	struct limits row;
+	/* A key segment that looks generated, such as a UUID, appears in a row only if it exceeds one of these limits.
 	 */
-	int64_t generated_above;
+	struct limits generated;
 	struct buf path;
 	struct prefix_rows *rows;
 };
+
+static bool exceeds(const struct measure *measure, struct limits limits)
+{
+	return measure_growth(measure) > limits.growth || -measure_growth(measure) > limits.loss;
+}
+
+static bool may_have_rows(const struct selection *selection, const struct node *parent, const struct node *child)
+{
+	/* A prefix that disappeared is not divided into several rows. */
+	if (parent->name && parent->measure.now.count == 0)
+		return child->measure.before.count == parent->measure.before.count;
+	return !looks_generated(child) || largest_growth(child) > selection->generated.growth ||
+	       total_loss(child) > selection->generated.loss;
+}
 
 static struct amount amount_without(struct amount whole, struct amount part)
 {
@@ -365,14 +445,14 @@ static struct measure select_rows(struct selection *selection, const struct node
 	for (size_t i = 0; !is_root && i < node->length; i++)
 		buf_addn(&selection->path, node->name[i] ? &node->name[i] : "\\0", node->name[i] ? 1 : 2);
 	ARRAY_FOR_EACH (child, node->children, node->child_count)
-		if (!looks_generated(child) || largest_growth(child) > selection->generated_above) {
+		if (may_have_rows(selection, node, child)) {
 			const struct measure of_child = select_rows(selection, child);
 
 			measure_add(&in_rows, &of_child);
 		}
 	rest = (struct measure){ amount_without(node->measure.now, in_rows.now),
 		                 amount_without(node->measure.before, in_rows.before) };
-	if (is_root ? rest.now.count + rest.before.count > 0 : measure_growth(&rest) > selection->row_above) {
+	if (is_root ? rest.now.count + rest.before.count > 0 : exceeds(&rest, selection->row)) {
 		const struct prefix_row row = { .path = xstrndup(buf_text(&selection->path), selection->path.len),
 			                        .is_key = node->is_key,
 			                        .is_rest = selection->rows->count > rows_before,
@@ -385,18 +465,39 @@ static struct measure select_rows(struct selection *selection, const struct node
 	return in_rows;
 }
 
-static struct prefix_rows rows_above(const struct prefix_tree *tree, int64_t whole, int64_t per_mille)
+/* Replaces *rows with the rows for these limits, unless there would be more than `most`. Returns whether it did. */
+static bool try_limits(const struct prefix_tree *tree, struct limits row, struct limits generated, size_t most,
+                       struct prefix_rows *rows)
 {
-	struct prefix_rows rows = { 0 };
-	struct selection selection = { .row_above = whole * per_mille / 1000,
-		                       .generated_above = whole * PREFIX_ALWAYS_PERCENT / 100,
-		                       .path = BUF_TEXT,
-		                       .rows = &rows };
+	struct prefix_rows selected = { 0 };
+	struct selection selection = { .row = row, .generated = generated, .path = BUF_TEXT, .rows = &selected };
 
 	buf_adds(&selection.path, tree->base);
 	select_rows(&selection, &tree->open[0].node);
 	buf_release(&selection.path);
-	return rows;
+	if (selected.count > most) {
+		prefix_rows_release(&selected);
+		return false;
+	}
+	prefix_rows_release(rows);
+	*rows = selected;
+	return true;
+}
+
+/* Adds rows for ever smaller losses, because even a small prefix matters if it was deleted by mistake. */
+static void add_losses(const struct prefix_tree *tree, struct limits row, struct limits generated, size_t wanted,
+                       struct prefix_rows *rows)
+{
+	enum { LOSS_ROWS_MAX = 100 };
+	const size_t most = rows->count + (wanted < LOSS_ROWS_MAX ? wanted : LOSS_ROWS_MAX);
+
+	row.loss = generated.loss = total_loss(&tree->open[0].node) * PREFIX_ALWAYS_PERCENT / 100;
+	try_limits(tree, row, generated, SIZE_MAX, rows);
+	while (row.loss > 0) {
+		row.loss /= 2;
+		if (!try_limits(tree, row, generated, most, rows))
+			break;
+	}
 }
 
 static int compare_rows(const void *a, const void *b)
@@ -413,18 +514,19 @@ void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct pref
 {
 	static const int64_t lower_per_mille[] = { 40, 30, 25, 20, 15, 10 };
 	const int64_t largest = largest_growth(&tree->open[0].node), whole = largest > 0 ? largest : 0;
-	struct prefix_rows rows = rows_above(tree, whole, (int64_t)10 * PREFIX_ALWAYS_PERCENT);
+	const struct limits always = { whole * PREFIX_ALWAYS_PERCENT / 100, INT64_MAX };
+	struct limits chosen = always;
+	struct prefix_rows rows = { 0 };
 
+	try_limits(tree, chosen, always, SIZE_MAX, &rows);
 	for (size_t i = 0; i < ARRAY_SIZE(lower_per_mille); i++) {
-		struct prefix_rows more = rows_above(tree, whole, lower_per_mille[i]);
+		const struct limits lower = { whole * lower_per_mille[i] / 1000, INT64_MAX };
 
-		if (more.count > wanted) {
-			prefix_rows_release(&more);
+		if (!try_limits(tree, lower, always, wanted, &rows))
 			break;
-		}
-		prefix_rows_release(&rows);
-		rows = more;
+		chosen = lower;
 	}
+	add_losses(tree, chosen, always, wanted, &rows);
 	if (rows.count > 0)
 		qsort(rows.items, rows.count, sizeof(*rows.items), compare_rows);
 	*ret_rows = rows;

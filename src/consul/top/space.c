@@ -33,12 +33,16 @@ const char *space_kind_key(int kind)
 
 struct space space_make(const char *prefix)
 {
-	return (struct space){ .keys = prefix_tree_new(prefix) };
+	struct space space = { .keys = prefix_tree_new(prefix), .earlier_keys = prefix_tree_new(prefix) };
+
+	prefix_tree_keep_small(space.earlier_keys);
+	return space;
 }
 
 void space_release(struct space *space)
 {
 	prefix_tree_free(space->keys);
+	prefix_tree_free(space->earlier_keys);
 	tally_release(&space->services);
 	tally_release(&space->check_outputs);
 	tally_release(&space->auth_methods);
@@ -102,8 +106,7 @@ static void measure_key(struct space *space, const struct snapshot_record *recor
 
 	if (space->has_first)
 		prefix_tree_add_before(space->keys, key.data, key.length, record->bytes);
-	else
-		prefix_tree_add(space->keys, key.data, key.length, record->bytes);
+	prefix_tree_add(space->has_first ? space->earlier_keys : space->keys, key.data, key.length, record->bytes);
 	measure_vault(space, key, record->bytes);
 }
 
@@ -166,13 +169,26 @@ struct snapshot_visitor space_visitor(struct space *space)
 	return (struct snapshot_visitor){ .measure = measure_record, .context = space };
 }
 
+static void recount_record(void *tree, const struct snapshot_record *record)
+{
+	const struct msgpack key = msgpack_bytes(msgpack_member(record->value, "Key"));
+
+	if (record->kind == SNAPSHOT_KEYS)
+		prefix_tree_recount(tree, key.data, key.length, record->bytes);
+}
+
+struct snapshot_visitor space_recounter(struct space *space)
+{
+	return (struct snapshot_visitor){ .measure = recount_record, .context = space->keys };
+}
+
 void space_end_snapshot(struct space *space, const struct snapshot_info *info)
 {
 	add_to_kind(space, SPACE_UNKNOWN,
 	            (struct amount){ 0, info->data_bytes - side_of(space, &space->total)->bytes });
+	prefix_tree_finish(space->has_first ? space->earlier_keys : space->keys);
 	if (space->has_first)
 		return;
-	prefix_tree_finish(space->keys);
 	tally_finish(&space->services);
 	tally_finish(&space->check_outputs);
 	tally_finish(&space->auth_methods);

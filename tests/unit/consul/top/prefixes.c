@@ -57,6 +57,22 @@ static void make_keys(uint64_t seed, struct strv *keys)
 	strv_sort(keys);
 }
 
+static void compare_with(struct prefix_tree *tree, const struct strv *keys, const struct strv *earlier,
+                         const char *base)
+{
+	struct prefix_tree *old_tree = prefix_tree_new(base);
+
+	ARRAY_FOR_EACH (key, earlier->items, earlier->count) {
+		prefix_tree_add_before(tree, *key, strlen(*key), size_of(*key));
+		prefix_tree_add(old_tree, *key, strlen(*key), size_of(*key));
+	}
+	prefix_tree_finish(old_tree);
+	if (prefix_tree_adopt(tree, old_tree))
+		ARRAY_FOR_EACH (key, keys->items, keys->count)
+			prefix_tree_recount(tree, *key, strlen(*key), size_of(*key));
+	prefix_tree_free(old_tree);
+}
+
 static struct prefix_rows summarize(const struct strv *keys, const struct strv *earlier, const char *base,
                                     size_t wanted)
 {
@@ -66,8 +82,8 @@ static struct prefix_rows summarize(const struct strv *keys, const struct strv *
 	for (size_t i = 0; i < keys->count; i++)
 		prefix_tree_add(tree, keys->items[i], strlen(keys->items[i]), size_of(keys->items[i]));
 	prefix_tree_finish(tree);
-	for (size_t i = 0; earlier && i < earlier->count; i++)
-		prefix_tree_add_before(tree, earlier->items[i], strlen(earlier->items[i]), size_of(earlier->items[i]));
+	if (earlier)
+		compare_with(tree, keys, earlier, base);
 	cr_assert(prefix_tree_is_exact(tree));
 	prefix_tree_rows(tree, wanted, &rows);
 	prefix_tree_free(tree);
