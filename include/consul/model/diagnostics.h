@@ -221,6 +221,8 @@ struct diagnostics {
 	struct instance_counts instances;
 	struct token_holders tokens;      /* Read only with OBSERVE_HOLDERS and OBSERVE_DEEP. */
 	struct investigation investigation;
+	/* The Kubernetes cluster has one node. Read only if the servers share a node, or a single server needs its own. */
+	bool has_one_node;
 	bool is_deep; /* The containers' resource usage was queried, for OBSERVE_DEEP or by cluster_investigate. */
 };
 

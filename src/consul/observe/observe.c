@@ -28,6 +28,7 @@
 #include "consul/observe/pod_references.h"
 #include "consul/observe/cronjob.h"
 #include "inventory_run.h"
+#include "kube/objects/scheduling.h"
 #include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
@@ -80,6 +81,8 @@ struct observe_run {
 	struct kube_batch batch;
 	struct kube_call *set, *pods, *claims, *budgets;                      /* Calls in the batch. */
 	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL if not requested. */
+	/* NULL unless the number of nodes affects a finding. */
+	struct kube_call *nodes;
 	/* NULL if the namespace has no snapshot CronJob. */
 	struct kube_call *jobs, *job_pods;
 	/* Whether the budgets use policy/v1beta1. */
@@ -823,13 +826,32 @@ static void continue_inventory(struct observe_run *run)
 		inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
 }
 
+/* Requests the nodes if a finding would give advice that needs more nodes than the servers are known to have. */
+static void start_nodes(struct observe_run *run, const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!server->pod.node || !str_equal(server->pod.node, state->servers[0].pod.node))
+			return;
+	if (state->server_count >= 3 || kube_capacity_for(NULL, json_at(run->set->json, "spec.template"), NULL).apart)
+		run->nodes = kube_batch_get(&run->batch, kube_list_path(KUBE_NODES, NULL, "limit=2"));
+}
+
+static void take_nodes(const struct observe_run *run, struct cluster_state *state)
+{
+	const cJSON *nodes = run->nodes ? json_get(run->nodes->json, "items") : NULL;
+
+	state->diagnostics.has_one_node = cJSON_GetArraySize(nodes) == 1;
+}
+
 /* Reads everything that is needed to open the tunnels to the servers. */
 static int prepare(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
 		return -1;
-	if (run->options->wants & OBSERVE_DIAGNOSTICS)
+	if (run->options->wants & OBSERVE_DIAGNOSTICS) {
 		start_diagnostics(run, state);
+		start_nodes(run, state);
+	}
 	begin_inventory(run, state);
 	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
 	if (run->options->wants & OBSERVE_NEEDS)
@@ -884,6 +906,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		return -1;
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
+	take_nodes(run, state);
 	if (run->services)
 		take_services(run, state);
 	if (run->policies)

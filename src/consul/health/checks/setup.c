@@ -72,7 +72,8 @@ static void check_few_replicas(struct diagnosis *diagnosis)
 	int64_t replicas = cluster_state_size(diagnosis->state);
 	struct finding *finding;
 
-	if (replicas >= 3)
+	/* For one server, the nodes are counted only if additional servers would need their own nodes. */
+	if (replicas >= 3 || (replicas == 1 && diagnosis->state->diagnostics.has_one_node))
 		return;
 	if (replicas < 1)
 		finding =
@@ -178,7 +179,7 @@ static void check_node_spread(struct diagnosis *diagnosis)
 	const char *node = fullest_node(diagnosis, &most);
 	struct finding *finding;
 
-	if (replicas < 3 || replicas - (int64_t)most >= replicas / 2 + 1)
+	if (replicas < 3 || replicas - (int64_t)most >= replicas / 2 + 1 || diagnosis->state->diagnostics.has_one_node)
 		return;
 	if ((int64_t)most == replicas)
 		finding =
