@@ -41,15 +41,27 @@ struct server {
 	struct registrations registrations; /* Read only when a change is planned (consul/observe/applications.h). */
 };
 
+/* This struct describes a PodDisruptionBudget in the servers' namespace that selects no server. */
+struct other_budget {
+	struct kube_budget budget;
+	struct owner owner;
+	bool is_of_chart;      /* It has the label of HashiCorp's chart. */
+	int64_t expected_pods; /* The number of pods that it protects according to its status, or 0. */
+};
+
 struct pdb_state {
 	bool known;            /* The PodDisruptionBudgets could be listed. */
 	bool exists;           /* A PodDisruptionBudget selects the servers' pods. */
 	bool old_policy;       /* This Kubernetes version has only policy/v1beta1. */
 	struct kube_budget budget;
 	int64_t others;        /* The number of pods that `budget` selects and that are not servers. */
+	int64_t siblings;      /* The number of servers that `budget` selects in the cluster's other workloads. */
 	struct strv at_limit;  /* The server pods that several budgets select. Kubernetes refuses to evict them. */
 	struct strv rivals;    /* The names of the budgets other than `budget` that select the pods in `at_limit`. */
 	bool rival_has_others; /* The first budget in `rivals` also selects pods that are not servers. */
+	bool is_unmanaged;     /* No tool such as Helm manages `budget`. */
+	struct other_budget *other_budgets;
+	size_t other_budget_count;
 	struct err err;        /* Why the budgets could not be listed. */
 };
 

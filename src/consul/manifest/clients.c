@@ -468,6 +468,9 @@ cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_name
 			NULL),
 		"connectInject", json_object(
 			"enabled", json_bool(true),
+			/* The chart's default budget allows no eviction of an injector, which blocks node drains. */
+			"replicas", json_int(2),
+			"disruptionBudget", json_object("minAvailable", json_int(1), NULL),
 			"namespaceSelector", excludes_namespace ? other_namespaces(settings) : NULL,
 			NULL),
 		NULL);

@@ -294,6 +294,19 @@ void expect_release(struct expect_state *state)
 	*state = (struct expect_state){ 0 };
 }
 
+static void release_budgets(struct pdb_state *pdb)
+{
+	kube_budget_release(&pdb->budget);
+	strv_release(&pdb->at_limit);
+	strv_release(&pdb->rivals);
+	ARRAY_FOR_EACH (other, pdb->other_budgets, pdb->other_budget_count) {
+		kube_budget_release(&other->budget);
+		owner_release(&other->owner);
+	}
+	free(pdb->other_budgets);
+	err_release(&pdb->err);
+}
+
 void cluster_state_release(struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -311,10 +324,7 @@ void cluster_state_release(struct cluster_state *state)
 	free(state->namespace_name);
 	kube_statefulset_release(&state->set);
 	agent_settings_release(&state->agent);
-	kube_budget_release(&state->budget.budget);
-	strv_release(&state->budget.at_limit);
-	strv_release(&state->budget.rivals);
-	err_release(&state->budget.err);
+	release_budgets(&state->budget);
 	err_release(&state->claims_err);
 	err_release(&state->autopilot.err);
 	free(state->schedule.cron);

@@ -8,8 +8,10 @@
 
 /* Holds one PodDisruptionBudget and the number of pods that it selects. */
 struct candidate {
+	const cJSON *json;
 	struct kube_budget budget;
 	size_t servers;
+	size_t siblings; /* How many of these servers belong to the cluster's other workloads. */
 	size_t others;
 	bool crowds; /* Whether it selects a server pod that another budget also selects. */
 };
@@ -34,8 +36,10 @@ static int decode(const struct pdb_input *input, struct candidates *candidates, 
 		return -1;
 	candidates->items = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*candidates->items));
 	JSON_FOR_EACH (item, items) {
-		struct kube_budget *budget = &candidates->items[candidates->count++].budget;
+		struct candidate *candidate = &candidates->items[candidates->count++];
+		struct kube_budget *budget = &candidate->budget;
 
+		candidate->json = item;
 		*budget = (struct kube_budget)KUBE_BUDGET_INIT;
 		if (kube_budget_decode(item, budget, err) < 0)
 			return -1;
@@ -80,6 +84,10 @@ static void count_pods(const struct pdb_input *input, const struct cluster_state
 
 		any_server |= is_server;
 		count_pod(candidates, name, is_server, json_at(pod, "metadata.labels"), pdb);
+		ARRAY_FOR_EACH (candidate, candidates->items, candidates->count)
+			candidate->siblings +=
+			    is_server && server->other &&
+			    kube_selector_matches(candidate->budget.selector, json_at(pod, "metadata.labels"));
 	}
 	if (!any_server)
 		count_pod(candidates, NULL, true, input->template_labels, pdb);
@@ -102,6 +110,7 @@ static bool is_better(const struct candidate *a, const struct candidate *b, cons
 static void choose(struct candidates *candidates, const char *set_name, struct pdb_state *pdb)
 {
 	struct candidate *best = NULL;
+	_cleanup_(owner_release) struct owner owner = { 0 };
 
 	ARRAY_FOR_EACH (candidate, candidates->items, candidates->count)
 		if (candidate->servers > 0 && (!best || is_better(candidate, best, set_name)))
@@ -115,10 +124,29 @@ static void choose(struct candidates *candidates, const char *set_name, struct p
 			pdb->rival_has_others = rival->others > 0;
 		strv_add(&pdb->rivals, rival->budget.name);
 	}
+	owner_read(best->json, &owner);
+	pdb->is_unmanaged = owner.kind == OWNER_NONE;
 	pdb->exists = true;
 	pdb->others = (int64_t)best->others;
+	pdb->siblings = (int64_t)best->siblings;
 	pdb->budget = best->budget;
 	best->budget = (struct kube_budget)KUBE_BUDGET_INIT;
+}
+
+static void keep_others(struct candidates *candidates, struct pdb_state *pdb)
+{
+	ARRAY_FOR_EACH (candidate, candidates->items, candidates->count) {
+		struct other_budget *other;
+
+		if (candidate->servers > 0)
+			continue;
+		other = ARRAY_PUSH(pdb->other_budgets, pdb->other_budget_count);
+		other->budget = candidate->budget;
+		candidate->budget = (struct kube_budget)KUBE_BUDGET_INIT;
+		owner_read(candidate->json, &other->owner);
+		other->is_of_chart = str_equal(json_string_at(candidate->json, "metadata.labels.chart"), "consul-helm");
+		other->expected_pods = json_int_at(candidate->json, "status.expectedPods", 0);
+	}
 }
 
 void pdb_find(const struct pdb_input *input, struct cluster_state *state)
@@ -130,6 +158,7 @@ void pdb_find(const struct pdb_input *input, struct cluster_state *state)
 	if (pdb->known) {
 		count_pods(input, state, &candidates, pdb);
 		choose(&candidates, state->set.name, pdb);
+		keep_others(&candidates, pdb);
 		strv_sort(&pdb->at_limit);
 	}
 }

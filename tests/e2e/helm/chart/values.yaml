@@ -1,4 +1,5 @@
 server:
+  disruptionBudget: {enabled: true, maxUnavailable: 1} # a single server always gets 0
   storage: 1Gi       # of each claim
   image: ""          # Consul and busybox are enough
   replicas: 3        # also bootstrap_expect, and so a part of the pods' checksum
@@ -11,6 +12,10 @@ client:
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
 dns:
   enabled: false     # the Service RELEASE-consul-dns
+connectInject:
+  enabled: false     # a stand-in that only sleeps
+  replicas: 1
+  disruptionBudget: {minAvailable: 0} # 0 leaves the budget to the chart
 telemetry: false     # as server.extraConfig would
 ui:
   enabled: true      # Consul 1.8 does not know the setting

@@ -339,6 +339,9 @@ Test(assess_raft, versions_nodes_and_settings)
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.servers[1].pod.node, xstrdup("node-0"));
 	sample_expect(&snapshot, "HEALTHY node-spread");
+	sample_init(&snapshot, 1);
+	snapshot.diagnostics.has_one_node = true;
+	sample_expect(&snapshot, "HEALTHY");
 	sample_init(&snapshot, 5);
 	replace_string(&snapshot.servers[1].pod.node, xstrdup("node-0"));
 	sample_expect(&snapshot, "HEALTHY");
@@ -390,6 +393,8 @@ Test(assess_raft, budgets)
 		size_t servers;
 		const char *min_available, *max_unavailable, *judgement;
 	} cases[] = {
+		{ 1, NULL, "1", "HEALTHY few-replicas" },
+		{ 1, NULL, "0", "HEALTHY few-replicas budget-blocking" },
 		{ 3, NULL, "1", "HEALTHY" },
 		{ 3, NULL, "0", "HEALTHY budget-blocking" },
 		{ 3, "3", NULL, "HEALTHY budget-blocking" },

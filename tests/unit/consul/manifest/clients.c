@@ -76,6 +76,8 @@ static const char *const chart_values[] = { "global.enabled",
 	                                    "externalServers.k8sAuthMethodHost",
 	                                    "externalServers.skipServerWatch",
 	                                    "connectInject.enabled",
+	                                    "connectInject.replicas",
+	                                    "connectInject.disruptionBudget.minAvailable",
 	                                    "connectInject.namespaceSelector",
 	                                    NULL };
 

@@ -26,13 +26,6 @@ spec:
   selector: {{ $labels }}
   ports: [{name: dns-tcp, port: 53, targetPort: 8600}, {name: dns-udp, port: 53, protocol: UDP, targetPort: 8600}]
 {{- end }}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: {{ $name }}, labels: {{ $labels }}}
-spec:
-  maxUnavailable: {{ min 1 (sub .Values.server.replicas 1) }}
-  selector: {matchLabels: {{ $labels }}}
 {{- if .Values.token }}
 ---
 apiVersion: v1
