@@ -29,7 +29,7 @@ static const struct option top_option_table[] = {
 	OPTION(struct top_options, prefix, OPTION_STRING, "prefix", .value_name = "PREFIX",
 	       .help = "Analyze only the keys that start with this prefix."),
 	OPTION(struct top_options, request.sample_ms, OPTION_DURATION, "sample", .default_text = "5s",
-	       .help = "How long to watch for writes, from 1s to 5m. Use 0 to skip this step."),
+	       .help = "How long to measure CPU usage, reads and writes, from 1s to 5m. Use 0 to skip this step."),
 	{ 0 },
 };
 
@@ -40,6 +40,7 @@ static void release_report(struct top_report *report)
 	space_release(&report->space);
 	writes_release(&report->writes);
 	strv_release(&report->gaps);
+	free(report->cpu);
 	free(report->source_name);
 	free(report->old_name);
 }
@@ -162,7 +163,7 @@ static int run_top(const struct cmd_context *context, int *ret_exit_code, struct
 const struct command cmd_top = {
 	.name = "top",
 	.group = "Cluster Management Commands",
-	.summary = "Show which data uses the most space, and who is writing",
+	.summary = "Show which data uses the most space, and who causes load",
 	.also = "usage memory du",
 	.operands = "[FILE | OLD NEW]",
 	.operands_max = 2,

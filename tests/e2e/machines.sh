@@ -87,6 +87,8 @@ check 'the token cannot register another node' is_denied catalog/register '{"Nod
 check 'the token cannot register another service' is_denied agent/service/register '{"Name": "web"}'
 check 'the token cannot write a key' is_denied kv/key value
 check 'health has no finding about a healthy machine' until_true 300 has_findings ''
+ours top --sample 1s
+expect 'top names the machine that it cannot watch' 0 'requests through the machine vm1'
 ours health
 expect 'health counts the machine' 0 'machines 1/1 alive'
 

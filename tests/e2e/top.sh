@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # `top` with real servers, agents and data, compared with Consul's own tool, and with servers that cannot start.
 # shellcheck disable=SC2016,SC2119 # the pods expand their own variables, and agents_start needs no options
-# shellcheck source=tests/e2e/lib.sh
-source "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/e2e/top/lib.sh
+source "$(dirname "$0")/top/lib.sh"
 the_rest_is_long 'top with 60 MB of data'
 [[ $E2E_IMAGE == */consul:1.14.11 && -z ${E2E_KUBECONFIG:-} ]] || { echo "# skipped: it needs the lab's two versions of Consul" && exit 0; }
 # shellcheck source=tests/e2e/applications/lib.sh
@@ -11,19 +11,8 @@ source tests/e2e/applications/lib.sh
 leases='vault/sys/expire/id/auth/approle/login/\*'
 ours() { plugin "$@" "${target[@]}"; }
 load() { CONSUL_HTTP_TOKEN=$token tests/e2e/forwarded "$namespace" "$1" tests/e2e/top/load.py {} "$2"; } # POD LEASES
-term_of() { consul_in "$1" info | awk '$1 == "term" { print $3 }'; }
-stays() { local now && now=$("${@:2}") && [ "$now" = "$1" ]; } # BEFORE COMMAND…
 memory_kib() { in_pod "$1" awk '$1 == "RssAnon:" { print $2 }' /proc/1/status; }
 snapshots_of() { in_pod "$1" ls /consul/data/raft/snapshots; }
-json_has() { [ "$code" = 0 ] && [ -n "$out" ] && jq -e "$1" <<<"$out"; }
-no_temporary_pods() { prints_nothing kube get jobs,pods -l app.kubernetes.io/component=snapshot -o name; }
-
-# Runs the plugin on a terminal of 80 columns, and keeps what remains on the screen in $out.
-on_terminal() {
-	code=0 err=''
-	out=$(tests/python tests/e2e/top/terminal.py "$KUBECTL_CONSUL" "$@" "${target[@]}") || code=$?
-	show_last
-}
 
 # Consul's tool runs in a pod of the namespace $1, because the older Consul has no -kvdetails.
 agrees_with_consul() { # NAMESPACE FILE
@@ -55,8 +44,8 @@ first=$(leader) term=$(term_of "$first") memory=$(memory_kib "$first") snapshots
 on_terminal top
 expect 'one command names the prefix, the check and the workload' 0 "^  $leases +30,000 " \
 	'Data: 6[0-9]Mi in a new snapshot' 'check +[^ ]+/queue-depth' 'key +web/counter' 'sender +deployment/web via agent ' \
-	'Vault stores 30,000 leases' "^$first +leader +[0-9]+Mi +128Mi "
-check 'the output fits 80 columns and 25 lines' test "$(wc -l <<<"$out")" -le 25 -a "$(wc -L <<<"$out")" -le 80
+	'Vault stores 30,000 leases' "^$first +leader +[0-9]+m +[0-9]+Mi +128Mi "
+check 'the output fits 80 columns and 25 lines' fits_the_screen
 after=$(memory_kib "$first")
 echo "# the leader's memory went from $memory to $after KiB"
 check 'there was no election' stays "${term:-unknown}" term_of "$first"
@@ -95,7 +84,7 @@ expect 'health reports memory far above the request, and points to top' 0 'CON14
 role_for viewer portforward
 ours top --as viewer --token-file <(echo "$token") --sample 1s
 expect 'without exec, the writes are still shown' 0 'Data: unknown' 'not checked: the volumes? of consul-0' \
-	'sender +deployment/web' 'top --fresh'
+	'sender +deployment/web' 'can crash consul-' 'top --fresh'
 
 # ------------------------------------------------------------------------------------------------------ files
 
@@ -116,9 +105,9 @@ new_namespace top-old
 check 'a server with the oldest Consul starts' "$KUBECTL_CONSUL" deploy -n "$namespace" --replicas 1 --timeout 6m \
 	--image "$(tests/lab/lab consul old)" --storage-size 1Gi --no-tls
 check 'it gets data' load consul-0 2000
-plugin top -n "$namespace" --sample 1s
-expect 'a single server takes no snapshot unasked' 0 'Data: unknown' 'no follower is available' '^Writes: [0-9]'
-check 'its log is streamed' test "$(grep -c 'writes through' <<<"$out")" = 0
+plugin top -n "$namespace" --sample 1s --via tunnel
+expect 'a server that cannot be measured takes no snapshot unasked' 0 'Data: unknown' 'disk space are unknown' '^Writes: [0-9]'
+check 'its log is streamed' test "$(grep -c 'requests through' <<<"$out")" = 0
 stop_server() { kube scale statefulset consul --replicas 0 && kube wait --for delete pod/consul-0 --timeout 5m; }
 check 'the server stops' stop_server
 plugin top -n "$namespace"

@@ -90,7 +90,7 @@ static void check_top_text(const uint8_t *data, size_t size)
 
 	raft_files_decode(text, &files);
 	free(files.newest.id);
-	writes_take_log_line(&writes, (struct writes_agent){ "agent", false }, text, strlen(text));
+	writes_take_log_line(&writes, (struct sampled_agent){ "agent", false }, text, strlen(text));
 	writes_rank(&writes);
 	writes_prefix_rows(&writes, "", SIZE_MAX, &rows);
 }

@@ -158,6 +158,10 @@ int cluster_check_lease(const struct consul_cluster *cluster, struct err *err) _
  */
 void cluster_unlock(struct consul_cluster *cluster);
 
+/* Reads who holds the Lease, or NULL, into *ret_holder. Fails if the Lease cannot be read within timeout_ms. */
+int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms, char **ret_holder, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Reads who holds the Lease, for display. *ret_holder is NULL if the Lease is not held, or if it cannot be read within
  * 3 s. Fails only when interrupted.

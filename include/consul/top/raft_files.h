@@ -3,7 +3,8 @@
  * there.
  *
  * The files are read by exec, without any request to Consul. If a server's container is not running or may be about to
- * crash, a temporary pod mounts the server's PVC read-only. The image needs sh, df, du and cat.
+ * crash, a temporary pod mounts the server's PVC read-only, unless a command holds the Lease.
+ * The image needs sh, df, du and cat.
  *
  * The required RBAC permissions are listed in consul/agent/pod_command.h and, for temporary pods, in
  * consul/backup/temporary_pod.h.
@@ -29,10 +30,11 @@ struct raft_snapshot {
 struct raft_files {
 	char *name;                  /* the server's name */
 	const struct server *server; /* borrowed; NULL if the server has no pod */
-	struct err err;              /* why the files could not be read; the next five fields are then empty */
+	struct err err;              /* why the files could not be read; the next six fields are then empty */
 	struct usage volume;
 	uint64_t tmp_free;       /* the free bytes in the server's temporary directory; 0 if unknown */
 	uint64_t log_bytes;
+	uint64_t segment_bytes;  /* the size of one WAL segment, which Consul allocates in advance; 0 without a WAL */
 	uint64_t snapshot_bytes; /* the total size of all snapshots */
 	struct raft_snapshot newest;
 

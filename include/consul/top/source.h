@@ -3,7 +3,7 @@
  *
  * Reading a snapshot that is already on a volume costs the server almost nothing. Taking a new snapshot needs memory
  * and disk space, and can crash a server that is short of either. Unless the user requests a new snapshot, one is taken
- * only on a follower that has plenty of both.
+ * only on a follower or a single server, and only if that server has plenty of both.
  */
 #ifndef CONSUL_TOP_SOURCE_H
 #define CONSUL_TOP_SOURCE_H
@@ -17,8 +17,14 @@
 struct raft_files *source_on_volume(const struct raft_volumes *volumes);
 
 /*
+ * Returns the size of the server's Raft log if the log is much larger than a snapshot of snapshot_bytes, or else 0. One
+ * WAL segment is not counted, because it can be empty.
+ */
+uint64_t source_unexplained_log(const struct raft_files *files, uint64_t snapshot_bytes);
+
+/*
  * Returns whether the snapshot on a volume is probably outdated. This is the case if the snapshot is old, or if it is
- * far too small to explain the server's memory usage. Also returns true if files is NULL.
+ * far too small to explain the server's memory usage or Raft log. Also returns true if files is NULL.
  */
 bool source_is_outdated(const struct raft_files *files, int64_t now_s);
 

@@ -12,21 +12,11 @@
 #include <cjson/cJSON.h>
 
 #include "consul/top/prefixes.h"
+#include "consul/top/reads.h"
 #include "util/str.h"
 
 /* Consul aggregates its metrics over intervals of this length, and reports the most recent complete interval. */
 #define WRITES_METRICS_INTERVAL_S 10
-
-/* This struct describes one source of write requests, as one agent saw it. */
-struct write_sender {
-	char *address;  /* the sender's IP address; NULL if the sender is the agent, syncing its own services and checks */
-	char *agent;    /* the Consul node name of the server or client agent that received the requests */
-	bool is_direct; /* whether `agent` is a server rather than a client agent */
-	char *workload; /* "deployment/shop" or "pod/shop"; NULL if the address is not known to belong to one pod */
-	char *namespace_name; /* the workload's namespace */
-	uint64_t requests;
-	size_t merged; /* how many other senders of the same workload are included in `requests` */
-};
 
 /*
  * This struct holds the results of a sample. Initialize it to zero. In the tallies, both `count` and `bytes` hold the
@@ -47,25 +37,19 @@ struct writes {
 	 * delays the write if only the output has changed.
 	 */
 	struct strv changing_checks;
-	struct write_sender *senders;
-	size_t sender_count;
-	bool has_more_senders, has_more_checks; /* a list reached its size limit, so entries were dropped */
+	bool has_more_checks; /* a list of checks reached its size limit, so entries were dropped */
+	struct sender_list senders;
+	struct reads reads; /* the reads in the same logs */
 };
 
-/* This struct identifies the agent that a log line or a list of checks came from. */
-struct writes_agent {
-	const char *name;
-	bool is_server;
-};
-
-/* Counts one line of /v1/agent/monitor?logjson=true. Ignores lines that do not report a write. */
-void writes_take_log_line(struct writes *writes, struct writes_agent agent, const char *line, size_t length);
+/* Counts one line of /v1/agent/monitor?logjson=true. Ignores lines that report neither a write nor a read. */
+void writes_take_log_line(struct writes *writes, struct sampled_agent agent, const char *line, size_t length);
 
 /* Counts the writes by kind in a response from /v1/agent/metrics. */
 void writes_take_metrics(struct writes *writes, const cJSON *metrics);
 
 /* Compares two responses from /v1/agent/checks, and adds each check whose output changed to changing_checks. */
-void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, const cJSON *before, const cJSON *after);
+void writes_take_agent_checks(struct writes *writes, struct sampled_agent agent, const cJSON *before, const cJSON *after);
 
 /* Adds a check from /v1/health/state/any to modified_checks if it was written after the Raft index `start_index`. */
 void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64_t start_index);
@@ -79,9 +63,6 @@ void writes_rank(struct writes *writes);
 
 /* Adds a line to `gaps` for each list that reached its size limit. */
 void writes_add_gaps(const struct writes *writes, struct strv *gaps);
-
-/* Combines the senders that belong to the same workload, and sorts the senders again. */
-void writes_merge_senders(struct writes *writes);
 
 /* Summarizes the written keys that start with prefix, as prefix_tree_rows does. Call this after writes_rank. */
 void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows);

@@ -3,6 +3,7 @@
 
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
+#include "consul/agent/acl_rights.h"
 #include "consul/health/conditions.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/top/sample.h"
@@ -109,6 +110,7 @@ static int measure_servers(struct collection *run, struct err *err)
 	                           cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0 ||
 	    raft_volumes_read(cluster, &report->state, on_temporary_pod, run, &report->volumes, err) < 0)
 		return -1;
+	report->cpu = xcalloc(report->volumes.count + 1, sizeof(*report->cpu));
 	add_volume_gaps(report);
 	return 0;
 }
@@ -182,6 +184,25 @@ static int read_from_volume(struct collection *run, struct err *err)
 	return 0;
 }
 
+/* Sets report->permission. Fails only when interrupted. */
+static int check_permission(struct collection *run, const struct server *server, struct err *err)
+{
+	struct consul_cluster *cluster = run->cluster;
+	struct acl_right right = { .resource = "acl", .name = "", .access = "write" };
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (server->view.self.acls_enabled == 0)
+		return 0;
+	run->report->permission = TOP_UNVERIFIED;
+	if (server->view.via != VIA_TUNNEL)
+		return 0;
+	if (acl_rights_ask(cluster->client, server, &cluster->access, NULL, &right, 1,
+	                   cluster_deadline(cluster, CLUSTER_OBSERVE_MS), &failure) < 0)
+		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	run->report->permission = right.is_granted ? TOP_PERMITTED : TOP_DENIED;
+	return 0;
+}
+
 static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 {
 	struct top_report *report = run->report;
@@ -201,6 +222,10 @@ static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 		return read_from_volume(run, err);
 	report->is_outdated = true;
 	report->risk = source_risk(&report->state, taker);
+	if (taker && report->risk && check_permission(run, taker->server, err) < 0)
+		return -1;
+	if (report->permission == TOP_DENIED)
+		strv_add(&report->gaps, "the current data: a snapshot needs a token with acl:write");
 	if (report->risk)
 		return read_from_volume(run, err);
 	if (read_new_snapshot(run, taker, VIA_TUNNEL, &failure) == 0)
@@ -262,15 +287,28 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 	}
 	request.server = files->server;
 	request.lists_checks = may_list_checks(report, files->server);
-	start_step(run, xstrdup("Watching for writes"), request.duration_ms);
+	start_step(run, xstrdup("Watching for reads and writes"), request.duration_ms);
 	report->has_writes = true;
 	return sample_writes(run->cluster, &report->state, &request, &report->writes, &report->gaps, err);
+}
+
+static int read_load(struct collection *run, int64_t duration_ms, struct err *err)
+{
+	struct top_report *report = run->report;
+
+	if (cpu_read(run->cluster, &report->volumes, report->cpu, err) < 0 || read_writes(run, duration_ms, err) < 0)
+		return -1;
+	/* A server that is too busy to be watched still has a CPU usage, which takes time to measure. */
+	if (!report->has_writes && cluster_sleep(run->cluster, SAMPLE_SHORTEST_MS, err) < 0)
+		return -1;
+	return cpu_read(run->cluster, &report->volumes, report->cpu, err);
 }
 
 int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
                 struct err *err)
 {
-	const unsigned int wants = OBSERVE_ANY_WORKLOAD | (request->sample_ms > 0 ? OBSERVE_INVENTORY : 0);
+	const unsigned int wants =
+	    OBSERVE_ANY_WORKLOAD | (request->sample_ms > 0 ? OBSERVE_INVENTORY | OBSERVE_SCHEDULE : 0);
 	struct collection run = { .context = context, .report = report };
 	int status;
 
@@ -289,7 +327,7 @@ int top_collect(const struct cmd_context *context, const struct top_request *req
 		status = read_data(&run, request->wants_fresh, err);
 	raft_volumes_close_pods(&report->volumes);
 	if (status == 0 && request->sample_ms > 0)
-		status = read_writes(&run, request->sample_ms, err);
+		status = read_load(&run, request->sample_ms, err);
 	loop_timer_free(run.redraw);
 	term_live_clear(&run.live);
 	live_end(&run.live, run.cluster);

@@ -177,7 +177,8 @@ static void add_kind(const struct data_table *data, int kind)
 	for (size_t i = 0; i < count && is_noticeable(data, &space->kinds[kind]); i++) {
 		_cleanup_free_ char *label = detail_label(kind, details->entries[i].name);
 
-		add_data_row(data, "  ", label, &details->entries[i].measure);
+		if (i == 0 || is_noticeable(data, &details->entries[i].measure))
+			add_data_row(data, "  ", label, &details->entries[i].measure);
 	}
 }
 
@@ -228,7 +229,7 @@ static void add_kinds(const struct data_table *data)
 		if (has_changed(measure) || (*kind == SNAPSHOT_KEYS && measure->now.count > 0))
 			add_kind(data, *kind);
 	}
-	if (has_changed(&others))
+	if (is_noticeable(data, &others))
 		add_data_row(data, "", "other records", &others);
 }
 

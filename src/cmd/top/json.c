@@ -1,4 +1,4 @@
-/* Formats the report of `top` as JSON. The manual's page "top" describes the fields. */
+/* Formats the report of `top` as JSON. src/consul/top/top.schema.json describes the fields. */
 #include "report.h"
 
 #include "kube/objects/quota.h"
@@ -61,7 +61,7 @@ static cJSON *strings_json(const struct strv *strings)
 /* The following functions are formatted like the JSON that they produce. */
 /* clang-format off */
 
-static cJSON *server_json(const struct raft_files *files)
+static cJSON *server_json(const struct raft_files *files, const struct cpu_usage *cpu)
 {
 	const struct server *server = files->server;
 	const struct kube_container *container = server ? server->container : NULL;
@@ -72,6 +72,7 @@ static cJSON *server_json(const struct raft_files *files)
 		"name", json_string(files->name),
 		"running", json_bool(server && server_is_running(server)),
 		"role", server && server->view.self_known ? json_string(raft_role_name(server->view.self.role)) : NULL,
+		"cpuMillicores", number_if(cpu->is_known, cpu->millicores),
 		"memoryBytes", number_if(memory > 0, memory),
 		"memoryRequestBytes", container ? quantity_json(container->memory_request) : NULL,
 		"memoryLimitBytes", container ? quantity_json(container->memory_limit) : NULL,
@@ -100,7 +101,7 @@ static cJSON *prefix_json(const struct prefix_row *row)
 			   NULL);
 }
 
-static cJSON *sender_json(const struct writes *writes, const struct write_sender *sender)
+static cJSON *sender_json(const struct writes *writes, const struct sender *sender)
 {
 	const bool is_single = sender->merged == 0;
 
@@ -108,6 +109,7 @@ static cJSON *sender_json(const struct writes *writes, const struct write_sender
 			   "workload", json_string(sender->workload),
 			   "namespace", json_string(sender->namespace_name),
 			   sender->is_direct ? "server" : "agent", is_single ? json_string(sender->agent) : NULL,
+			   "endpoint", sender->endpoint ? json_stringf("%s%s", sender->endpoint, sender->subject) : NULL,
 			   "senders", number(sender->merged + 1),
 			   "perSecond", rate_json(writes_per_second(writes, sender->requests)),
 			   NULL);
@@ -177,20 +179,37 @@ static cJSON *rates_json(const struct tally *tally, double seconds)
 	return rates;
 }
 
+static cJSON *senders_json(const struct writes *sample, const struct sender_list *senders)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	for (size_t i = 0; i < senders->count && i < NAMES_MAX; i++)
+		cJSON_AddItemToArray(list, sender_json(sample, &senders->items[i]));
+	return list;
+}
+
+static cJSON *reads_json(const struct writes *sample)
+{
+	cJSON *json = json_object("sampleMs", json_int(sample->sample_ms), NULL);
+
+	json_set(json, "perSecond", rate_json(writes_per_second(sample, sample->reads.total)));
+	json_set(json, "receivers", rates_json(&sample->reads.receivers, (double)sample->sample_ms / 1000));
+	json_set(json, "senders", senders_json(sample, &sample->reads.senders));
+	return json;
+}
+
 static cJSON *writes_json(const struct top_report *report)
 {
 	const struct writes *writes = &report->writes;
-	cJSON *json = json_object("sampleMs", json_int(writes->sample_ms), NULL), *senders = cJSON_CreateArray();
+	cJSON *json = json_object("sampleMs", json_int(writes->sample_ms), NULL);
 
-	for (size_t i = 0; i < writes->sender_count && i < NAMES_MAX; i++)
-		cJSON_AddItemToArray(senders, sender_json(writes, &writes->senders[i]));
 	json_set(json, "perSecond", writes->has_total ? rate_json(writes->entries_per_s) : NULL);
 	json_set(json, "kinds", rates_json(&writes->kinds, WRITES_METRICS_INTERVAL_S));
 	json_set(json, "prefixes", written_prefixes_json(report));
 	json_set(json, "checks", rates_json(&writes->checks, (double)writes->sample_ms / 1000));
 	json_set(json, "modifiedChecks", strings_json(&writes->modified_checks));
 	json_set(json, "changingChecks", strings_json(&writes->changing_checks));
-	json_set(json, "senders", senders);
+	json_set(json, "senders", senders_json(writes, &writes->senders));
 	return json;
 }
 
@@ -200,11 +219,12 @@ cJSON *top_json(const struct top_report *report)
 	cJSON *servers = report->source == TOP_FILE ? NULL : cJSON_CreateArray();
 
 	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
-		cJSON_AddItemToArray(servers, server_json(files));
+		cJSON_AddItemToArray(servers, server_json(files, &report->cpu[files - report->volumes.items]));
 	json_set(json, "servers", servers);
 	json_set(json, "data", report->source != TOP_NO_DATA ? data_json(report) : NULL);
 	json_set(json, "newSnapshotRisk", json_string(report->risk));
 	json_set(json, "writes", report->has_writes ? writes_json(report) : NULL);
+	json_set(json, "reads", report->writes.reads.is_known ? reads_json(&report->writes) : NULL);
 	json_set(json, "notChecked", strings_json(&report->gaps));
 	return json;
 }

@@ -3,6 +3,7 @@
 #define CMD_TOP_REPORT_H
 
 #include "cmd/cmd.h"
+#include "consul/top/cpu.h"
 #include "consul/top/raft_files.h"
 #include "consul/top/space.h"
 #include "consul/top/writes.h"
@@ -12,12 +13,16 @@
 
 enum top_source { TOP_NO_DATA, TOP_FILE, TOP_VOLUME, TOP_NEW_SNAPSHOT };
 
+/* This enum says whether the ACL token may take a snapshot. */
+enum top_permission { TOP_PERMITTED, TOP_DENIED, TOP_UNVERIFIED };
+
 struct top_report {
 	const char *prefix; /* borrowed; "" for all keys */
 	int64_t now_s;
 
 	struct cluster_state state;  /* empty if files are analyzed */
 	struct raft_volumes volumes; /* the Raft files and disk usage of each server */
+	struct cpu_usage *cpu;       /* one for each item of `volumes` */
 
 	enum top_source source;
 	char *source_name; /* the name of the file or server that the snapshot came from */
@@ -26,6 +31,7 @@ struct top_report {
 	struct snapshot_info old_info;
 	struct space space;
 	const char *risk; /* why it was unsafe to take the needed snapshot; a string constant, or NULL */
+	enum top_permission permission; /* checked only if there is a risk */
 
 	bool is_outdated; /* a new snapshot was needed, but was not taken */
 

@@ -1,4 +1,4 @@
-/* Assembles the screen of `top` from its three tables, and adds the notes below them. */
+/* Assembles the screen of `top` from its tables, and adds the notes below them. */
 #include "screen.h"
 
 #include <string.h>
@@ -10,8 +10,6 @@ enum {
 	DETAIL_ROWS = 3, /* the number of names in each list without -o wide */
 	WIDE_ROWS = 20,  /* the number of names in each list with -o wide */
 };
-
-#define LOG_NEGLIGIBLE ((uint64_t)1024 * 1024)
 
 static void add_vault_advice(const struct top_screen *screen, struct buf *notes)
 {
@@ -36,9 +34,12 @@ static uint64_t unexplained_log_bytes(const struct top_report *report)
 {
 	uint64_t log_bytes = 0;
 
-	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
-		log_bytes = files->log_bytes > log_bytes ? files->log_bytes : log_bytes;
-	return log_bytes > 2 * report->info.data_bytes + LOG_NEGLIGIBLE ? log_bytes : 0;
+	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count) {
+		const uint64_t bytes = source_unexplained_log(files, report->info.data_bytes);
+
+		log_bytes = bytes > log_bytes ? bytes : log_bytes;
+	}
+	return log_bytes;
 }
 
 static void add_command(const struct top_screen *screen, const char *words, struct buf *notes)
@@ -53,20 +54,15 @@ static void add_command(const struct top_screen *screen, const char *words, stru
 static void add_fresh_advice(const struct top_screen *screen, struct buf *notes)
 {
 	const struct top_report *report = screen->report;
+	const struct raft_files *taker = source_least_loaded(&report->volumes);
 
-	if (!source_least_loaded(&report->volumes))
+	if (!taker || !report->risk || report->permission == TOP_DENIED)
 		return;
-	if (report->risk)
-		cmd_add_linef(notes, screen->term, "",
-		              "No new snapshot was taken, because %s. To take one anyway, run:", report->risk);
-	else if (report->source == TOP_VOLUME && top_entries_behind(report) > 0 && unexplained_log_bytes(report) > 0)
-		cmd_add_line(
-		    notes, screen->term,
-		    "The Raft log is much larger than this snapshot, so recent data may be missing. To take a new "
-		    "snapshot, run:",
-		    "");
-	else
-		return;
+	cmd_add_linef(notes, screen->term, "",
+	              "No new snapshot was taken, because %s. Taking one can crash %s if it runs out of memory or disk "
+	              "space. To accept that risk, run%s:",
+	              report->risk, taker->name,
+	              report->permission == TOP_UNVERIFIED ? " this command with a token that has acl:write" : "");
 	add_command(screen, "top --fresh", notes);
 }
 
@@ -124,7 +120,9 @@ void top_render(const struct top_report *report, const struct term *term, bool w
 		top_add_data(&screen);
 	else
 		cmd_add_line(out, term, "Data: unknown, because no snapshot could be read from the volumes.", "  ");
-	if (report->has_writes)
+	if (report->has_writes) {
 		top_add_writes(&screen);
+		top_add_reads(&screen);
+	}
 	add_notes(&screen);
 }

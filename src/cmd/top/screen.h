@@ -20,6 +20,7 @@ struct top_screen {
 void top_add_servers(const struct top_screen *screen);
 void top_add_data(const struct top_screen *screen);
 void top_add_writes(const struct top_screen *screen);
+void top_add_reads(const struct top_screen *screen);
 
 /* Returns a size in the notation of Kubernetes, such as "250Mi" or "1.2Gi", as a new string. */
 char *top_quantity_text(uint64_t bytes) __attribute__((warn_unused_result));

@@ -1,4 +1,4 @@
-/* Formats the table of `top` that shows each server's memory and disk usage. */
+/* Formats the table of `top` that shows each server's CPU, memory and disk usage. */
 #include "screen.h"
 
 #include <inttypes.h>
@@ -31,9 +31,11 @@ static void add_server(struct table *table, const struct top_report *report, con
 	_cleanup_free_ char *used = top_quantity_text(files->volume.used),
 	                    *size = top_quantity_text(files->volume.size);
 	const bool is_read = !err_is_set(&files->err);
+	const struct cpu_usage *cpu = &report->cpu[files - report->volumes.items];
 
 	table_add(table, files->name);
 	table_add(table, server && server->view.self_known ? raft_role_name(server->view.self.role) : "?");
+	top_add_cell(table, TERM_PLAIN, cpu->is_known ? xasprintf("%" PRIu64 "m", cpu->millicores) : xstrdup("?"));
 	add_memory(table, server);
 	table_add(table, container ? container->memory_request : "?");
 	table_add(table, container ? container->memory_limit : "?");
@@ -60,17 +62,35 @@ static void add_memory_warning(const struct top_screen *screen)
 		              fullest->name, server_memory_per_request(fullest));
 }
 
+static bool has_any_cpu(const struct top_report *report)
+{
+	ARRAY_FOR_EACH (cpu, report->cpu, report->volumes.count)
+		if (cpu->is_known)
+			return true;
+	return false;
+}
+
+static bool is_all_forbidden(const struct top_report *report)
+{
+	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
+		if (files->err.kind != ERR_FORBIDDEN || !files->server || !server_is_running(files->server))
+			return false;
+	return true;
+}
+
 void top_add_servers(const struct top_screen *screen)
 {
-	static const struct table_column columns[] = {
-		{ .title = "SERVER", .shortest = 10 },
+	const bool is_forbidden = is_all_forbidden(screen->report);
+	const struct table_column columns[] = {
+		{ .title = "SERVER", .shortest = 16 },
 		{ .title = "ROLE", .priority = 1 },
-		{ .title = "MEMORY" },
+		{ .title = "CPU", .wide_only = !has_any_cpu(screen->report) },
+		{ .title = "MEMORY", .wide_only = is_forbidden },
 		{ .title = "REQUEST" },
 		{ .title = "LIMIT" },
-		{ .title = "VOLUME" },
-		{ .title = "LOG" },
-		{ .title = "SNAPSHOTS" },
+		{ .title = "VOLUME", .wide_only = is_forbidden },
+		{ .title = "LOG", .wide_only = is_forbidden },
+		{ .title = "SNAPSHOTS", .priority = 2, .wide_only = is_forbidden },
 	};
 	_cleanup_table_ struct table *table = top_new_table(screen, columns, ARRAY_SIZE(columns));
 

@@ -347,13 +347,20 @@ void cluster_unlock(struct consul_cluster *cluster)
 	loop_set_interrupt(loop, interrupt_fd);
 }
 
-int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
+int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms, char **ret_holder, struct err *err)
 {
 	struct kube_lease *lease = lease_new(cluster, "");
+	const int status = kube_lease_peek(lease, cluster_deadline(cluster, timeout_ms), ret_holder, err);
+
+	kube_lease_free(lease);
+	return status;
+}
+
+int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
+{
 	_cleanup_err_ struct err problem = ERR_INIT;
 
-	if (kube_lease_peek(lease, cluster_deadline(cluster, BRIEF_MS), ret_holder, &problem) < 0)
+	if (cluster_peek_lease(cluster, BRIEF_MS, ret_holder, &problem) < 0)
 		*ret_holder = NULL;
-	kube_lease_free(lease);
 	return problem.kind == ERR_INTERRUPTED ? err_move(err, &problem) : 0;
 }

@@ -18,6 +18,7 @@ static const char script[] =
     "df -Pk \"${TMPDIR:-/tmp}\" 2>/dev/null | { read -r l; read -r l s u a l; echo \"tmp $a\"; }\n"
     "kib() { du -sk \"$@\" 2>/dev/null | { t=0; while read -r n l; do t=$((t + n)); done; echo $t; }; }\n"
     "echo \"log $(kib raft/raft.db raft/wal)\"\n"
+    "du -k raft/wal/* 2>/dev/null | { m=0; while read -r n l; do m=$((n > m ? n : m)); done; echo \"segment $m\"; }\n"
     "echo \"snapshots $(kib raft/snapshots)\"\n"
     "for d in raft/snapshots/*[0-9]; do\n"
     "[ -f \"$d/state.bin\" ] || continue\n"
@@ -80,6 +81,8 @@ void raft_files_decode(const char *text, struct raft_files *files)
 			files->tmp_free = bytes_of_kib(line + strlen("tmp "));
 		else if (str_starts_with(line, "log "))
 			files->log_bytes = bytes_of_kib(line + strlen("log "));
+		else if (str_starts_with(line, "segment "))
+			files->segment_bytes = bytes_of_kib(line + strlen("segment "));
 		else if (str_starts_with(line, "snapshots "))
 			files->snapshot_bytes = bytes_of_kib(line + strlen("snapshots "));
 		else if (str_starts_with(line, "snapshot "))
@@ -132,16 +135,32 @@ static void list_servers(const struct cluster_state *state, struct raft_volumes 
 			add_server(state, scaled_down.items[i], NULL, volumes);
 }
 
+/* During a change, a temporary pod could attach the volume to another node, or delay the deletion of the PVC. */
+static int check_no_change(const struct consul_cluster *cluster, struct err *err)
+{
+	_cleanup_free_ char *holder = NULL;
+
+	if (cluster_peek_lease(cluster, CLUSTER_OBSERVE_MS, &holder, err) < 0)
+		return err_wrap(err, "no PVC is mounted, because the Lease could not be read");
+	if (holder)
+		return err_set(err, ERR_REFUSED,
+		               "no PVC is mounted while %s holds the Lease; try again after that change", holder);
+	return 0;
+}
+
 /*
  * Starts a temporary pod for reading the files. If that fails, the server's own container is the fallback, and
  * files->err is set only if that container is unusable too. Returns -1 only if interrupted.
  */
 static int open_reader(struct consul_cluster *cluster, const struct cluster_state *state, struct raft_files *files,
-                       struct err *err)
+                       raft_volumes_notice *notice, void *context, struct err *err)
 {
 	files->pod.cluster = cluster;
-	if (data_pod_open(&files->pod, state, files->name, files->data_dir, &files->err) == 0)
-		return 0;
+	if (check_no_change(cluster, &files->err) == 0) {
+		notice(context, files->name);
+		if (data_pod_open(&files->pod, state, files->name, files->data_dir, &files->err) == 0)
+			return 0;
+	}
 	temporary_pod_close(&files->pod);
 	if (files->err.kind == ERR_INTERRUPTED)
 		return err_move(err, &files->err);
@@ -152,9 +171,13 @@ static int open_reader(struct consul_cluster *cluster, const struct cluster_stat
 
 static void take_output(struct pod_command *command, struct raft_files *files)
 {
-	if (err_move(&files->err, &command->err) < 0)
-		return;
-	if (command->exit_code == 0)
+	/* Kubernetes' own message names the pod, so it would be repeated for every server. */
+	if (command->err.kind == ERR_FORBIDDEN)
+		err_set(&files->err, ERR_FORBIDDEN,
+		        "permission denied (pods/exec, which is also needed to measure memory and CPU)");
+	else if (err_is_set(&command->err))
+		err_move(&files->err, &command->err);
+	else if (command->exit_code == 0)
 		raft_files_decode(buf_text(&command->output), files);
 	else
 		err_set(&files->err, ERR_FAILED, "%s", command->last_error);
@@ -190,8 +213,7 @@ int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state
 			err_set(&files->err, ERR_UNAVAILABLE,
 			        "reading the files requires exec, which --via tunnel disables");
 		} else if (!is_stable(files->server)) {
-			notice(context, files->name);
-			if (open_reader(cluster, state, files, err) < 0)
+			if (open_reader(cluster, state, files, notice, context, err) < 0)
 				return -1;
 		}
 	}

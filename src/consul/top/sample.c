@@ -24,7 +24,7 @@ struct sampler;
 /* This struct describes a server or a client agent whose log is read. */
 struct watched {
 	struct sampler *sampler;
-	struct writes_agent agent;
+	struct sampled_agent agent;
 	struct server target; /* a shallow copy of a server, or a stub for a client agent's pod; never released */
 	struct agent_endpoint endpoint; /* if the port is 0, the server's own settings are used */
 	const char *token;              /* the ACL token; "" sends none, and NULL sends the usual token */
@@ -62,7 +62,7 @@ static struct watched *add_watched(struct sampler *sampler, const char *name, bo
 	struct watched *watched = ARRAY_PUSH(sampler->watched, sampler->count);
 
 	watched->sampler = sampler;
-	watched->agent = (struct writes_agent){ name, is_server };
+	watched->agent = (struct sampled_agent){ name, is_server };
 	watched->line = (struct buf)BUF_INIT(LOG_LINE_MAX);
 	return watched;
 }
@@ -89,6 +89,8 @@ static void add_agents(struct sampler *sampler, const struct inventory *inventor
 {
 	const struct agent_view *view = &sampler->request->server->view;
 	size_t added = 0, without_pod = 0, omitted = 0;
+	_cleanup_strv_ struct strv machines = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
 
 	ARRAY_FOR_EACH (member, view->members, view->member_count) {
 		const struct inventory_workload *workload = NULL;
@@ -97,18 +99,24 @@ static void add_agents(struct sampler *sampler, const struct inventory *inventor
 		if (member->is_server || member->status != MEMBER_ALIVE)
 			continue;
 		pod = inventory_find_agent(inventory, member, inventory_pod_is_member, &workload);
-		if (!pod)
+		if (!pod && machines_find(&inventory->machines, member->name))
+			strv_add(&machines, member->name);
+		else if (!pod)
 			without_pod++;
 		else if (added++ < SAMPLE_AGENTS_MAX)
 			add_agent(sampler, member, workload, pod);
 		else
 			omitted++;
 	}
+	list = list_names(&machines);
+	if (machines.count > 0)
+		strv_addf(sampler->gaps, "requests through the machine%s %s, outside Kubernetes",
+		          PLURAL(machines.count), list);
 	if (without_pod > 0)
-		strv_addf(sampler->gaps, "writes sent through %zu client agent%s for which no pod was found",
+		strv_addf(sampler->gaps, "requests sent through %zu client agent%s for which no pod was found",
 		          without_pod, PLURAL(without_pod));
 	if (omitted > 0)
-		strv_addf(sampler->gaps, "writes through %zu more client agent%s: only %zu are sampled", omitted,
+		strv_addf(sampler->gaps, "requests through %zu more client agent%s: only %zu are sampled", omitted,
 		          PLURAL(omitted), SAMPLE_AGENTS_MAX);
 }
 
@@ -164,6 +172,8 @@ static void take_probe(struct watched *watched, struct agent_call *call)
 {
 	if (!watched->agent.is_server && err_with_cause(&call->err, ERR_CAUSE_PORT_CLOSED))
 		watched->endpoint = (struct agent_endpoint){ .port = PORT_HTTPS, .https = true };
+	else if (call->err.kind == ERR_FORBIDDEN)
+		err_set(&watched->err, ERR_FORBIDDEN, "permission denied (pods/portforward)");
 	else
 		err_move(&watched->err, &call->err);
 }
@@ -213,7 +223,10 @@ static int take_log(void *context, const void *data, size_t length, struct err *
  */
 static void take_log_end(struct watched *watched, struct agent_call *call)
 {
-	if ((call->err.kind == ERR_TIMEOUT && call->answered_at > 0) || err_move(&watched->err, &call->err) < 0)
+	const bool is_complete = call->err.kind == ERR_TIMEOUT && call->answered_at > 0;
+
+	watched->sampler->writes->reads.is_known |= is_complete;
+	if (is_complete || err_move(&watched->err, &call->err) < 0)
 		return;
 	if (call->http_status == 403 && watched->token)
 		err_set(&watched->err, ERR_FORBIDDEN,
@@ -240,7 +253,7 @@ static void report_unwatched(const struct sampler *sampler)
 	if (!reason)
 		return;
 	list = list_names(&names);
-	strv_addf(sampler->gaps, "writes through %s: %s", list, reason);
+	strv_addf(sampler->gaps, "requests through %s: %s", list, reason);
 }
 
 /* ------------------------------------------------------------------------------------------ one server */
@@ -368,8 +381,5 @@ int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, c
 	report_unwatched(&sampler);
 	writes_add_gaps(ret_writes, gaps);
 	writes_rank(ret_writes);
-	if (senders_identify(cluster, ret_writes, gaps, err) < 0)
-		return -1;
-	writes_merge_senders(ret_writes);
-	return 0;
+	return senders_identify(cluster, ret_writes, gaps, err);
 }

@@ -20,7 +20,7 @@ static char *pods_at(const char *namespace_name, const char *address)
  * Sets the sender's workload if exactly one pod has the sender's address, unless that pod uses hostNetwork. Such a pod
  * shares its address with everything else on its node.
  */
-static void take_pods(const cJSON *list, struct write_sender *sender)
+static void take_pods(const cJSON *list, struct sender *sender)
 {
 	const cJSON *pods = json_get(list, "items"), *pod = json_first(pods);
 	const char *name = json_string_at(pod, "metadata.name");
@@ -34,29 +34,46 @@ static void take_pods(const cJSON *list, struct write_sender *sender)
 	sender->namespace_name = xstrdup_null(json_string_at(pod, "metadata.namespace"));
 }
 
+static bool needs_lookup(const struct sender *sender)
+{
+	return sender->address && !sender->workload && !str_equal(sender->address, "127.0.0.1") &&
+	       !str_equal(sender->address, "::1");
+}
+
 /*
  * Looks up the pods that have the senders' addresses, in one namespace, or in all if `namespace_name` is NULL. Sets
  * `failure` if a request fails.
  */
-static int look_up(const struct consul_cluster *cluster, const char *namespace_name, struct writes *writes,
+static int look_up(const struct consul_cluster *cluster, const char *namespace_name, struct sender_list *senders,
                    struct err *failure, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
 	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS));
 	struct kube_call *calls[LOOKUPS_MAX] = { 0 };
 
-	for (size_t i = 0; i < writes->sender_count && i < LOOKUPS_MAX; i++)
-		if (writes->senders[i].address && !writes->senders[i].workload)
-			calls[i] = kube_batch_get(&batch, pods_at(namespace_name, writes->senders[i].address));
+	for (size_t i = 0; i < senders->count && i < LOOKUPS_MAX; i++)
+		if (needs_lookup(&senders->items[i]))
+			calls[i] = kube_batch_get(&batch, pods_at(namespace_name, senders->items[i].address));
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
 	for (size_t i = 0; i < LOOKUPS_MAX; i++) {
 		if (!calls[i])
 			continue;
-		take_pods(calls[i]->json, &writes->senders[i]);
+		take_pods(calls[i]->json, &senders->items[i]);
 		if (!err_is_set(failure))
 			err_move(failure, &calls[i]->err);
 	}
+	return 0;
+}
+
+static int identify(const struct consul_cluster *cluster, struct sender_list *senders, struct err *failure,
+                    struct err *err)
+{
+	if (!err_is_set(failure) && look_up(cluster, NULL, senders, failure, err) < 0)
+		return -1;
+	if (err_is_set(failure) && look_up(cluster, cluster->namespace_name, senders, failure, err) < 0)
+		return -1;
+	sender_list_rank(senders);
 	return 0;
 }
 
@@ -64,11 +81,12 @@ int senders_identify(const struct consul_cluster *cluster, struct writes *writes
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (look_up(cluster, NULL, writes, &failure, err) < 0)
+	if (identify(cluster, &writes->senders, &failure, err) < 0 ||
+	    identify(cluster, &writes->reads.senders, &failure, err) < 0)
 		return -1;
-	if (!err_is_set(&failure))
-		return 0;
-	strv_addf(gaps, "which pods in other namespaces sent the writes: %s",
-	          failure.kind == ERR_FORBIDDEN ? "permission denied (list pods in all namespaces)" : failure.message);
-	return look_up(cluster, cluster->namespace_name, writes, &failure, err);
+	if (err_is_set(&failure))
+		strv_addf(gaps, "which pods in other namespaces sent the requests: %s",
+		          failure.kind == ERR_FORBIDDEN ? "permission denied (list pods in all namespaces)"
+		                                        : failure.message);
+	return 0;
 }

@@ -1,4 +1,4 @@
-/* senders.h - finds the workloads that send the most write requests, by looking up the senders' IP addresses. */
+/* senders.h - finds the workloads that send the most requests, by looking up the senders' IP addresses. */
 #ifndef CONSUL_TOP_SENDERS_H
 #define CONSUL_TOP_SENDERS_H
 
@@ -6,8 +6,9 @@
 #include "consul/top/writes.h"
 
 /*
- * Sets the workload of each of the busiest senders. Call writes_rank first. If pods cannot be listed in all namespaces,
- * searches only the servers' namespace, and reports that in `gaps`. Fails only when interrupted.
+ * Sets the workload of each of the busiest senders, and ranks them again. Call writes_rank first. If pods cannot be
+ * listed in all namespaces, searches only the servers' namespace, and reports that in `gaps`.
+ * Fails only when interrupted.
  */
 int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
 	__attribute__((warn_unused_result));

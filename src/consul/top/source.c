@@ -37,11 +37,21 @@ struct raft_files *source_on_volume(const struct raft_volumes *volumes)
 	return newest ? newest : of_leader;
 }
 
+uint64_t source_unexplained_log(const struct raft_files *files, uint64_t snapshot_bytes)
+{
+	const uint64_t used = files->log_bytes > files->segment_bytes ? files->log_bytes - files->segment_bytes : 0;
+
+	return used > 2 * snapshot_bytes + MIB ? used : 0;
+}
+
 bool source_is_outdated(const struct raft_files *files, int64_t now_s)
 {
 	const uint64_t memory = files && files->server ? files->server->diagnostics.memory.used : 0;
 
 	if (!files || now_s - files->newest.saved_at > RECENT_S)
+		return true;
+	if (files->server && files->server->view.self.applied_index > files->newest.index &&
+	    source_unexplained_log(files, files->newest.bytes) > 0)
 		return true;
 	return memory > BASE_MEMORY && (memory - BASE_MEMORY) / MEMORY_PER_BYTE > files->newest.bytes;
 }
@@ -81,6 +91,11 @@ static bool tolerates_a_failure(const struct cluster_state *state)
 	return working > voters / 2 + 1;
 }
 
+static bool is_only_server(const struct cluster_state *state, const struct raft_files *files)
+{
+	return state->server_count == 1 && has_role(files, RAFT_LEADER) && files->server->view.peer_count <= 1;
+}
+
 /*
  * The size of the snapshot is not known in advance, so the server's memory usage is used as an upper bound. The volume
  * needs twice that much free space, because the snapshot is written twice: once by Raft, and once as a temporary
@@ -92,20 +107,20 @@ const char *source_risk(const struct cluster_state *state, const struct raft_fil
 
 	if (!files)
 		return "no server reported its state";
-	if (!has_role(files, RAFT_FOLLOWER))
+	if (!is_only_server(state, files) && !has_role(files, RAFT_FOLLOWER))
 		return "no follower is available";
-	if (!tolerates_a_failure(state))
+	if (!is_only_server(state, files) && !tolerates_a_failure(state))
 		return "the cluster cannot tolerate the failure of a server";
 	if (memory->used == 0 || files->volume.size == 0)
 		return "the free memory and disk space are unknown";
 	if (memory->size > 0 && memory->used > memory->size / 2)
-		return "the followers use more than half of their memory limit";
+		return "the server uses more than half of its memory limit";
 	if (memory->size == 0 && memory->used > UNLIMITED_MEMORY_MAX)
-		return "the followers each use more than 1 GiB of memory and have no memory limit";
+		return "the server uses more than 1 GiB of memory and has no memory limit";
 	if (files->volume.size - files->volume.used < 2 * memory->used + WAL_SEGMENT_MIB * MIB)
-		return "the follower's volume has too little free space";
+		return "the server's volume has too little free space";
 	if (files->tmp_free < memory->used)
-		return "the follower's temporary directory has too little free space";
+		return "the server's temporary directory has too little free space";
 	if (files->server->view.via != VIA_TUNNEL)
 		return "without port forwarding, taking a snapshot requires a second Consul process in the container";
 	return NULL;

@@ -6,7 +6,7 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-enum { KEYS_MAX = 200000, KEY_BYTES_MAX = 256, SENDERS_MAX = 2000, CHECKS_MAX = 1000 };
+enum { KEYS_MAX = 200000, KEY_BYTES_MAX = 256, CHECKS_MAX = 1000 };
 
 /*
  * Below this many Raft entries per second, a cluster counts as idle. Even an idle cluster writes some entries. For
@@ -54,23 +54,6 @@ static const struct {
 
 /* ------------------------------------------------------------------------------------------------ logs */
 
-static void add_sender(struct writes *writes, struct writes_agent agent, const char *address)
-{
-	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
-		if (str_equal(sender->address, address) && str_equal(sender->agent, agent.name)) {
-			sender->requests++;
-			return;
-		}
-	if (writes->sender_count < SENDERS_MAX)
-		*ARRAY_PUSH(writes->senders, writes->sender_count) =
-		    (struct write_sender){ .address = xstrdup_null(address),
-			                   .agent = xstrdup(agent.name),
-			                   .is_direct = agent.is_server,
-			                   .requests = 1 };
-	else
-		writes->has_more_senders = true;
-}
-
 /*
  * Returns the key name as a new string. `url` is the part of a request's URL after /v1/kv/. The query is dropped,
  * because it can contain a session or a token.
@@ -109,7 +92,7 @@ static bool is_write(const char *method, const char *url)
 {
 	static const char *const methods[] = { "PUT", "POST", "DELETE", NULL };
 
-	if (!method || !url || !str_is_one_of(method, methods))
+	if (!str_is_one_of(method, methods))
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(write_paths); i++)
 		if (str_starts_with(url, write_paths[i]))
@@ -117,22 +100,26 @@ static bool is_write(const char *method, const char *url)
 	return false;
 }
 
-static void take_request(struct writes *writes, struct writes_agent agent, const cJSON *entry)
+static void take_request(struct writes *writes, struct sampled_agent agent, const cJSON *entry)
 {
 	const char *url = json_string_at(entry, "url"), *from = json_string_at(entry, "from");
-	_cleanup_free_ char *address = NULL;
+	const char *method = json_string_at(entry, "method");
+	_cleanup_free_ char *address = from ? host_of(from) : NULL;
 
-	if (!from || !is_write(json_string_at(entry, "method"), url))
+	if (!address || !url || !method)
 		return;
-	address = host_of(from);
-	add_sender(writes, agent, address);
+	if (str_equal(method, "GET"))
+		reads_take_http(&writes->reads, agent, address, url);
+	if (!is_write(method, url))
+		return;
+	sender_list_count(&writes->senders, agent, address, NULL, NULL);
 	if (str_starts_with(url, KV_PATH) && writes->keys.count < KEYS_MAX)
 		strv_take(&writes->keys, key_of(url + strlen(KV_PATH)));
 	writes->key_requests += str_starts_with(url, KV_PATH);
 	writes->transactions += str_starts_with(url, TXN_PATH);
 }
 
-void writes_take_log_line(struct writes *writes, struct writes_agent agent, const char *line, size_t length)
+void writes_take_log_line(struct writes *writes, struct sampled_agent agent, const char *line, size_t length)
 {
 	_cleanup_json_ cJSON *entry = json_parse_or_null(line, length);
 	const char *message = json_string_at(entry, "@message"), *check = json_string_at(entry, "check");
@@ -143,9 +130,9 @@ void writes_take_log_line(struct writes *writes, struct writes_agent agent, cons
 		_cleanup_free_ char *name = xasprintf("%s/%s", agent.name, check);
 
 		tally_add(&writes->checks, name, (struct amount){ 1, 1 });
-		add_sender(writes, agent, NULL);
+		sender_list_count(&writes->senders, agent, NULL, NULL, NULL);
 	} else if (str_equal(message, "Synced service")) {
-		add_sender(writes, agent, NULL);
+		sender_list_count(&writes->senders, agent, NULL, NULL, NULL);
 	}
 }
 
@@ -174,7 +161,8 @@ static void add_check(struct writes *writes, struct strv *checks, const char *no
 		writes->has_more_checks = true;
 }
 
-void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, const cJSON *before, const cJSON *after)
+void writes_take_agent_checks(struct writes *writes, struct sampled_agent agent, const cJSON *before,
+                              const cJSON *after)
 {
 	JSON_FOR_EACH (check, cJSON_IsObject(after) ? after : NULL) {
 		const cJSON *earlier = json_get(before, check->string);
@@ -195,15 +183,6 @@ void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64
 
 /* --------------------------------------------------------------------------------------------- results */
 
-static int compare_senders(const void *a, const void *b)
-{
-	const struct write_sender *first = a, *second = b;
-
-	if (first->requests != second->requests)
-		return first->requests > second->requests ? -1 : 1;
-	return strcmp(first->agent, second->agent);
-}
-
 /* Removes from `checks` the names that are already in `listed`, and adds the remaining names to `listed`. */
 static void keep_unlisted(struct strv *checks, struct strv *listed)
 {
@@ -223,8 +202,9 @@ void writes_rank(struct writes *writes)
 	tally_rank(&writes->kinds);
 	tally_rank(&writes->checks);
 	strv_sort(&writes->keys);
-	if (writes->sender_count > 0)
-		qsort(writes->senders, writes->sender_count, sizeof(*writes->senders), compare_senders);
+	sender_list_rank(&writes->senders);
+	tally_rank(&writes->reads.receivers);
+	sender_list_rank(&writes->reads.senders);
 	ARRAY_FOR_EACH (check, writes->checks.entries, writes->checks.count)
 		strv_add(&listed, check->name);
 	keep_unlisted(&writes->modified_checks, &listed);
@@ -233,49 +213,16 @@ void writes_rank(struct writes *writes)
 
 void writes_add_gaps(const struct writes *writes, struct strv *gaps)
 {
-	if (writes->has_more_senders)
+	if (writes->senders.has_more)
 		strv_addf(gaps, "the remaining senders of writes: only the first %d senders in the sample are counted",
+		          SENDERS_MAX);
+	if (writes->reads.senders.has_more)
+		strv_addf(gaps, "the remaining senders of reads: only the first %d senders in the sample are counted",
 		          SENDERS_MAX);
 	if (writes->has_more_checks)
 		strv_addf(gaps,
 		          "additional health checks that changed during the sample (only the first %d are listed)",
 		          CHECKS_MAX);
-}
-
-static void release_sender(struct write_sender *sender)
-{
-	free(sender->address);
-	free(sender->agent);
-	free(sender->workload);
-	free(sender->namespace_name);
-}
-
-static bool is_same_workload(const struct write_sender *a, const struct write_sender *b)
-{
-	return a->workload && str_equal(a->workload, b->workload) && str_equal(a->namespace_name, b->namespace_name);
-}
-
-void writes_merge_senders(struct writes *writes)
-{
-	struct write_sender *senders = writes->senders;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < writes->sender_count; i++) {
-		size_t same = 0;
-
-		while (same < kept && !is_same_workload(&senders[same], &senders[i]))
-			same++;
-		if (same == kept) {
-			senders[kept++] = senders[i];
-			continue;
-		}
-		senders[same].requests += senders[i].requests;
-		senders[same].merged++;
-		release_sender(&senders[i]);
-	}
-	writes->sender_count = kept;
-	if (kept > 0)
-		qsort(senders, kept, sizeof(*senders), compare_senders);
 }
 
 void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows)
@@ -303,7 +250,7 @@ bool writes_are_mostly_untraced(const struct writes *writes)
 {
 	uint64_t requests = 0;
 
-	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
+	ARRAY_FOR_EACH (sender, writes->senders.items, writes->senders.count)
 		requests += sender->requests;
 	return writes->entries_per_s >= NOTICEABLE_PER_S &&
 	       2 * writes_per_second(writes, requests) < writes->entries_per_s;
@@ -316,8 +263,7 @@ void writes_release(struct writes *writes)
 	strv_release(&writes->keys);
 	strv_release(&writes->modified_checks);
 	strv_release(&writes->changing_checks);
-	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
-		release_sender(sender);
-	free(writes->senders);
+	sender_list_release(&writes->senders);
+	reads_release(&writes->reads);
 	*writes = (struct writes){ 0 };
 }

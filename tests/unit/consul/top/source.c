@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "consul/top/cpu.h"
 #include "consul/top/source.h"
 #include "unit/consul/sample.h"
 
@@ -101,4 +102,44 @@ Test(top_source, prefers_the_newest_complete_snapshot_of_a_follower)
 	cr_expect_str_eq(follower->newest.id, "2-100-5000");
 	cr_expect(follower->newest.crc == 0x102 && follower->newest.saved_at == 5);
 	cr_expect(follower->volume.size == 4096 && follower->log_bytes == 65536 && follower->snapshot_bytes == 8192);
+}
+
+Test(top_source, takes_a_new_snapshot_on_a_single_server_with_free_memory)
+{
+	_cleanup_(cluster_state_release) struct cluster_state single = CLUSTER_STATE_INIT;
+	struct raft_files files = volumes.items[0];
+
+	sample_init(&single, 1);
+	files.server = single.servers;
+	single.servers->view.via = VIA_TUNNEL;
+	single.servers->diagnostics.memory = (struct usage){ 100 * MIB, 200 * MIB };
+	cr_expect_null(source_risk(&single, &files));
+	single.servers->diagnostics.memory.used++;
+	cr_expect_not_null(source_risk(&single, &files));
+}
+
+Test(top_source, a_preallocated_wal_segment_is_not_data)
+{
+	struct raft_files *files = with_role(RAFT_FOLLOWER);
+
+	state.servers[files - volumes.items].view.self.applied_index = 9;
+	files->newest = (struct raft_snapshot){ .saved_at = 1000, .bytes = 10 * MIB, .index = 8 };
+	raft_files_decode("log 65600\nsegment 65536\n", files);
+	cr_expect_not(source_is_outdated(files, 1000));
+	raft_files_decode("log 131072\n", files);
+	cr_expect_eq(source_unexplained_log(files, 0), 64 * MIB);
+	cr_expect(source_is_outdated(files, 1000));
+}
+
+Test(top_source, cpu_usage_needs_two_readings_of_the_same_container)
+{
+	struct cpu_usage usage = { 0 };
+
+	cpu_take_reading(&usage, "100.00 4000000000\n");
+	cpu_take_reading(&usage, "101.00 \n");
+	cr_expect_not(usage.is_known);
+	cpu_take_reading(&usage, "102.00 7000000000\n");
+	cr_expect(usage.is_known && usage.millicores == 1500);
+	cpu_take_reading(&usage, "104.00 1000\n");
+	cr_expect_not(usage.is_known);
 }

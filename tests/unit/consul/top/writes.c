@@ -8,7 +8,7 @@
 
 TestSuite(top_writes, .timeout = 300);
 
-static const struct writes_agent agent = { "node-1", false };
+static const struct sampled_agent agent = { "node-1", false };
 
 static void request(struct writes *writes, const char *method, const char *url, const char *from)
 {
@@ -35,10 +35,10 @@ Test(top_writes, counts_only_requests_that_write)
 	request(&writes, "PUT", "/v1/catalog/register", "[fd00::1]:2");
 	writes_take_log_line(&writes, agent, "no JSON", 7);
 	writes_rank(&writes);
-	cr_assert_eq(writes.sender_count, 2);
-	cr_expect_str_eq(writes.senders[0].address, "fd00::1");
-	cr_expect_float_eq(writes_per_second(&writes, writes.senders[0].requests), 1, 0.001);
-	cr_expect_str_eq(writes.senders[1].address, "10.0.0.1");
+	cr_assert_eq(writes.senders.count, 2);
+	cr_expect_str_eq(writes.senders.items[0].address, "fd00::1");
+	cr_expect_float_eq(writes_per_second(&writes, writes.senders.items[0].requests), 1, 0.001);
+	cr_expect_str_eq(writes.senders.items[1].address, "10.0.0.1");
 	cr_assert_eq(writes.keys.count, 1);
 	cr_expect_str_eq(writes.keys.items[0], "a b/%00");
 	cr_expect_eq(writes.transactions, 1);
@@ -68,7 +68,7 @@ Test(top_writes, lists_each_check_once_with_the_best_evidence)
 	cr_expect_str_eq(writes.checks.entries[0].name, "node-1/a");
 	cr_expect_str_eq(writes.modified_checks.items[0], "node-1/b");
 	cr_expect_str_eq(writes.changing_checks.items[0], "node-1/c");
-	cr_expect_null(writes.senders[0].address);
+	cr_expect_null(writes.senders.items[0].address);
 }
 
 Test(top_writes, sums_the_metrics_of_a_kind_with_any_prefix)
@@ -94,12 +94,12 @@ Test(top_writes, ranks_a_workload_by_the_sum_of_its_pods)
 	for (size_t i = 0; i < ARRAY_SIZE(from); i++)
 		request(&writes, "PUT", "/v1/kv/a", from[i]);
 	writes_rank(&writes);
-	for (size_t i = 0; i < writes.sender_count; i++)
-		writes.senders[i].workload = xstrdup(i == 0 ? "pod/single" : "deployment/many");
-	writes_merge_senders(&writes);
-	cr_assert_eq(writes.sender_count, 2);
-	cr_expect_str_eq(writes.senders[0].workload, "deployment/many");
-	cr_expect(writes.senders[0].requests == 3 && writes.senders[0].merged == 2);
+	for (size_t i = 0; i < writes.senders.count; i++)
+		writes.senders.items[i].workload = xstrdup(i == 0 ? "pod/single" : "deployment/many");
+	sender_list_rank(&writes.senders);
+	cr_assert_eq(writes.senders.count, 2);
+	cr_expect_str_eq(writes.senders.items[0].workload, "deployment/many");
+	cr_expect(writes.senders.items[0].requests == 3 && writes.senders.items[0].merged == 2);
 }
 
 Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
@@ -126,4 +126,30 @@ Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
 	                 "the remaining senders of writes: only the first 2000 senders in the sample are counted");
 	cr_expect_str_eq(gaps.items[1],
 	                 "additional health checks that changed during the sample (only the first 1000 are listed)");
+}
+
+Test(top_writes, groups_reads_by_endpoint_without_secrets)
+{
+	static const char *const cases[][3] = {
+		{ "/v1/catalog/service/web?token=SECRET", "/v1/catalog/service/web", "/v1/catalog/service/web" },
+		{ "/v1/kv/app/a/b", "/v1/kv/app/c", "/v1/kv/app/*" },
+		{ "/v1/acl/info/SECRET", "/v1/acl/info/SECRET", "/v1/acl/info/*" },
+		{ "/v1/query/SECRET/execute", "/v1/query/SECRET/execute", "/v1/query/*" },
+		{ "/v1/session/info/SECRET", "/v1/session/info/SECRET", "/v1/session/info/*" },
+		{ "", "?", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		_cleanup_(writes_release) struct writes writes = { 0 };
+		const struct sender_list *senders = &writes.reads.senders;
+		_cleanup_free_ char *shown = NULL;
+
+		request(&writes, "GET", "/v1/status/leader", "10.0.0.1:1");
+		request(&writes, "GET", cases[i][0], "10.0.0.1:2");
+		request(&writes, "GET", cases[i][1], "10.0.0.1:3");
+		writes_rank(&writes);
+		cr_assert(writes.reads.total == 3 && senders->count == 2 && senders->items->requests == 2);
+		shown = xasprintf("%s%s", senders->items->endpoint, senders->items->subject);
+		cr_expect_str_eq(shown, cases[i][2]);
+	}
 }

@@ -1,4 +1,4 @@
-/* Formats the table of `top` that shows who is writing. */
+/* Formats the tables of `top` that show who is writing and who is reading. */
 #include "screen.h"
 
 static char *rate_text(double rate)
@@ -46,7 +46,7 @@ static void add_written_checks(const struct top_screen *screen, struct table *ta
 		              xasprintf("%s (output changed, write delayed)", writes->changing_checks.items[i]));
 }
 
-static char *sender_label(const struct write_sender *sender, const char *home)
+static char *sender_label(const struct sender *sender, const char *home, bool with_agent)
 {
 	struct buf label = BUF_TEXT;
 
@@ -57,7 +57,7 @@ static char *sender_label(const struct write_sender *sender, const char *home)
 		buf_addf(&label, " -n %s", sender->namespace_name);
 	if (sender->merged > 0)
 		buf_addf(&label, " (%zu senders)", sender->merged + 1);
-	else
+	else if (with_agent)
 		buf_addf(&label, " via %s %s", sender->is_direct ? "server" : "agent", sender->agent);
 	return buf_detach(&label);
 }
@@ -94,9 +94,9 @@ void top_add_writes(const struct top_screen *screen)
 
 	add_written_keys(screen, table);
 	add_written_checks(screen, table);
-	for (size_t i = 0; i < writes->sender_count && i < screen->detail_rows; i++)
-		add_write_row(screen, table, writes_per_second(writes, writes->senders[i].requests), "sender",
-		              sender_label(&writes->senders[i], screen->report->state.namespace_name));
+	for (size_t i = 0; i < writes->senders.count && i < screen->detail_rows; i++)
+		add_write_row(screen, table, writes_per_second(writes, writes->senders.items[i].requests), "sender",
+		              sender_label(&writes->senders.items[i], screen->report->state.namespace_name, true));
 	buf_addc(screen->out, '\n');
 	add_writes_heading(screen);
 	if (table_row_count(table) > 0)
@@ -106,4 +106,55 @@ void top_add_writes(const struct top_screen *screen)
 		             "The source of most writes is unknown. The plugin can trace only HTTP requests that are "
 		             "sent to the agents that it samples.",
 		             "");
+}
+
+/* Without -o wide, this hides readiness probes and idle blocking queries. */
+static bool is_busy(const struct top_screen *screen, uint64_t requests)
+{
+	return screen->wide || writes_per_second(&screen->report->writes, requests) > 1;
+}
+
+static void add_reads_heading(const struct top_screen *screen)
+{
+	const struct writes *sample = &screen->report->writes;
+	const struct tally *receivers = &sample->reads.receivers;
+	_cleanup_free_ char *total = rate_text(writes_per_second(sample, sample->reads.total));
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	buf_addf(&line, "Reads: %s", total);
+	for (size_t i = 0; i < receivers->count && i < screen->detail_rows; i++) {
+		const uint64_t requests = receivers->entries[i].measure.now.count;
+		_cleanup_free_ char *rate = rate_text(writes_per_second(sample, requests));
+		_cleanup_free_ char *name = term_visible(screen->term, receivers->entries[i].name);
+
+		if (is_busy(screen, requests))
+			buf_addf(&line, "%s %s %s", i > 0 ? "," : "; received by", name, rate);
+	}
+	cmd_add_line(screen->out, screen->term, buf_text(&line), "  ");
+}
+
+void top_add_reads(const struct top_screen *screen)
+{
+	static const struct table_column columns[] = {
+		{ .title = "RATE" },
+		{ .title = "ENDPOINT", .shortest = 30 },
+		{ .title = "SENDER", .shortest = 36 },
+	};
+	const struct writes *sample = &screen->report->writes;
+	_cleanup_table_ struct table *table = top_new_table(screen, columns, ARRAY_SIZE(columns));
+
+	if (!sample->reads.is_known)
+		return;
+	ARRAY_FOR_EACH (sender, sample->reads.senders.items, sample->reads.senders.count) {
+		if (table_row_count(table) == screen->detail_rows || !is_busy(screen, sender->requests))
+			break;
+		top_add_cell(table, TERM_PLAIN, rate_text(writes_per_second(sample, sender->requests)));
+		table_addf(table, "%s%s", sender->endpoint, sender->subject);
+		top_add_cell(
+		    table, TERM_PLAIN,
+		    sender_label(sender, screen->report->state.namespace_name, screen->wide || !sender->workload));
+	}
+	add_reads_heading(screen);
+	if (table_row_count(table) > 0)
+		table_render(table, screen->term, screen->wide, screen->out);
 }
