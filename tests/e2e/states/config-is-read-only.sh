@@ -8,10 +8,6 @@ cause=CON107
 says=(2 'chown: /consul/config: Read-only' 'entry point .* configmap/settings is mounted' 'the fault is older'
 	'next kubectl set env statefulset/consul .*CONSUL_DISABLE_PERM_MGMT=true')
 
-# A fault of the plugin: right after the new pods have crashed, health names the right cause, but advises undoing the unrelated
-# change.
-known_wrong='CON(107|201) kubectl rollout undo'
-
 apply_with_config() { # [FLAG…]
 	apply_foreign 'pod.securityContext = {fsGroup: 1000} | container.env |= .[:1] |
 		pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |

@@ -51,8 +51,8 @@ static bool has_lasted(const struct diagnosis *diagnosis, const struct server_in
 	}
 	return !server->pod.deleting &&
 	       (diagnosis->state->taken_at - server->pod.created_at >= JOIN_S || server->pod.unscheduled_message ||
-	        (container &&
-	         (container->restarts > 0 || not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING)));
+	        (container && (container->restarts > 0 || container->terminated_reason ||
+	                       not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING)));
 }
 
 static size_t count_if(const struct comparison *comparison, const struct group *group,
@@ -162,7 +162,8 @@ static bool reports_fault(const struct former_event *event, const struct finding
 	 */
 	if (finding_is(finding, FINDING_POD_UNSCHEDULABLE))
 		return str_equal(event->reason, "FailedScheduling") && strstr(finding->message, event->message);
-	if (finding_is(finding, FINDING_POD_CRASHING))
+	/* Between two crashes, the container runs for a moment without responding. */
+	if (finding_is(finding, FINDING_POD_CRASHING) || finding_is(finding, FINDING_AGENT_SILENT))
 		return str_starts_with(event->message, "Back-off restarting failed container");
 	if (finding_is(finding, FINDING_POD_IMAGE))
 		return str_starts_with(event->message, "Failed to pull image");
@@ -171,7 +172,8 @@ static bool reports_fault(const struct former_event *event, const struct finding
 
 /*
  * Returns the earliest time at which a broken server is known to have had the fault. Ignores occurrences of the fault
- * that ended before changed_at. Returns INT64_MAX if no such time is known.
+ * that ended before changed_at. If no server works, the events of all servers count. Returns INT64_MAX if no such time
+ * is known.
  */
 static int64_t fault_began_at(const struct comparison *comparison, int64_t changed_at)
 {
@@ -186,9 +188,9 @@ static int64_t fault_began_at(const struct comparison *comparison, int64_t chang
 		if (unready_since > 0 && unready_since + START_SLACK_S < changed_at && unready_since < began_at)
 			began_at = unready_since;
 		ARRAY_FOR_EACH (event, investigation->former_events, investigation->former_event_count)
-			if (str_equal(event->server, server->name) && reports_fault(event, comparison->finding) &&
-			    event->first_at >= state->set.created_at && event->first_at < began_at &&
-			    event->last_at + EVENT_REPEAT_S >= changed_at)
+			if ((str_equal(event->server, server->name) || comparison->sound.count == 0) &&
+			    reports_fault(event, comparison->finding) && event->first_at >= state->set.created_at &&
+			    event->first_at < began_at && event->last_at + EVENT_REPEAT_S >= changed_at)
 				began_at = event->first_at;
 	}
 	return began_at;
