@@ -6,12 +6,14 @@
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
 #include "consul/deploy/plan/upgrade.h"
+#include "consul/health/remedies/activation.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/helm_release.h"
 #include "consul/run/poller.h"
 #include "restart/agents.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -53,7 +55,8 @@ static int observe_noticed(struct consul_cluster *cluster, struct cluster_state 
 {
 	struct poller poller = poller_on(cluster, AGAIN_MS, clock_monotonic_ms() + NOTICE_MS);
 
-	while (poller_next(&poller, err) && cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, state, err) == 0) {
+	while (poller_next(&poller, err) &&
+	       cluster_observe(cluster, OBSERVE_NEEDS, CLUSTER_OBSERVE_MS, state, err) == 0) {
 		if (state->set.observed_generation >= state->set.generation || poller_is_late(&poller))
 			return 0;
 		cluster_state_release(state);
@@ -116,6 +119,34 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 	return err_label(err, "refused");
 }
 
+/* Warns about the changed configuration that the restart activates, and refuses if the restart could not finish. */
+static int check_pending(const struct cmd_context *context, const struct cluster_state *state, const struct goal *goal,
+                         struct err *err)
+{
+	_cleanup_strv_ struct strv warned = STRV_INIT;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct pending_config *pending = &server->diagnostics.pending;
+		const struct strv *changes = pending->differences.count > 0 ? &pending->differences : &pending->doubts;
+		const char *obstacle = activation_obstacle(state, pending);
+		_cleanup_free_ char *objects = list_names(&pending->objects), *list = strv_join(changes, "; ", "; ");
+		_cleanup_free_ char *command = NULL;
+
+		if (pending->objects.count == 0 || !goal_replaces(goal, state, server) || strv_contains(&warned, list))
+			continue;
+		strv_add(&warned, list);
+		cmd_notify(context, "Warning: a restart activates the changes to %s%s%s", objects, *list ? ": " : "",
+		           list);
+		if (!obstacle || goal->unchecked)
+			continue;
+		command = activation_command(state, pending);
+		err_set(err, ERR_REFUSED, "%s", obstacle);
+		err_hint(err, "run instead: %s\nto restart anyway, add --skip-preflight", command);
+		return err_label(err, "refused");
+	}
+	return 0;
+}
+
 static int run_for_agents(const struct cmd_context *context, struct err *err)
 {
 	const struct restart_options *options = context->options;
@@ -152,7 +183,8 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	    change_read_older_than(options->older_than, state.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (restart_check_not_agents(context, cluster, &state, err) < 0)
+	if (restart_check_not_agents(context, cluster, &state, err) < 0 ||
+	    check_pending(context, &state, &change.goal, err) < 0)
 		return -1;
 	if (pods->count > 0 || options->older_than ||
 	    !(cluster_state_has_held_update(&state) || state.owner.is_rolling)) {

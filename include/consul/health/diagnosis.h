@@ -129,6 +129,7 @@ extern const struct diagnosis_check owner_checks[];
 extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
 extern const struct diagnosis_check restart_risk_checks[];
+extern const struct diagnosis_check running_config_checks[];
 
 /*
  * Correlates the data from Kubernetes, gossip and Raft. In assessment, sets the quorum figures, the leader, members_of,

@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <cjson/cJSON.h>
+
 #include "consul/model/tls/certificate.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -95,6 +97,7 @@ struct self {
 	int64_t datacenters;         /* The number of known datacenters, including unreachable ones. */
 	int64_t wan_failed;          /* The number of servers that the WAN gossip pool lists as failed. */
 	struct agent_network network;
+	cJSON *loaded;               /* DebugConfig, or NULL if it is unknown or the cluster is very large. */
 };
 
 #define SELF_INIT                                                                                                      \

@@ -19,6 +19,7 @@
 #include "consul/model/inventory/login_tokens.h"
 #include "consul/model/investigation.h"
 #include "consul/model/logs/log_groups.h"
+#include "consul/model/settings/pending_config.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -43,6 +44,7 @@ struct throttling {
 
 struct server_diagnostics {
 	struct recent_log log;
+	struct pending_config pending; /* Read only with OBSERVE_NEEDS. */
 
 	/*
 	 * diagnostics_read_usage sets the fields from `volume` through `usage_err`. That function runs for

@@ -87,7 +87,7 @@ struct investigation {
 	struct err events_err;
 
 	struct template_change template_change;
-	struct object_change *changes; /* The changes to the ConfigMaps and Secrets that the pod template uses. */
+	struct object_change *changes; /* The pod template's ConfigMaps and Secrets. Read with OBSERVE_NEEDS. */
 	size_t change_count;
 	struct err changes_err;
 
@@ -103,6 +103,12 @@ struct investigation {
  * in the output of `report`.
  */
 void template_differences(const cJSON *before, const cJSON *after, struct template_change *change);
+
+/* Returns the last change to an object such as "secret/consul-tls", or NULL if it is unknown. */
+const struct object_change *investigation_change_of(const struct investigation *investigation, const char *object);
+
+/* Returns whether a liveness or startup probe of the server's Consul container has failed at or after this time. */
+bool investigation_has_fatal_probe(const struct investigation *investigation, const char *server, int64_t since);
 
 void connection_test_release(struct connection_test *test);
 void investigation_release(struct investigation *investigation);

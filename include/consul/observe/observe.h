@@ -47,7 +47,7 @@ enum observe_wants {
 	OBSERVE_STATUS = 1 << 9,  /* The leader and peers of servers whose ACLs deny the other queries (view.status). */
 	OBSERVE_DIAGNOSTICS = 1 << 10, /* Recent logs, certificates and other datacenters. */
 	OBSERVE_DEEP = 1 << 11,   /* With OBSERVE_DIAGNOSTICS: checks that need exec or an additional round trip. */
-	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the objects that the pod template uses exist. */
+	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the pod template's objects exist and are loaded. */
 	/*
 	 * Reads the Services of the namespace. Combined with OBSERVE_DIAGNOSTICS, this flag also reads the logs of some
 	 * clients. Combined with OBSERVE_DEEP, it also tests Consul's DNS and looks for dead service instances in the

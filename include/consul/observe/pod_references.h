@@ -27,7 +27,10 @@ struct pod_references {
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
 			  int64_t deadline_ms);
 
-/* Waits for any pending responses, and adds the problems to state->blockers. Fails only when interrupted. */
+/*
+ * Waits for any pending responses, and adds the problems to state->blockers. Without with_keys, also records when each
+ * object was last changed. Fails only when interrupted.
+ */
 int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 

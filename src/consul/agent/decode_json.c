@@ -7,6 +7,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
+/* DebugConfig takes tens of KiB for each server, so it is kept only in clusters up to this size. */
+#define LOADED_PEERS_MAX 15
+
 /* Holds the fields of one member in the JSON response. */
 struct member_json {
 	char *name;
@@ -359,6 +362,8 @@ int decode_self_json(const char *text, size_t length, struct agent_view *view, s
 	configuration = json_string_at(json, "Stats.raft.latest_configuration");
 	if (configuration && decode_latest_configuration(configuration, view, &unreadable) < 0)
 		return 0; /* This is not an error: self was decoded, and only the peers remain unknown. */
+	if (view->peer_count <= LOADED_PEERS_MAX)
+		view->self.loaded = cJSON_DetachItemFromObjectCaseSensitive(json, "DebugConfig");
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/conditions.h"
+#include "consul/health/evidence/acl_denial.h"
 #include "util/mem.h"
 
 /*
@@ -85,6 +86,9 @@ static const struct {
 	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_TLS_ERRORS } },
 	  { .ids = { FINDING_AUTHORITY_EXPIRED, FINDING_CERTIFICATE_EXPIRED } },
 	  rpc_has_expired },
+	{ { .ids = { FINDING_ACL_DENIED, FINDING_ACL_LIMITED } },
+	  { .ids = { FINDING_CONFIG_NOT_LOADED } },
+	  acl_denial_is_half_enabled },
 };
 
 static bool is_one_of(const struct finding *finding, const struct kinds *kinds)
@@ -118,8 +122,40 @@ static bool can_follow(const struct finding *effect, const struct finding *cause
 	       (effect->basis != CAUSE_SEEN || !finding_has_cure(effect) || str_equal(effect->command, cause->command));
 }
 
+/* Returns whether `cause` reports that the servers reject the connections of the agents that `effect` is about. */
+static bool rejects_agents(const struct diagnosis *diagnosis, const struct finding *cause, const struct finding *effect)
+{
+	if (!finding_is(effect, FINDING_AGENT_ERRORS) || finding_has_cure(effect) ||
+	    !(finding_is(cause, FINDING_TLS_ERRORS) || finding_is(cause, FINDING_GOSSIP_ERRORS)))
+		return false;
+	ARRAY_FOR_EACH (address, cause->addresses.items, cause->addresses.count) {
+		const struct client_pod *pod = client_pods_at(&diagnosis->state->inventory.inspected, *address);
+
+		if (pod && str_equal(pod->workload, effect->workload) &&
+		    str_equal(pod->pod.namespace_name, effect->workload_namespace))
+			return true;
+	}
+	return false;
+}
+
+static bool is_pending(const struct diagnosis *diagnosis, const char *setting)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct strv *differences = &info->server->diagnostics.pending.differences;
+
+		ARRAY_FOR_EACH (difference, differences->items, differences->count)
+			if (setting && str_starts_with(*difference, setting))
+				return true;
+	}
+	return false;
+}
+
 static const struct finding *find_cause(const struct diagnosis *diagnosis, const struct finding *effect)
 {
+	FOR_EACH_FINDING (cause, diagnosis)
+		if (rejects_agents(diagnosis, cause, effect) ||
+		    (finding_is(cause, FINDING_CONFIG_NOT_LOADED) && is_pending(diagnosis, effect->setting)))
+			return cause;
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		if (!is_one_of(effect, &rows[i].effects) || (rows[i].holds && !rows[i].holds(diagnosis)))
 			continue;
@@ -138,7 +174,7 @@ void causes_link(struct diagnosis *diagnosis)
 		if (!cause)
 			continue;
 		effect->cause_id = cause->id;
-		if (effect->basis == CAUSE_SEEN)
+		if (effect->basis == CAUSE_SEEN && !effect->setting)
 			continue;
 		finding_drop_guess(effect);
 		replace_string(&effect->command, xstrdup_null(cause->command));

@@ -99,6 +99,7 @@ void findings_release(struct findings *findings)
 		free(finding->cause);
 		free(finding->command);
 		free(finding->space_command);
+		free(finding->discard_command);
 	}
 	free(findings->items);
 	*findings = (struct findings){ 0 };

@@ -33,6 +33,7 @@ void self_release(struct self *self)
 	free(self->version);
 	free(self->leader_address);
 	free(self->data_dir);
+	cJSON_Delete(self->loaded);
 	free(self->primary_datacenter);
 	free(self->network.rpc_address);
 	free(self->network.gossip_address);

@@ -89,6 +89,7 @@ char *cert_in_use_name(const struct cert_in_use *cert)
 
 void server_diagnostics_release(struct server_diagnostics *diagnostics)
 {
+	pending_config_release(&diagnostics->pending);
 	recent_log_release(&diagnostics->log);
 	container_quote_release(&diagnostics->own);
 	container_quote_release(&diagnostics->other);

@@ -186,6 +186,23 @@ void template_differences(const cJSON *before, const cJSON *after, struct templa
 	redactor_release(&redactor);
 }
 
+const struct object_change *investigation_change_of(const struct investigation *investigation, const char *object)
+{
+	ARRAY_FOR_EACH (change, investigation->changes, investigation->change_count)
+		if (str_equal(change->object, object))
+			return change;
+	return NULL;
+}
+
+bool investigation_has_fatal_probe(const struct investigation *investigation, const char *server, int64_t since)
+{
+	ARRAY_FOR_EACH (event, investigation->events, investigation->event_count)
+		if (str_equal(event->server, server) && event->is_of_consul && event->last_at >= since &&
+		    str_equal(event->reason, "Unhealthy") && !str_starts_with(event->message, "Readiness"))
+			return true;
+	return false;
+}
+
 /* ------------------------------------------------------------------------------------------- releasing */
 
 static void object_change_release(struct object_change *change)

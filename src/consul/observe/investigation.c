@@ -11,7 +11,6 @@
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics.h"
-#include "consul/observe/pod_references.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -175,21 +174,6 @@ static void take_log(const struct kube_call *call, struct container_quote *quote
 
 /* ------------------------------------------------------------------------------------------ the others */
 
-static int read_objects(struct kube_client *client, const cJSON *set, struct cluster_state *state, int64_t deadline_ms,
-                        struct err *err)
-{
-	_cleanup_(pod_references_release) struct pod_references needs = { .client = client };
-
-	pod_references_start(&needs, state->namespace_name, json_at(set, "spec.template"), deadline_ms);
-	if (kube_batch_wait(&needs.batch, err) < 0)
-		return -1;
-	for (size_t i = 0; i < needs.needs.count; i++)
-		if (!str_equal(needs.needs.items[i].kind, "serviceaccount"))
-			changes_take_object(needs.needs.items[i].kind, needs.batch.calls[i]->json,
-			                    &state->diagnostics.investigation);
-	return 0;
-}
-
 static struct kube_call *start_list(struct investigation_run *run, enum kube_resource resource, const char *query)
 {
 	return kube_batch_get(&run->batch, kube_list_path(resource, run->state->namespace_name, query));
@@ -218,7 +202,7 @@ static void start(struct investigation_run *run)
 		start_logs(run, i);
 }
 
-static int finish(struct investigation_run *run, int64_t deadline_ms, struct err *err)
+static int finish(struct investigation_run *run, struct err *err)
 {
 	struct cluster_state *state = run->state;
 	struct investigation *investigation = &state->diagnostics.investigation;
@@ -237,7 +221,7 @@ static int finish(struct investigation_run *run, int64_t deadline_ms, struct err
 		return 0;
 	changes_take_template(run->set->json, run->revisions->json, state);
 	err_move(&investigation->changes_err, &run->revisions->err);
-	return read_objects(run->batch.client, run->set->json, state, deadline_ms, err);
+	return 0;
 }
 
 int investigate(struct kube_client *client, const struct access *access, struct cluster_state *state,
@@ -250,7 +234,7 @@ int investigate(struct kube_client *client, const struct access *access, struct 
 	start(&run);
 	status = connection_tests_run(client, access, state, deadline_ms, err);
 	if (status == 0)
-		status = finish(&run, deadline_ms, err);
+		status = finish(&run, err);
 	kube_batch_release(&run.batch);
 	return status;
 }

@@ -34,6 +34,7 @@
 #include "kube/stream/websocket.h"
 #include "logs.h"
 #include "pdb.h"
+#include "pending_config.h"
 #include "pv_node.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -903,6 +904,9 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		inventory_take_machines(state, run->records);
 	if (((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
 	    pod_references_finish(&run->needs, state, err) < 0)
+		return -1;
+	if ((options->wants & OBSERVE_NEEDS) &&
+	    pending_config_read(&run->batch, run->set->json, run->maps.list, state, err) < 0)
 		return -1;
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);

@@ -1,5 +1,6 @@
 #include "consul/observe/pod_references.h"
 
+#include "changes.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -89,6 +90,8 @@ int pod_references_finish(struct pod_references *reading, struct cluster_state *
 			pod_references_note_unchecked(&state->blockers, right, &call->err);
 		else if (reading->with_keys)
 			check_keys(need, call->json, state);
+		else if (resource_of(need) != KUBE_SERVICE_ACCOUNTS)
+			changes_take_object(need->kind, call->json, &state->diagnostics.investigation);
 	}
 	return 0;
 }

@@ -32,4 +32,8 @@ struct finding *finding_root(const struct diagnosis *diagnosis, struct finding *
 /* Returns the root cause of the first critical finding, or NULL if there is no critical finding. */
 struct finding *finding_of_outage(const struct diagnosis *diagnosis);
 
+/* Looks in the server's spec for the reason why the server cannot serve a request, and sets the finding's command. */
+void evidence_of_request(const struct diagnosis *diagnosis, const struct server *server,
+			 const struct failed_request *request, struct finding *finding);
+
 #endif

@@ -200,7 +200,8 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 /*
  * Returns a command that brings back servers that a scale-down removed, each in its own StatefulSet. pods contains
  * their names. The command uses kubectl, because `kubectl consul scale` refuses to run without a leader. It uses Helm
- * instead if the Helm release has too few replicas. The caller frees the string.
+ * instead if the Helm release has too few replicas. If the servers would start in bootstrap mode, the command first
+ * raises bootstrap_expect, or only shows how to do that. The caller frees the string.
  */
 char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods);
 
@@ -266,8 +267,20 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *err, const char *stream,
 			 struct finding *finding);
 
-/* Suggests making these servers reload their configuration and certificate files. */
-void remedy_reload(const struct group *group, struct finding *finding);
+/* Returns whether the data of every server survives the deletion of its pod. */
+bool remedy_keeps_data(const struct cluster_state *state);
+
+/* Returns whether Kubernetes replaces all pods after a change to the template, one at a time and with their data. */
+bool remedy_can_roll(const struct cluster_state *state);
+
+/* Returns whether a new server would start in bootstrap mode. */
+bool remedy_starts_alone(const struct cluster_state *state);
+
+/* Suggests changing bootstrap_expect from 1 to `expect`. The finding must already have its cause. */
+void remedy_raise_expect(const struct diagnosis *diagnosis, int64_t expect, struct finding *finding);
+
+/* Suggests making these servers reload their certificate files, after a changed Secret has reached the pods. */
+void remedy_reload(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /* Suggests the deploy that finishes an interrupted or paused run. */
 void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding);

@@ -15,6 +15,7 @@ enum request_failure {
 	REQUEST_MALFORMED,      /* The method is wrong or a part is missing, as is typical of a scanner. */
 	REQUEST_NOT_REGISTERED, /* this agent does not have the service or check */
 	REQUEST_ABSENT,         /* The requested object does not exist. Clients often send such reads on purpose. */
+	REQUEST_AGENT_FAULT,    /* The agent cannot serve the request, because of its settings, files or connections. */
 	REQUEST_FAILED,         /* Any other error. */
 };
 
@@ -26,6 +27,7 @@ struct failed_request {
 	char *error;    /* The error, without the prefix that forwarding to the leader adds. */
 	char *error_pattern; /* A key for grouping: the error without numbers and quoted names, plus its cause. */
 	const char *cause;   /* A static explanation of the error, or NULL if none is known. */
+	const char *setting; /* The agent's setting that rejects the request, or NULL. A static string. */
 };
 
 /*

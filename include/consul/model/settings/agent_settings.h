@@ -77,6 +77,14 @@ void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *conf
 /* Calls agent_settings_read for a pod. config_maps may be NULL. */
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret);
 
+/*
+ * Returns a new object with every setting of a container in the pod template, under names such as "acl.enabled". Each
+ * member has a "place", which starts with "-" for a flag, and a "value" unless it is a flag. It has "mayBeOverridden"
+ * if a later file could not be read. *ret_is_complete is true if everything was read. The result can contain secrets.
+ */
+cJSON *agent_settings_list(const struct kube_statefulset *set, const struct kube_container *container,
+			   const cJSON *config_maps, bool *ret_is_complete) __attribute__((warn_unused_result));
+
 /* This is the port and protocol of the agent's HTTP API in the pod. */
 struct agent_endpoint {
 	uint16_t port;

@@ -155,7 +155,7 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	finding_set_cause(
 	    finding, "the certificate Secret was changed, and the change takes a minute or two to reach the pods; "
 	             "until the servers load the new certificate, a server that restarts cannot connect to the others");
-	remedy_reload(&group, finding);
+	remedy_reload(diagnosis, &group, finding);
 }
 
 static void check_unusable(struct diagnosis *diagnosis)

@@ -78,7 +78,7 @@ static void advise_loading(const struct diagnosis *diagnosis, const struct cert_
 	if (encryption_has_our_certificates(&diagnosis->state->set) || diagnosis->state->owner.is_chart)
 		remedy_plugin(diagnosis, "rotate certs", finding);
 	else
-		remedy_reload(group, finding);
+		remedy_reload(diagnosis, group, finding);
 }
 
 /*

@@ -197,6 +197,65 @@ static const struct server_info *find_decisive(const struct diagnosis *diagnosis
 	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
 }
 
+/* Returns whether the StatefulSet is newer than all PVCs, and did not adopt running pods from a predecessor. */
+static bool has_inherited_claims(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
+		if (claim->created_at == 0 || claim->created_at >= state->set.created_at)
+			return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->has_pod && server->pod.created_at < state->set.created_at)
+			return false;
+	return state->other_count == 0;
+}
+
+static void offer_discarding(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *claims = NULL;
+
+	/* Empty servers form exactly one cluster only if they expect each other. */
+	if (state->agent.expect != state->set.replicas)
+		return;
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
+		strv_add(&names, claim->name);
+	claims = shell_quote_all(&names);
+	finding->discard_command =
+	    printed_text(finding->target,
+	                 "kubectl scale statefulset/%s --replicas=0 {namespace} && kubectl delete pvc%s {namespace} && "
+	                 "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}",
+	                 diagnosis->set_word, claims, diagnosis->set_word, state->set.replicas);
+}
+
+/* Explains voters that have a PVC, but are beyond the StatefulSet's replicas. */
+static void explain_unwanted(const struct diagnosis *diagnosis, const struct strv *pods, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_free_ char *names = list_names(pods), *command = remedy_scale_back(state, pods);
+
+	/* A StatefulSet in its first generation has never been scaled. */
+	if (has_inherited_claims(state) && state->set.generation == 1) {
+		finding_set_cause(finding,
+		                  "the PVCs are older than the StatefulSet, and belong to an earlier installation with "
+		                  "more servers; to keep its data, also start %s",
+		                  names);
+		offer_discarding(diagnosis, finding);
+	} else if (has_inherited_claims(state)) {
+		finding_guess(finding,
+		              "the PVCs are older than the StatefulSet: %s belonged to an earlier installation, or a "
+		              "scale-down followed; the PVCs still have the data",
+		              names);
+	} else {
+		finding_set_cause(
+		    finding, "a scale-down removed %s without a graceful leave; the PVCs still have the data", names);
+	}
+	if (remedy_starts_alone(state))
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "bootstrap_expect is 1, and must be raised before more servers start");
+	finding_set_command(finding, "%s", command);
+}
+
 /* Explains whether the dead voters can return, and suggests what to do. */
 static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
@@ -204,7 +263,7 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	const struct server_info *too_old = find_decisive(diagnosis, needs_newer_image);
 	const struct server_info *killed = find_decisive(diagnosis, server_is_out_of_memory);
 	int64_t with_back = quorum->live_voters + (int64_t)loss->back.count;
-	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
+	_cleanup_free_ char *back = list_names(&loss->back);
 
 	if (diagnosis->leader_address) {
 		finding_guess(
@@ -244,10 +303,7 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		                  back);
 		remedy_list_pods(finding);
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
-		finding_set_cause(
-		    finding, "a scale-down removed %s without a graceful leave; the PVCs still have the data", scaled);
-		command = remedy_scale_back(diagnosis->state, &loss->scaled);
-		finding_set_command(finding, "%s", command);
+		explain_unwanted(diagnosis, &loss->scaled, finding);
 	} else {
 		explain_gone(diagnosis, loss, finding);
 	}
@@ -257,17 +313,26 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
 	_cleanup_(loss_release) struct loss loss = { .heard_at = -1 };
+	_cleanup_strv_ struct strv moved = STRV_INIT, silent = STRV_INIT;
+	_cleanup_free_ char *moved_list = NULL;
 	_cleanup_free_ char *list = NULL;
 	struct finding *finding;
 
 	if (diagnosis->answered == 0 || diagnosis_has_quorum(diagnosis))
 		return;
 	find_loss(diagnosis, &loss);
-	list = list_names(&loss.dead);
-	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
-	                        "%" PRId64 " voter%s alive, %" PRId64 " %s needed; dead or not responding: %s",
-	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
-	                        quorum->quorum == 1 ? "is" : "are", list);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (strv_contains(&loss.back, server_name(info)) && info->answered &&
+		    !server_has_address(info->server, info->peer->address))
+			strv_add(&moved, server_name(info));
+	strv_add_except(&silent, &loss.dead, &moved);
+	list = list_names(&silent);
+	moved_list = list_names(&moved);
+	finding = diagnosis_add(
+	    diagnosis, FINDING_QUORUM_LOST, NULL, "%" PRId64 " voter%s alive, %" PRId64 " %s needed%s%s%s%s",
+	    quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
+	    quorum->quorum == 1 ? "is" : "are", silent.count > 0 ? "; dead or not responding: " : "", list,
+	    moved.count > 0 ? "; responding, but at an address that Raft does not have yet: " : "", moved_list);
 	explain_loss(diagnosis, &loss, finding);
 }
 

@@ -38,12 +38,23 @@ static void tally_release(struct tally *tally)
 	strv_release(&tally->failures);
 }
 
+/* Returns whether the target may have refused the connection because the kubelet was stopping its container. */
+static bool was_being_stopped(const struct cluster_state *state, const struct connection_test *test)
+{
+	const struct server *target = cluster_state_server_by_name(state, test->to);
+
+	return test->failure && !test->timed_out && target && target->container &&
+	       investigation_has_fatal_probe(&state->diagnostics.investigation, test->to,
+	                                     target->container->started_at);
+}
+
 static void count_tests(const struct diagnosis *diagnosis, const char *from, const char *to, struct tally *tally)
 {
 	FOR_EACH_TEST (test, diagnosis) {
 		_cleanup_free_ char *port = xasprintf("%" PRId64, test->port);
 
-		if (!test->to || (from && !str_equal(test->from, from)) || (to && !str_equal(test->to, to)))
+		if (!test->to || (from && !str_equal(test->from, from)) || (to && !str_equal(test->to, to)) ||
+		    was_being_stopped(diagnosis->state, test))
 			continue;
 		tally->tried++;
 		if (!test->failure)

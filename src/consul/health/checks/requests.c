@@ -3,6 +3,7 @@
  */
 #include "consul/health/evidence/log_quotes.h"
 
+#include "consul/health/evidence/evidence.h"
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_lines.h"
@@ -206,8 +207,31 @@ static void advise(const struct diagnosis *diagnosis, const struct failure *fail
 			finding->cause_id = cause->id;
 }
 
-static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct failed_request *request)
+/* Directs the user to the server or client agent that logged the error, instead of to the sender of the requests. */
+static void blame_agent(const struct diagnosis *diagnosis, const struct log_quote *quote, struct finding *finding)
 {
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
+	const struct server *server = cluster_state_server_by_name(diagnosis->state, quote->pods.items[0]);
+
+	if (server) {
+		evidence_of_request(diagnosis, server, &quote->latest->request, finding);
+		return;
+	}
+	finding->setting = quote->latest->request.setting;
+	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
+		const struct finding *own =
+		    finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, pod->pod.namespace_name, pod->workload);
+
+		if (!str_equal(pod->pod.name, quote->pods.items[0]))
+			continue;
+		finding->cause_id = own && !finding->setting ? own->id : 0;
+		remedy_inspect_client(pod, finding);
+	}
+}
+
+static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct log_quote *first)
+{
+	const struct failed_request *request = &first->latest->request;
 	_cleanup_(failure_release) struct failure failure = { .request = request };
 	_cleanup_free_ char *senders = NULL, *endpoints = NULL, *rate = NULL;
 	const bool is_not_registered = request->failure == REQUEST_NOT_REGISTERED;
@@ -229,7 +253,10 @@ static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const s
 		explain_not_registered(diagnosis, &failure, finding);
 	else if (request->cause)
 		finding_set_cause(finding, "%s", request->cause);
-	advise(diagnosis, &failure, finding);
+	if (request->failure == REQUEST_AGENT_FAULT)
+		blame_agent(diagnosis, first, finding);
+	else
+		advise(diagnosis, &failure, finding);
 }
 
 /* ------------------------------------------------------------------------------------------- the note */
@@ -268,7 +295,7 @@ static void check_requests(struct diagnosis *diagnosis)
 			log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
 	ARRAY_FOR_EACH (quote, quotes.items, quotes.count)
 		if (!quote->finding_id && stops_work(diagnosis, &quotes, quote) && warnings++ < WARNINGS_MAX)
-			warn(diagnosis, &quotes, &quote->latest->request);
+			warn(diagnosis, &quotes, quote);
 	note_the_rest(diagnosis, &quotes);
 }
 

@@ -41,6 +41,13 @@ bool acl_denial_lacks_leader(const struct diagnosis *diagnosis)
 	       !acl_denial_hides_leader(diagnosis) && acl_denial_is_unknown_token(diagnosis);
 }
 
+bool acl_denial_is_half_enabled(const struct diagnosis *diagnosis)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+
+	return leader && leader->view.self.acls_enabled == 0 && acl_denial_is_unknown_token(diagnosis);
+}
+
 bool acl_denial_hides_leader(const struct diagnosis *diagnosis)
 {
 	bool is_refused = false;
@@ -111,6 +118,9 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
 
+	if (acl_denial_is_half_enabled(diagnosis))
+		return xasprintf("the leader, %s, runs without ACLs, so it has not created any token",
+		                 diagnosis->assessment->leader->name);
 	if (acl_denial_lacks_leader(diagnosis))
 		return xasprintf("there is no leader, and after a server starts, it cannot verify %s or any other "
 		                 "token until it has had a leader",

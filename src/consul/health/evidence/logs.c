@@ -4,6 +4,7 @@
  */
 #include "consul/health/evidence/evidence.h"
 
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/tls/encryption.h"
@@ -157,6 +158,27 @@ static bool is_reported(const struct diagnosis *diagnosis, const struct log_grou
 	return false;
 }
 
+/* Returns whether the line is a known consequence of a fault that another finding reports. */
+static bool is_explained(const struct diagnosis *diagnosis, const struct log_quotes *quotes, const char *words)
+{
+	if (strstr(words, "ACL not found") && acl_denial_is_half_enabled(diagnosis))
+		return true;
+	FOR_EACH_FINDING (finding, diagnosis)
+		if ((finding_is(finding, FINDING_QUORUM_LOST) && strstr(words, "failed to make requestVote")) ||
+		    (finding_is(finding, FINDING_BOOTSTRAP_MODE) && strstr(words, "bootstrap mode")))
+			return true;
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
+		const struct failed_request *request = &quote->latest->request;
+		_cleanup_free_ char *start =
+		    request->error ? xstrndup(request->error, strcspn(request->error, ":")) : NULL;
+
+		if (start && request->failure == REQUEST_AGENT_FAULT && quote->goes_on && strstr(words, start) &&
+		    strstr(words, "agent.server.rpc"))
+			return true;
+	}
+	return false;
+}
+
 static void add_own_quote(const struct diagnosis *diagnosis, struct log_quote *quote, struct finding *finding)
 {
 	finding_add_quote(finding, diagnosis, quote);
@@ -175,6 +197,7 @@ void evidence_of_logs(struct diagnosis *diagnosis)
 		bool stands_alone = group->sign && group->sign->cure;
 		struct finding *finding = stands_alone ? NULL : finding_for(diagnosis, quote);
 		bool is_own = !finding && quote->goes_on && !is_reported(diagnosis, group) &&
+		              !is_explained(diagnosis, &quotes, group->words) &&
 		              !(is_broken && group->meaning == LOG_CONSEQUENCE);
 
 		if (group->meaning == LOG_OF_CLIENT || log_pattern_stops_clients(group->sign) ||

@@ -13,6 +13,7 @@
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 #define EVENTS_MAX 2 /* The maximum number of events in one finding. */
@@ -94,6 +95,10 @@ static void advise(const struct diagnosis *diagnosis, const struct server_info *
 {
 	if (finding_has_cure(finding))
 		return;
+	if (str_starts_with(event->message, "Readiness") && !server_has_settled(diagnosis, info)) {
+		remedy_health("--wait", finding);
+		return;
+	}
 	if (is_about_probe(event) || strstr(event->message, "PodSecurity")) {
 		remedy_edit_set(diagnosis, is_about_probe(event) ? "a different probe" : "a different securityContext",
 		                finding);
@@ -176,6 +181,14 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 	finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
 }
 
+/* Returns whether a probe failed shortly before the container exited. Consul's last error is then not the cause. */
+static bool was_stopped_by_probe(const struct cluster_state *state, const struct server *server)
+{
+	return server->container &&
+	       investigation_has_fatal_probe(&state->diagnostics.investigation, server->name,
+	                                     server->container->last_finished_at - state->set.grace_seconds);
+}
+
 /*
  * Adds an excerpt from the log of the Consul container to the finding as evidence. The excerpt also becomes the
  * finding's cause only if it is Consul's own exit message, because other lines may be unrelated to the exit.
@@ -191,6 +204,8 @@ static void quote_consul(const struct diagnosis *diagnosis, const struct server_
 		_cleanup_free_ char *words = redact_quote(server->exit_message);
 
 		finding_add_evidence(finding, EVIDENCE_LOG, "Consul reports: %s", words);
+		if (was_stopped_by_probe(diagnosis->state, server))
+			return;
 		(void)finding_take_as_cause(finding);
 		look_up(diagnosis, server, server->container, words, finding);
 	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
@@ -220,9 +235,19 @@ static void quote_other_container(const struct diagnosis *diagnosis, const struc
 	look_up(diagnosis, server, kube_pod_container(&server->pod, quote->container), quote->words, finding);
 }
 
+static bool has_other_template(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other->live && other->server->other == info->server->other &&
+		    !str_equal(other->server->pod.revision, info->server->pod.revision))
+			return true;
+	return false;
+}
+
 /*
- * Suggests a fix for a server that crashes because of its data volume. Replacing the server fixes any problem with a
- * data file, because the server can get all data from the leader.
+ * Suggests a fix for a server that crashes because of its data volume. Replacing the server fixes a damaged data
+ * file, because the server can get all data from the leader. If the server has another template than the
+ * others, the template may be at fault instead.
  */
 static void advise_on_data(const struct diagnosis *diagnosis, struct server_info *info, struct finding *finding)
 {
@@ -236,7 +261,8 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	group_add(&group, info);
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
-	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
+	else if (strstr(words, directory) && !strstr(words, "read-only") && !has_other_template(diagnosis, info) &&
+	         remedy_replace(diagnosis, info, finding))
 		finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
 }
 
@@ -283,4 +309,23 @@ void evidence_of_specs(struct diagnosis *diagnosis)
 				words = finding->evidence[i - 1].text;
 		look_up(diagnosis, server, server->container, words, finding);
 	}
+}
+
+void evidence_of_request(const struct diagnosis *diagnosis, const struct server *server,
+                         const struct failed_request *request, struct finding *finding)
+{
+	_cleanup_free_ char *words = redact_quote(request->error), *path = data_volume_path(server);
+	_cleanup_free_ char *directory = shell_quote(path), *assignment = xasprintf("TMPDIR=%s", directory);
+
+	finding->setting = request->setting;
+	if (request->setting) {
+		remedy_explain(finding);
+		return;
+	}
+	remedy_describe_pod(&diagnosis->infos[server - diagnosis->state->servers], finding);
+	look_up(diagnosis, server, server->container, words, finding);
+	/* Consul buffers a snapshot in a temporary file. */
+	if (strstr(words, "snapshot file") && !strstr(words, path) && server->container && !server->other &&
+	    remedy_can_roll(diagnosis->state) && !statefulset_is_ours(&diagnosis->state->set))
+		remedy_set_variable(diagnosis, server->container->name, assignment, finding);
 }

@@ -6,6 +6,7 @@
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/access.h"
 #include "consul/model/settings/agent_settings.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/model/logs/data_too_new.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
@@ -15,6 +16,11 @@
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
+
+/* With its default settings, a kubelet updates the files of a mounted Secret within this time. */
+#define SECRET_SYNC_S ((int64_t)120)
+
+#define EXPLAIN_BOOTSTRAP "kubectl consul explain bootstrap-mode"
 
 void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding)
 {
@@ -242,6 +248,65 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 	return true;
 }
 
+bool remedy_keeps_data(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct data_volume home = data_volume_of(state, server);
+
+		if (server->has_pod && !data_volume_outlives_pod(&home))
+			return false;
+	}
+	return true;
+}
+
+bool remedy_can_roll(const struct cluster_state *state)
+{
+	const struct kube_statefulset *set = &state->set;
+
+	return set->workload == KUBE_STATEFULSET && str_equal(set->update_strategy, "RollingUpdate") &&
+	       set->partition == 0 && kube_statefulset_at_once(set) <= 1 && remedy_keeps_data(state);
+}
+
+bool remedy_starts_alone(const struct cluster_state *state)
+{
+	return (state->expect.known ? state->expect.expect : state->agent.expect) == 1;
+}
+
+/* Returns a command that raises the flag in the pod template, or NULL if the value cannot be changed in that way. */
+static char *raise_expect_flag(const struct cluster_state *state, int64_t expect)
+{
+	const struct kube_container *container = state->agent.container;
+	const char *flag = state->agent.expect_place;
+	_cleanup_free_ char *name = shell_quote(state->set.name), *command = NULL, *args = NULL;
+
+	if (!container || !(str_equal(flag, "-bootstrap-expect=1") || str_equal(flag, "-bootstrap-expect 1")) ||
+	    state->owner.kind != OWNER_NONE || !remedy_can_roll(state))
+		return NULL;
+	command = strv_join(&container->command, "\n", "\n");
+	args = strv_join(&container->args, "\n", "\n");
+	if (!strstr(command, flag) && !strstr(args, flag))
+		return NULL;
+	return printed_text(cluster_state_target(state),
+	                    "kubectl get statefulset %s {namespace} -o json | sed 's/%s/-bootstrap-expect=%" PRId64
+	                    "/g' | kubectl replace -f - {context}",
+	                    name, flag, expect);
+}
+
+void remedy_raise_expect(const struct diagnosis *diagnosis, int64_t expect, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_free_ char *command = raise_expect_flag(state, expect);
+	_cleanup_free_ char *values = xasprintf("server.bootstrapExpect=%" PRId64, expect);
+	_cleanup_free_ char *field = xasprintf("bootstrap_expect to %" PRId64, expect);
+
+	if (state->agent.expect_place)
+		finding_add_evidence(finding, EVIDENCE_STATE, "the setting comes from %s", state->agent.expect_place);
+	if (command)
+		finding_set_command(finding, "%s", command);
+	else if (!remedy_owner(diagnosis, values, field, finding))
+		finding_set_lookup(finding, EXPLAIN_BOOTSTRAP);
+}
+
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
 	int64_t running = diagnosis->state->set.replicas;
@@ -260,7 +325,10 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 	}
 	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
 		return;
-	if (!explains_instead(diagnosis, finding))
+	/* `scale` refuses to add a server in bootstrap mode, unless it can change the setting. */
+	if (replicas > running && remedy_starts_alone(diagnosis->state) && !statefulset_is_ours(&diagnosis->state->set))
+		finding_set_lookup(finding, EXPLAIN_BOOTSTRAP);
+	else if (!explains_instead(diagnosis, finding))
 		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
 }
 
@@ -289,6 +357,13 @@ static void add_scale_back(const struct cluster_state *state, const struct kube_
 	bool is_undone = set == &state->set && state->owner.replicas_known && state->owner.replicas < replicas;
 	char *lasting = is_undone ? owner_advice_command(state, values) : NULL;
 
+	if (!lasting && set == &state->set && replicas > 1 && remedy_starts_alone(state)) {
+		_cleanup_free_ char *raise = raise_expect_flag(state, replicas);
+
+		strv_add(commands, raise ? raise : EXPLAIN_BOOTSTRAP);
+		if (!raise)
+			return;
+	}
 	if (lasting)
 		strv_take(commands, lasting);
 	else if (replicas > 0)
@@ -485,7 +560,7 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
-	if (acl_denial_lacks_leader(diagnosis))
+	if (acl_denial_lacks_leader(diagnosis) || acl_denial_is_half_enabled(diagnosis))
 		remedy_errors(finding);
 	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
@@ -496,8 +571,24 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 		finding_set_command(finding, "kubectl consul explain acl-denied");
 }
 
-void remedy_reload(const struct group *group, struct finding *finding)
+/* Returns the number of seconds until the pods have the current certificate files. */
+static int64_t sync_wait_s(const struct cluster_state *state)
 {
+	int64_t synced_at = state->taken_at;
+
+	ARRAY_FOR_EACH (cert, state->diagnostics.certs.items, state->diagnostics.certs.count) {
+		const struct object_change *change =
+		    investigation_change_of(&state->diagnostics.investigation, strstr(cert->place, "secret/"));
+
+		if (change && change->at + SECRET_SYNC_S > synced_at)
+			synced_at = change->at + SECRET_SYNC_S;
+	}
+	return synced_at - state->taken_at;
+}
+
+void remedy_reload(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+{
+	const int64_t wait_s = sync_wait_s(diagnosis->state);
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *words = NULL;
 
@@ -505,6 +596,12 @@ void remedy_reload(const struct group *group, struct finding *finding)
 		strv_add(&pods, server_name(group->infos[i]));
 	words = shell_quote_all(&pods);
 	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
+	if (wait_s == 0)
+		return;
+	finding_add_evidence(
+	    finding, EVIDENCE_CHANGE,
+	    "the Secret has just changed, so the command waits until Kubernetes has updated the pods' files");
+	replace_string(&finding->command, xasprintf("sleep %" PRId64 "; %s", wait_s, finding->command));
 }
 
 void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding)

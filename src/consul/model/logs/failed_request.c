@@ -4,8 +4,10 @@
 #include "util/buf.h"
 #include "util/str.h"
 
-#define FORWARDED "rpc error making call: "
-#define NO_TOKEN  "these requests have no token, and the anonymous token lacks that permission"
+#define FORWARDED        "rpc error making call: "
+#define NO_TOKEN         "these requests have no token, and the anonymous token lacks that permission"
+#define FILE_FAILS       "Consul cannot access a file in its own container"
+#define CONNECTION_FAILS "a connection that Consul opens for these requests fails"
 
 /* An error is classified by the first row whose `words` string occurs in the error message, ignoring case. */
 static const struct {
@@ -27,7 +29,33 @@ static const struct {
 	{ "Missing ", REQUEST_MALFORMED, NULL },
 	{ "No path to datacenter", REQUEST_FAILED,
 	  "the requests are for a datacenter to which these servers have no route" },
-	{ "Connect must be enabled", REQUEST_FAILED, "the service mesh is disabled (connect.enabled)" },
+};
+
+/* These errors arise in the agent. The case matters: "Permission denied" comes from the ACLs, not from the kernel. */
+static const struct {
+	const char *words, *cause, *setting;
+} agent_errors[] = {
+	{ "ACL support disabled", "ACLs are disabled (acl.enabled)", "acl.enabled" },
+	{ "Connect must be enabled", "the service mesh is disabled (connect.enabled)", "connect.enabled" },
+	{ "peering must be enabled", "cluster peering is disabled (peering.enabled)", "peering.enabled" },
+	{ "Scripts are disabled", "script checks are disabled (enable_script_checks)", "enable_script_checks" },
+	{ "RPC rate limit exceeded", "Consul limits the rate of requests (limits.rpc_rate)", "limits.rpc_rate" },
+	{ "read-only file system", FILE_FAILS, NULL },
+	{ "no such file or directory", FILE_FAILS, NULL },
+	{ "no space left on device", FILE_FAILS, NULL },
+	{ "input/output error", FILE_FAILS, NULL },
+	{ "too many open files", FILE_FAILS, NULL },
+	{ "not a directory", FILE_FAILS, NULL },
+	{ ": permission denied", FILE_FAILS, NULL },
+	{ "proxyconnect", "Consul cannot reach the proxy in its variable HTTPS_PROXY or HTTP_PROXY", NULL },
+	{ "x509: certificate", CONNECTION_FAILS, NULL },
+	{ "dial tcp", CONNECTION_FAILS, NULL },
+	{ "write tcp", CONNECTION_FAILS, NULL },
+	{ "error getting client", CONNECTION_FAILS, NULL },
+	{ FORWARDED "EOF", CONNECTION_FAILS, NULL },
+	{ "No known Consul servers", NULL, NULL },
+	{ "CA is uninitialized", NULL, NULL },
+	{ "CA has not finished initializing", NULL, NULL },
 };
 
 /*
@@ -68,8 +96,16 @@ static char *pattern_of(const char *error)
 	return log_words_pattern(buf_text(&without_names));
 }
 
-static void classify(const char *url, struct failed_request *request)
+static void classify(const char *url, const char *error, struct failed_request *request)
 {
+	for (size_t i = 0; i < ARRAY_SIZE(agent_errors); i++) {
+		if (!strstr(error, agent_errors[i].words))
+			continue;
+		request->failure = REQUEST_AGENT_FAULT;
+		request->cause = agent_errors[i].cause;
+		request->setting = agent_errors[i].setting;
+		return;
+	}
 	request->failure = REQUEST_FAILED;
 	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
 		if (!strcasestr(request->error, errors[i].words) ||
@@ -106,7 +142,7 @@ void failed_request_read(const char *words, struct failed_request *ret)
 	ret->endpoint = endpoint_of(method, url);
 	ret->target = xasprintf("%s %s", method, url);
 	ret->error = xstrdup(reason);
-	classify(url, ret);
+	classify(url, error, ret);
 	if (is_absent(url, ret))
 		ret->failure = REQUEST_ABSENT;
 	pattern = pattern_of(reason);

@@ -77,7 +77,8 @@ void agent_files_add(struct agent_files *files, const char *name, const char *pl
 static void add_file(struct finding_files *finding, const char *file, const char *config_map, const cJSON *text)
 {
 	const char *slash = strrchr(file, '/'), *name = slash ? slash + 1 : file;
-	_cleanup_free_ char *place = xasprintf("%s in configmap/%s", name, config_map);
+	_cleanup_free_ char *place =
+	    xasprintf("%s in %s%s", name, strchr(config_map, '/') ? "" : "configmap/", config_map);
 
 	if (is_read(file, finding->path) && cJSON_IsString(text))
 		agent_files_add(finding->files, name, place, text->valuestring);

@@ -40,6 +40,7 @@ struct agent_config {
 	int64_t expect;     /* bootstrap_expect, or 1 if only the setting "bootstrap" is enabled. */
 	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
 	int64_t mesh;
+	cJSON *all; /* The result of agent_settings_list, or NULL if it is not needed. Borrowed. */
 
 	struct strv missing; /* The ConfigMaps that may contain more configuration but were not read. */
 	bool hidden;         /* There may be more configuration in the image, a Secret or a script. */
@@ -176,16 +177,42 @@ static void take_config(const cJSON *config, const char *place, struct agent_con
 	take_expect(config, place, ret);
 }
 
+static void list_settings(const cJSON *config, const char *prefix, const char *place, cJSON *all)
+{
+	JSON_FOR_EACH (item, config) {
+		_cleanup_free_ char *name =
+		    item->string ? xasprintf("%s%s%s", prefix, *prefix ? "." : "", item->string) : xstrdup(prefix);
+
+		if (cJSON_IsObject(item) || cJSON_IsObject(item->child))
+			list_settings(item, name, place, all);
+		else
+			json_set(all, name,
+			         json_object("value", cJSON_Duplicate(item, true), "place", json_string(place), NULL));
+	}
+}
+
+/* Records that a source was not read. That source may override any setting that has been read so far. */
+static void note_unread(struct agent_config *config)
+{
+	cJSON *setting;
+
+	config->hidden = true;
+	cJSON_ArrayForEach (setting, config->all)
+		json_set(setting, "mayBeOverridden", json_bool(true));
+}
+
 /* Merges one configuration text into ret. If the text cannot be parsed, the configuration is marked as incomplete. */
 static void take_fragment(const char *text, const char *place, struct agent_config *ret)
 {
-	_cleanup_json_ cJSON *config = NULL;
+	_cleanup_json_secret_ cJSON *config = NULL;
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
 	if (hcl_parse(text, strlen(text), &config, &unreadable) < 0)
-		ret->hidden = true;
+		note_unread(ret);
 	else
 		take_config(config, place, ret);
+	if (ret->all)
+		list_settings(config, "", place, ret->all);
 }
 
 /* -------------------------------------------------------------------------------------------- files */
@@ -240,9 +267,11 @@ static void take_files(const struct agent_volumes *where, const struct agent_com
 		take_fragment(files.files[i].text, files.files[i].place, ret);
 	for (size_t i = 0; i < files.missing.count; i++)
 		strv_add_once(&ret->missing, files.missing.items[i]);
-	ret->hidden |= files.hidden || (is_written && !local && agent_command_has_variable(command, LOCAL_CONFIG)) ||
-	               (files.in_image && !is_bitnami &&
-	                !(str_equal(path, OFFICIAL_CONFIG_DIR) && agent_command_is_official(where->container->image)));
+	if (files.hidden || files.missing.count > 0 ||
+	    (is_written && !local && agent_command_has_variable(command, LOCAL_CONFIG)) ||
+	    (files.in_image && !is_bitnami &&
+	     !(str_equal(path, OFFICIAL_CONFIG_DIR) && agent_command_is_official(where->container->image))))
+		note_unread(ret);
 }
 
 /* -------------------------------------------------------------------------------------------- flags */
@@ -315,7 +344,7 @@ static void take_file_flag(void *context, const struct flag *flag, const char *v
 	if (!str_starts_with(flag->name, "config-"))
 		return;
 	if (agent_command_is_open(value))
-		taking->config->hidden = true;
+		note_unread(taking->config);
 	else
 		take_files(taking->where, taking->command, value, taking->config);
 }
@@ -357,7 +386,8 @@ static void agent_config_read(const struct agent_volumes *where, const struct ag
 	each_flag(command, take_file_flag, &taking);
 	each_flag(command, take_value_flag, &taking);
 	each_flag(command, take_hcl_flag, &taking);
-	ret->hidden |= command->has_others;
+	if (command->has_others)
+		note_unread(ret);
 	if (command->has_others && ret->expect != 0)
 		ret->expect = AGENT_CONFIG_OPEN;
 }
@@ -645,6 +675,46 @@ void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps,
 		                             .config_maps = config_maps };
 
 	agent_settings_read(&source, ret);
+}
+
+/* Returns the name of the setting that a flag such as "-log-level=debug" overrides, as a new string. */
+static char *setting_of_flag(const char *word)
+{
+	const char *start = word + strspn(word, "-");
+	_cleanup_free_ char *name = xstrndup(start, strcspn(start, "="));
+
+	for (char *at = name; (at = strchr(at, '-'));)
+		*at = '_';
+	if (str_ends_with(name, "_port"))
+		return xasprintf("ports.%.*s", (int)(strlen(name) - strlen("_port")), name);
+	if (str_equal(name, "bind") || str_equal(name, "client") || str_equal(name, "advertise"))
+		return xasprintf("%s_addr", name);
+	if (str_equal(name, "node"))
+		return xstrdup("node_name");
+	return str_equal(name, "recursor") ? xstrdup("recursors") : TAKE(name);
+}
+
+cJSON *agent_settings_list(const struct kube_statefulset *set, const struct kube_container *container,
+                           const cJSON *config_maps, bool *ret_is_complete)
+{
+	const struct agent_volumes where = { container, set->volumes, set->volume_count, config_maps };
+	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
+	_cleanup_(agent_config_release) struct agent_config config = AGENT_CONFIG_INIT;
+
+	config.all = cJSON_CreateObject();
+	agent_command_read(container, config_maps, &command);
+	if (command.start == AGENT_START_KNOWN)
+		agent_config_read(&where, &command, &config);
+	ARRAY_FOR_EACH (word, command.flags.items, command.flags.count) {
+		_cleanup_free_ char *name = setting_of_flag(*word);
+
+		if (**word == '$' || str_equal(name, "config_format") || str_equal(name, "dev"))
+			note_unread(&config);
+		else if (**word == '-')
+			json_set(config.all, name, json_object("place", json_string("-"), NULL));
+	}
+	*ret_is_complete = command.start == AGENT_START_KNOWN && !config.hidden && command.missing.count == 0;
+	return config.all;
 }
 
 struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent)

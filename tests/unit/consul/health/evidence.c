@@ -2,6 +2,7 @@
  * marked. */
 #include <criterion/criterion.h>
 
+#include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
@@ -667,4 +668,59 @@ Test(evidence, the_way_back_deletes_an_unready_voter_only_if_the_others_are_soun
 	cr_expect(strstr(find("pod-not-ready")->command, "delete pod consul-2"));
 	sample_silence(&state, 1, ERR_TIMEOUT, "timed out");
 	cr_expect_null(strstr(find("pod-not-ready")->command, "delete"));
+}
+
+Test(evidence, does_not_replace_the_volume_of_a_server_that_has_another_template)
+{
+	sample_add_claim(&state, "data-consul-2", 5000);
+	crash(2, "open /consul/data/node-id: permission denied");
+	cr_assert(strstr(find("pod-crashing")->command, "consul replace"));
+	replace_string(&state.servers[2].pod.revision, xstrdup("other"));
+	cr_assert_not(strstr(find("pod-crashing")->command, "consul replace"));
+}
+
+Test(evidence, blames_no_firewall_for_a_server_that_the_kubelet_is_stopping)
+{
+	_cleanup_free_ char *judgement = NULL;
+
+	try_connections(NULL);
+	investigation->tests[0].failure = xstrdup("Connection refused");
+	cr_assert_not_null(find("cannot-connect"));
+	add_event("consul-1", "Unhealthy", "Liveness probe failed: refused");
+	judgement = sample_judge(&state);
+	cr_assert_not(strstr(judgement, "cannot-connect"), "%s", judgement);
+}
+
+Test(evidence, prefers_a_failed_liveness_probe_to_an_error_during_the_shutdown)
+{
+	crash(2, "failed to sync remote state");
+	add_event("consul-2", "Unhealthy", "Liveness probe failed: refused");
+	cr_assert(strstr(find("pod-crashing")->cause, "Liveness probe failed"));
+}
+
+Test(evidence, waits_for_the_readiness_probe_of_a_server_that_has_just_started)
+{
+	state.servers[2].pod.ready = state.servers[2].pod.containers[0].ready = false;
+	state.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 10;
+	add_event("consul-2", "Unhealthy", "Readiness probe failed:");
+	cr_assert(strstr(find("pod-not-ready")->command, "health --wait"));
+}
+
+Test(evidence, attributes_a_denied_file_to_the_server_instead_of_the_token)
+{
+	say(0, "[ERROR] agent.http: Request error: method=PUT url=/v1/agent/service/register from=10.9.9.9:1 "
+	       "error=\"mkdir /consul/data/services: permission denied\"");
+	cr_assert(strstr(find("requests-fail")->command, "describe pod consul-0"));
+	cr_assert(has_seen(find("requests-fail"), "is mounted at /consul/data"));
+}
+
+Test(evidence, does_not_scale_back_into_bootstrap_mode)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *command = NULL;
+
+	sample_set_expect(&state, 1, false);
+	strv_add(&pods, "consul-4");
+	command = remedy_scale_back(&state, &pods);
+	cr_assert_str_eq(command, "kubectl consul explain bootstrap-mode");
 }

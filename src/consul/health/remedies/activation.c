@@ -1,0 +1,35 @@
+#include "consul/health/remedies/activation.h"
+
+#include "consul/health/remedies/remedy.h"
+#include "util/format.h"
+
+const char *activation_obstacle(const struct cluster_state *state, const struct pending_config *pending)
+{
+	if (pending->effect == PENDING_ABANDONS_DATA)
+		return "a server cannot continue with another datacenter or data directory, so revert that change";
+	if (pending->effect == PENDING_ISOLATES && cluster_state_size(state) > 1)
+		return "a restarted server could not communicate with the others, so revert the change, and enable "
+		       "encryption in stages";
+	if (pending->effect == PENDING_ENABLES_ACLS ||
+	    (pending->effect == PENDING_DENIES && state->token.source == TOKEN_NONE))
+		return "ACLs would deny the plugin access to a restarted server, so Kubernetes must restart the "
+		       "servers; "
+		       "expect a short outage, after which clients may need a token";
+	return NULL;
+}
+
+char *activation_command(const struct cluster_state *state, const struct pending_config *pending)
+{
+	const struct command_target target = cluster_state_target(state);
+	const bool has_obstacle = activation_obstacle(state, pending) != NULL;
+	_cleanup_free_ char *objects = shell_quote_all(&pending->objects), *set = shell_quote(state->set.name);
+
+	if (has_obstacle && pending->effect >= PENDING_ISOLATES)
+		return printed_text(target, "kubectl edit%s {namespace}", objects);
+	if (has_obstacle && remedy_can_roll(state))
+		return printed_text(target, "kubectl rollout restart statefulset/%s {namespace}", set);
+	if (!has_obstacle && state->set.workload == KUBE_STATEFULSET &&
+	    (cluster_state_size(state) > 1 || remedy_keeps_data(state)))
+		return printed_command(target, "restart");
+	return xstrdup("kubectl consul explain config-not-loaded");
+}

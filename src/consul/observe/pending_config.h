@@ -1,0 +1,16 @@
+/* pending_config.h - finds the changes to ConfigMaps and Secrets that the running servers have not loaded. */
+#ifndef CONSUL_OBSERVE_PENDING_CONFIG_H
+#define CONSUL_OBSERVE_PENDING_CONFIG_H
+
+#include "consul/model/cluster_state.h"
+#include "kube/rest/batch.h"
+
+/*
+ * Sets diagnostics.pending for the running servers that have the newest pod template. `set` is their workload, and
+ * config_maps is the array of ConfigMaps that have already been read, or NULL. The other objects with configuration
+ * are requested in `batch`, but only if an object was changed after a server started. Fails only when interrupted.
+ */
+int pending_config_read(struct kube_batch *batch, const cJSON *set, const cJSON *config_maps,
+			struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+
+#endif
