@@ -1,6 +1,7 @@
 /*
  * Replays the faults of tests/e2e/states: `health` gets the responses that it once got from a real cluster.
  * tests/e2e/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
+ * REPLAY_PARTS=fault omits the cure, for a recording that is still being made.
  */
 #include <glob.h>
 #include <regex.h>
@@ -182,6 +183,6 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	assert_findings(&state, "fault", (int)strtol(state.says.items[0], NULL, 10));
 	assert_screen(&state);
 	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
-	if (str_equal(state.says.items[0], "0"))
+	if (str_equal(state.says.items[0], "0") && !str_equal(getenv("REPLAY_PARTS"), "fault"))
 		assert_findings(&state, "cured", 0);
 }

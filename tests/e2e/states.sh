@@ -12,8 +12,7 @@
 #   options       of health, if any
 #   also          the codes of other findings that are true in this state, or while it develops
 #   above         the codes of findings that may be printed above the cause, with a comment that says why
-#   known_wrong   a pattern for "CODE COMMAND" of the wrong causes that the plugin is known to name. They are reported, but
-#                 do not fail the test. states/findings.jq defines which findings are wrong.
+# states/findings.jq defines which findings are wrong.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'faults from public reports'
@@ -28,7 +27,7 @@ if [ $# -gt 1 ]; then
 	exit
 fi
 
-state=$1 cause='' says=() options=() also='' above='' known_wrong=none
+state=$1 cause='' says=() options=() also='' above=''
 undo() { :; }
 # shellcheck source=tests/e2e/states/lib.sh
 source "$states/lib.sh"
@@ -61,12 +60,12 @@ shows_it() { # [NAME]
 is_cured() { ask_health "$@" && [ "$code" = 0 ] && judge is_quiet; } # [NAME]
 
 # Runs the command of the first finding, in the answer that shows_it has accepted.
-follow_advice() {
+follow_advice() { # [FIELD]
 	local command
-	command=$(judge first_finding.command) && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command"
+	command=$(judge "first_finding.${1:-command}") && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command"
 }
 
-has_no_wrong_cause() { prints_nothing sed -E "\#^($known_wrong)#d" "$scratch/wrong"; }
+has_no_wrong_cause() { prints_nothing sort -u "$scratch/wrong"; }
 
 # A recording counts only if its replay passes, which includes having the findings of the live run.
 record() { # NAME...
@@ -74,7 +73,7 @@ record() { # NAME...
 	versions="Consul ${E2E_IMAGE##*:} on Kubernetes $(kubectl get --raw /version | jq -r .gitVersion)"
 	{
 		RECORDED_FROM=$versions tests/python "$states/recording.py" "${responses[@]/%/.json}" >"tests/cli/fixtures/states/$state.yaml" &&
-			REPLAY_STATE=$state "$(dirname "$KUBECTL_CONSUL")/suites/cli" --filter 'states/*'
+			REPLAY_STATE=$state REPLAY_PARTS="$*" "$(dirname "$KUBECTL_CONSUL")/suites/cli" --filter 'states/*'
 	} >"$scratch/replay" 2>&1
 }
 records_fault() { shows_it fault && record fault; }
@@ -95,7 +94,6 @@ check "$state: is made" make_state
 until_seen 'health names the cause first' shows_it
 [ -z "${RECORD:-}" ] || until_seen 'the fault is recorded' records_fault
 check "$state: no wrong cause before that" has_no_wrong_cause
-grep -E "^($known_wrong)" "$scratch/wrong" | sort -u | sed "s/^/# $state: known wrong cause: /"
 check "$state: the cure" cure
 until_seen 'health is quiet after that' is_cured
 [ -z "${RECORD:-}" ] || [ "${says[0]}" != 0 ] || until_seen 'the cure is recorded' records_cure

@@ -7,9 +7,6 @@ options=(--fail-on=clients)
 cause=CON606
 says=(3 'fault CON606' 'HEALTHY' 'clients agents 0/3 ready' 'next kubectl rollout restart daemonset/agents')
 
-# A fault of the plugin: until the new server's readiness probe first succeeds, health advises editing the StatefulSet.
-known_wrong='CON109 kubectl edit statefulset'
-
 make_state() {
 	apply_single '' '-hcl=leave_on_terminate = true' &&
 		chart_workload DaemonSet agents client 'container += {

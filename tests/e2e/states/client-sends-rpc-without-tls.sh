@@ -5,10 +5,8 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON526
-says=(0 'CON526' 'sent from deployment/client' 'CON606' 'next kubectl consul logs --errors')
-
-# A fault of the plugin: the client's errors are not shown as consequences. They come first, and push the cause off the screen.
-above='CON605 CON606'
+says=(0 'CON526' 'sent from deployment/client' 'so CON606' 'next kubectl consul logs --errors')
+also='CON605 CON606' # until the servers have logged enough errors
 
 apply_client() { # [HCL]
 	kube apply -f - <<END
@@ -39,7 +37,10 @@ make_state() {
 		until_true 120 last_said client ' 500 '
 }
 
+requests_are_consequence() { shows_it && judge 'any(.findings[]; .code == "CON605" and .consequenceOf)'; }
+
 cure() {
+	until_true 300 requests_are_consequence || return
 	apply_client 'tls { defaults { verify_outgoing = true ca_file = "/tls/ca.crt" cert_file = "/tls/tls.crt" key_file = "/tls/tls.key" } }' &&
 		until_true 120 last_said client refreshed
 }

@@ -4,10 +4,8 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON313
-says=(0 'CON313' 'an agent without a gossip key' 'next kubectl consul logs --errors')
-
-# A fault of the plugin: the client's errors are not shown as a consequence, and come before the cause.
-above=CON606
+says=(0 'CON313' 'an agent without a gossip key' 'so CON606' 'next kubectl consul logs --errors')
+also=CON606 # until the servers have logged enough errors
 
 run_client() { # [FLAG…]
 	kube run client --image "$E2E_IMAGE" -- agent -retry-join="consul.$namespace.svc" -retry-interval=5s \

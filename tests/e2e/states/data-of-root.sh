@@ -7,10 +7,6 @@ cause=CON107
 says=(3 'cause Consul reports: .*permission denied' 'only consul-2 has the new pod template, which was changed .* by kubectl-patch: securityContext.runAsUser 0 -> 100'
 	'next kubectl rollout undo')
 
-# A fault of the plugin: right after the first crash, health can miss the change of the template. It then advises replacing the
-# server, which deletes its intact data.
-known_wrong='CON107 kubectl consul replace'
-
 make_state() {
 	apply_foreign 'pod.securityContext = {runAsUser: 0} | container.command = ["consul"]' && until_true 300 is_settled consul &&
 		kube patch statefulset consul -p '{"spec": {"template": {"spec": {"securityContext": {"runAsUser": 100}}}}}'

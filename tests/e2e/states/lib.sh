@@ -45,6 +45,19 @@ apply_single() { apply_bare ".set.spec.replicas = 1${1:+ | $1}" -bootstrap-expec
 replace_pods() { delete_pods -l app=consul; }
 remove_foreign() { kube delete statefulset consul --cascade=foreground && kube delete pvc --all; }
 
+# Leaves the PVCs of three servers, which store the key "former", and installs one server in their place.
+reinstall_as_single() {
+	apply_foreign . && until_true 300 is_settled consul && consul_in consul-0 kv put former kept &&
+		kube delete statefulset consul --cascade=foreground &&
+		apply_bare '.set.spec.replicas = 1' -bootstrap-expect=1 -retry-join="consul.$namespace.svc"
+}
+
+# The three servers have the key "former", and none is in bootstrap mode.
+has_former_cluster() {
+	all_vote && [ "$(consul_in consul-0 kv get former)" = kept ] &&
+		[ "$(consul_in consul-0 members -detailed | grep -c 'alive.*expect=3')" = 3 ]
+}
+
 # ---------------------------------------------------------------------------------------------- applications
 
 # The script is on standard input.

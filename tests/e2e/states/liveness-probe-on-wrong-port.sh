@@ -6,10 +6,6 @@
 cause=CON107
 says=(2 'cause Kubernetes reports .*Liveness probe failed' 'next kubectl edit statefulset consul')
 
-# Faults of the plugin: if the kubelet stops a server during the check, health guesses that a firewall refuses the connections.
-# CON107 can also give an error that Consul logged while it was stopping as the cause, and then advises only describing the pod.
-known_wrong=CON314
-
 apply_with_probe() { # PORT
 	apply_foreign '.service.spec.ports[0].port = 18500 | container.ports[0].containerPort = 18500
 		| del(container.readinessProbe)

@@ -29,7 +29,8 @@ UNREAD_FIELDS = set('''
 '''.split())
 # In these responses, only the fields whose names occur in the plugin's decoder are kept.
 DECODED = r'/v1/(agent/self|agent/members|operator/raft|operator/autopilot/state)'
-DECODER = os.path.join(os.path.dirname(__file__), '../../../src/consul/agent/decode_json.c')
+DECODERS = [os.path.join(os.path.dirname(__file__), '../../../src/consul', name)
+            for name in ('agent/decode_json.c', 'model/settings/pending_config.c')]
 # The plugin reads the agent's INFO lines only if they report an election, a member, or the end of an error.
 UNREAD_LINES = (r'\[INFO\] +agent(?!.*(New leader|serf.lan: serf: EventMember|Request cancelled|Synced node|Updated agent|'
                 r'Join cluster completed|pipelining|adding server|datacenter CA))')
@@ -123,8 +124,8 @@ def prune_answer(name, answer, namespace):
         return status | {'text': answer['body']}
     body = json.loads(answer['body'])
     if re.search(DECODED, name):
-        with open(DECODER) as file:
-            body = only_decoded(body, set(re.findall(r'\w+', ' '.join(re.findall(r'"(.*?)"', file.read())))))
+        source = ''.join(open(path).read() for path in DECODERS)
+        body = only_decoded(body, set(re.findall(r'\w+', ' '.join(re.findall(r'"(.*?)"', source)))))
     elif name.startswith('GET '):
         if body.get('items'):
             body['items'] = [item for item in body['items'] if not is_of_other_test(item, namespace)]

@@ -15,4 +15,4 @@ make_state() {
 		until_true 180 has_no_leader consul-0
 }
 
-cure() { kube scale statefulset consul --replicas 3; }
+cure() { follow_advice; }
