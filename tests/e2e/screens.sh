@@ -155,7 +155,7 @@ lost_token() {
 	check 'an application starts' start_application
 	check 'its token is deleted' until_true 120 delete_application_token
 	check 'it logs the failure' until_true 120 has_logged_unknown_token
-	screen troubleshooting 'health -n consul --from statefulset/web' 3
+	screen applications 'health -n consul --from statefulset/web' 3
 }
 
 first_deployment

@@ -107,7 +107,7 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 		        ? "they have no hostPort for HTTP, and none for HTTPS with a certificate from the servers' CA"
 		        : objects->agents->err.message);
 		return err_hint(err,
-		                "pass --through servers, or set up client agents; see: kubectl consul explain clients");
+		                "pass --through servers, or set up client agents; see: kubectl consul explain agents");
 	}
 	/*
 	 * Applications reach the plugin's own agents through a Service, so the Service's address is stored in the

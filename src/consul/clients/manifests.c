@@ -91,7 +91,7 @@ static int helm_text(struct kube_batch *batch, const struct clients_request *req
 	if (settings->acls != MANIFEST_ACLS_OFF)
 		progress_notify(progress, "Warning: the Helm chart allows requests without an ACL token to read all "
 		                          "services and nodes, because DNS queries carry no token. To prevent this "
-		                          "access, see \"Service mesh\" in: kubectl consul explain clients");
+		                          "access, see \"Service mesh\" in: kubectl consul explain agents");
 	values = clients_helm(settings, excludes);
 	*ret_text = yaml_text(values);
 	return 0;

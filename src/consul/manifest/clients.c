@@ -77,6 +77,11 @@ static void add_agent_security(cJSON *config, const struct manifest_settings *se
 			NULL));
 }
 
+/*
+ * Agents leave when they stop. Disabling leave_on_terminate would not reliably keep their sessions, because gossip
+ * detects a stopped agent within seconds. The cluster would also reject the new pod's address for about a minute, and
+ * the agents of removed nodes would remain in the member list as failed.
+ */
 static char *agent_config(const struct manifest_settings *settings)
 {
 	const struct clients_tls_files tls = {

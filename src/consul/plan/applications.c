@@ -183,7 +183,7 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 	}
 	note_duplicates(state, fates, advice);
 	if (notes->count > before)
-		strv_add(advice, "applications can avoid this by using a client agent: kubectl consul explain clients");
+		strv_add(advice, "applications can avoid this by using a client agent: kubectl consul explain agents");
 	if (state->server_count > 0 && fates[0] != AGENT_STAYS)
 		note_only_server(state, &state->servers[0], notes);
 	note_unchecked(state, fates, notes);
