@@ -330,6 +330,8 @@ static cJSON *pod_template(const struct manifest_settings *settings)
  * podManagementPolicy is "Parallel" because the first election needs all servers at the same time, and no server is
  * ready before that election. A Kubernetes rolling update starts at the highest ordinal, and might not wait for a lower
  * pod that is down. deploy therefore replaces the pods itself, using the OnDelete strategy.
+ * The PodDisruptionBudget limits only evictions. A rolling update counts all unready pods only with the feature gate
+ * MaxUnavailableStatefulSet, which is disabled by default in Kubernetes 1.34.
  */
 cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {

@@ -310,6 +310,8 @@ static char *backend_of(const cJSON *extra)
 /*
  * Consul's default log store may be BoltDB or the WAL, depending on the version that first wrote each server's data. A
  * change between the default and either explicit backend is therefore refused, like a change between the two backends.
+ * After a switch to the WAL, a server with a BoltDB file would keep using BoltDB. After a switch to BoltDB, each server
+ * would start with an empty Raft log.
  * Sources: setupRaft in Consul's agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from
  * WAL".
  */
