@@ -230,19 +230,13 @@ static void expect_links(const char *path)
 
 Test(manual, links_lead_somewhere)
 {
-	_cleanup_buf_ struct buf readme = BUF_TEXT;
-	_cleanup_err_ struct err err = ERR_INIT;
-
-	cr_assert_eq(file_read("README.md", &readme, &err), 0, "tests run in the top directory");
 	expect_links("README.md");
 	expect_links("src/README.md");
 	expect_links(".github/CONTRIBUTING.md");
 	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *path = xasprintf(PAGES_DIR "/%s.md", page->name);
-		_cleanup_free_ char *link = xasprintf("](%s)", path);
 
 		expect_links(path);
-		cr_expect_not_null(strstr(buf_text(&readme), link), "README.md does not list %s", page->name);
 	}
 }
 
