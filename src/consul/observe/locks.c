@@ -145,6 +145,10 @@ static void take_listing(struct search *search, struct entry folder, const struc
 	}
 }
 
+/*
+ * Lists folders without recursion. To list a folder, a server still walks through all keys below that folder, and
+ * builds the whole list of the folder's direct entries.
+ */
 static int list_folders(struct search *search, int64_t deadline_ms, struct err *err)
 {
 	const size_t count = search->folders.count < FOLDERS_PER_ROUND ? search->folders.count : FOLDERS_PER_ROUND;
