@@ -13,6 +13,7 @@ static:
 # The https address of the repository. While it is empty, packages name no homepage, and `make release` refuses to run.
 HOMEPAGE      ?=
 # Where the archives will be. krew requires this address even if it installs a local archive.
+# GitHub, Gitea and Forgejo all use this URL format.
 RELEASE_URL   ?= $(or $(HOMEPAGE),https://unpublished.invalid)/releases/download/v$(VERSION)
 export HOMEPAGE RELEASE_URL
 

@@ -81,6 +81,11 @@ static void add_agent_security(cJSON *config, const struct manifest_settings *se
  * Agents leave when they stop. Disabling leave_on_terminate would not reliably keep their sessions, because gossip
  * detects a stopped agent within seconds. The cluster would also reject the new pod's address for about a minute, and
  * the agents of removed nodes would remain in the member list as failed.
+ *
+ * In one measurement with Consul 1.14.11, an agent that was replaced after 3 seconds worked after 8 seconds if it had
+ * left, and after about 58 seconds otherwise, even with the same node ID. With a fixed IP address, a session survived a
+ * pause of 3 seconds, but not of 6. A session without health checks survives if the agent does not leave, but the
+ * application cannot renew the session while the agent is down.
  */
 static char *agent_config(const struct manifest_settings *settings)
 {
