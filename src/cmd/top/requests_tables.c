@@ -41,6 +41,7 @@ static void add_written_checks(const struct top_screen *screen, struct table *ta
 	for (size_t i = 0; i < writes->modified_checks.count && table_row_count(table) < last_row; i++)
 		add_write_row(screen, table, -1, "check",
 		              xasprintf("%s (written at least once)", writes->modified_checks.items[i]));
+	/* If only the output changes, the agent delays the write by about check_update_interval (default: 5m). */
 	for (size_t i = 0; i < writes->changing_checks.count && table_row_count(table) < last_row; i++)
 		add_write_row(screen, table, 0, "check",
 		              xasprintf("%s (output changed, write delayed)", writes->changing_checks.items[i]));

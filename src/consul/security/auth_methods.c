@@ -197,6 +197,7 @@ static void method_test_release(struct method_test *test)
 /*
  * Classifies Consul's response to a test login with an invalid JWT. "lookup failed" means that the auth method works,
  * because Consul says this only after the API server has accepted the reviewer JWT and examined the invalid one.
+ * The test creates no token, but the leader logs one error for each test.
  */
 static enum test_result judge_answer(const char *answer)
 {

@@ -8,6 +8,7 @@
  */
 #define UNLIMITED_MEMORY_MAX (1024 * MIB)
 
+/* By default, Raft saves a snapshot only after 16,384 writes, so the snapshot on a volume can be old or missing. */
 #define RECENT_S ((int64_t)15 * 60)
 
 /*

@@ -8,6 +8,7 @@
 enum { TYPE_TOMBSTONE = 5, TYPE_LAST_KNOWN = 40 };
 
 /* Vault is reported as a cause if its leases and tokens reach both this percentage of the data and this count. */
+/* Vault's leases and tokens are reported only if they reach both this share of the data and this count. */
 enum { VAULT_PERCENT = 10, VAULT_COUNT = 1000 };
 
 static const struct {
