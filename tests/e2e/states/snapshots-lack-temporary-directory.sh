@@ -11,4 +11,10 @@ make_state() {
 		run_application backup 1 CONSUL_HTTP_ADDR=consul:8500 <<<'while sleep 4; do consul snapshot save /tmp/backup; done'
 }
 
-cure() { follow_advice && until_true 300 last_said backup 'Saved and verified'; }
+blames_the_server() {
+	local out
+	plugin health -n "$namespace" --from deployment/backup
+	[[ $out == 'FAILED '*': servers failed'*readOnlyRootFilesystem*TMPDIR=* ]]
+}
+
+cure() { until_true 120 blames_the_server && follow_advice && until_true 300 last_said backup 'Saved and verified'; }
