@@ -264,6 +264,7 @@ Test(installation, names_a_failed_job_only_while_a_workload_is_not_ready)
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
 	expect_fault("fault CON615 the Helm chart's job/acl-init has not succeeded");
 	cli_assert_says(&result, "found no secret");
+	cli_assert_says(&result, "next kubectl delete job/acl-init -n consul");
 }
 
 Test(installation, blames_a_daemonset_without_nodes_rather_than_its_service)

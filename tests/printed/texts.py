@@ -85,7 +85,7 @@ ARGUMENTS = {
     "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
     "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
     "kubectl create secret generic %s {namespace} --from-file": [(NAME, "tls.crt", "ca.pem", NAME)],
-    "kubectl delete %s {namespace}": [("deployment/" + NAME,)],
+    "kubectl delete %s {namespace}": [("deployment/" + NAME,), ("job/" + NAME,)],
     "kubectl scale %s --replicas=1": [("statefulset/" + NAME,)],
     "kubectl annotate %s --overwrite retried-at": [("statefulset/" + NAME, "1")],
     "kubectl consul deploy --secrets=only {set}%s": [("",), (" --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE",)],
@@ -120,7 +120,7 @@ MENTIONS = [
     "kubectl cannot find", "kubectl completes", "kubectl asks for", "same as in kubectl", ".BR kubectl", "created by kubectl", "Values of kubectl",
     "for example, by kubectl drain", "kubectl proxy adds", "by kubectl;", "kubectl debug or a volume snapshot", "kubectl 1.26",
     "kubectl 1.21", "kubectl 1.24", "kubectl runs this link", "kubectl delete is deleting", "not created by `kubectl consul client app`",
-    "(kubectl consul deploy --set-config)", "kubectl consul deploy --set-config FILE", "kubectl consul scale <TAB>",
+    "(kubectl consul deploy --set-config)", "kubectl consul scale <TAB>",
 ]
 
 

@@ -275,7 +275,7 @@ static void list_consequences(struct diagnosis *diagnosis, const struct finding 
 static void check_job(struct diagnosis *diagnosis)
 {
 	const struct chart_job *job = &diagnosis->state->inventory.unfinished_job;
-	_cleanup_free_ char *word = job->pod ? shell_quote(job->pod) : NULL;
+	_cleanup_free_ char *word = job->name ? shell_quote(job->name) : NULL;
 	bool has_fault = false;
 	struct finding *finding;
 
@@ -293,8 +293,9 @@ static void check_job(struct diagnosis *diagnosis)
 	if (job->quote.words)
 		finding_add_container_quote(finding, &job->quote);
 	finding_guess(finding, "other workloads are waiting for the auth methods, tokens or certificates that this job "
-	                       "creates; fix the job's error, and then upgrade the Helm release to run the job again");
-	finding_set_lookup(finding, "kubectl logs %s {namespace}", word);
+	                       "creates; fix the job's error, delete the Job, and then upgrade the Helm release, which "
+	                       "creates the Job again");
+	finding_set_command(finding, "kubectl delete %s {namespace}", word);
 }
 
 const struct diagnosis_check controller_checks[] = {
