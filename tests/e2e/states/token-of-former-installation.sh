@@ -5,7 +5,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON205
-says=(0 'CON205' 'Consul does not recognize the token in secret/' 'next kubectl consul deploy')
+says=(0 'CON205' 'Consul does not recognize the token in secret/' 'next kubectl consul deploy --reset-acls')
 
 is_refused() { [[ $(consul_in consul-0 acl token read -self 2>&1) == *'ACL not found'* ]]; }
 

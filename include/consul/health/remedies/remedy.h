@@ -254,7 +254,7 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
  * Suggests the first of these commands that applies to an ACL denial:
  *  1. Grant the user permission to read the Secret that contains the token.
  *  2. Print the servers' errors, if Consul does not recognize the token because there is no leader.
- *  3. Run `deploy`, which completes the ACL setup.
+ *  3. Run `deploy --reset-acls`, which completes the ACL setup, and replaces the management token only if it is lost.
  *  4. Query through exec, which uses the container's own token.
  *  5. Run `explain`, which lists the required ACL rules.
  */

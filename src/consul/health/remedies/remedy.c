@@ -564,7 +564,7 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 		remedy_errors(finding);
 	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
-		remedy_plugin(diagnosis, "deploy", finding);
+		remedy_plugin(diagnosis, "deploy --reset-acls", finding);
 	else if (refused == VIA_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
 		remedy_health("--via exec", finding);
 	else

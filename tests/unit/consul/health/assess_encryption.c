@@ -468,7 +468,7 @@ Test(assess_encryption, a_refusal_names_the_token)
 	               "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is "
 	               "incomplete, or the ACLs were reset, or the servers have had no leader since they started; the "
 	               "denied queries need a token with " ALL_RULES,
-	               "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
+	               "kubectl consul deploy --reset-acls -n ns", "UNKNOWN acl-denied");
 }
 
 /* Until its first leader, Consul does not recognize the anonymous token. */
@@ -519,7 +519,7 @@ Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 	expect_finding(&snapshot, "acl-limited", NULL,
 	               "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is "
 	               "incomplete, or the ACLs were reset; the denied queries need a token with operator = \"read\"",
-	               "kubectl consul deploy -n ns", "HEALTHY acl-limited");
+	               "kubectl consul deploy --reset-acls -n ns", "HEALTHY acl-limited");
 }
 
 /* Deployed without a recovery token. */
@@ -583,5 +583,5 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 	    &snapshot, "acl-denied", NULL,
 	    "no token was specified, and none could be read from Kubernetes: secret/consul-acl-bootstrap has no token "
 	    "yet; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; the token needs " ALL_RULES,
-	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
+	    "kubectl consul deploy --reset-acls -n ns", "UNKNOWN acl-denied");
 }
