@@ -45,13 +45,11 @@ static const struct option ui_option_table[] = {
 	{ 0 },
 };
 
-static int fail_switched_off(const struct ui *ui, const struct server *server, struct err *err)
+static int fail_switched_off(const struct server *server, struct err *err)
 {
 	err_set(err, ERR_CONFIG, "the web interface of %s is disabled", server->name);
-	return printed_hint(err, cluster_target(ui->forward.cluster),
-	                    "to enable it, set \"ui_config\": {\"enabled\": true} in Consul's configuration "
-	                    "(ui.enabled in HashiCorp's chart)\nif deploy created the cluster, run `kubectl consul "
-	                    "deploy --set-config FILE {set}`, which restarts the servers one at a time");
+	return err_hint(err, "to enable it, set \"ui_config\": {\"enabled\": true} in Consul's configuration "
+	                     "(ui.enabled in HashiCorp's chart)");
 }
 
 static void on_browser_end(void *context, const struct process_end *end)
@@ -122,7 +120,7 @@ static int run(struct ui *ui, struct err *err)
 	if (forward_choose(&ui->forward, &call, &state, &server, err) < 0)
 		return -1;
 	if (call.http_status == 404)
-		return fail_switched_off(ui, server, err);
+		return fail_switched_off(server, err);
 	if (forward_open(&ui->forward, (uint16_t)ui->options->port, err) < 0)
 		return ui->options->port > 0 ? err_hint(err, "omit --port to let the plugin choose a free port") : -1;
 	print_address(ui, &state, server);

@@ -25,8 +25,8 @@ int keep_claims(const struct cmd_context *context, struct consul_cluster *cluste
 	if (is_rejection(err))
 		printed_hint(err, cluster_target(cluster),
 		             "ask an administrator to change the policy, and then try again: kubectl patch statefulset "
-		             "%s {namespace} -p "
+		             "%s -n %s {admin} -p "
 		             "'{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"Retain\"}}}'",
-		             cluster->name);
+		             cluster->name, cluster->namespace_name);
 	return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
 }
