@@ -76,12 +76,25 @@ static char *renew_pod(const struct cluster_state *state, const struct server *s
 	return printed_text(cluster_state_target(state), "kubectl consul restart --force {set}");
 }
 
+/* Returns a command suffix, which can be empty. With OrderedReady, Kubernetes does not replace a crashing pod. */
+static char *then_delete_pod(const struct cluster_state *state, const struct server *server)
+{
+	const struct data_volume home = data_volume_of(state, server);
+	_cleanup_free_ char *pod = shell_quote(server->name);
+
+	if (!str_equal(state->set.pod_management, "OrderedReady") || !data_volume_outlives_pod(&home))
+		return xstrdup("");
+	return printed_text(cluster_state_target(state),
+	                    " && kubectl delete pod %s {namespace} --ignore-not-found --wait=false", pod);
+}
+
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 {
 	const char *image = newest_image(state, server);
 	_cleanup_free_ char *set = shell_quote(state->set.name);
 	_cleanup_free_ char *word = image ? shell_quote(image) : NULL;
 	_cleanup_free_ char *container = shell_quote(server->container->name);
+	_cleanup_free_ char *then = then_delete_pod(state, server);
 	const char *kind = kube_workload_word(state->set.workload);
 
 	if (awaits_template(state, server, image))
@@ -91,7 +104,7 @@ char *data_too_new_command(const struct cluster_state *state, const struct serve
 	if (state->owner.kind != OWNER_NONE)
 		return owner_advice_back(state, image);
 	if (word)
-		return printed_text(cluster_state_target(state), "kubectl set image %s/%s %s=%s {namespace}", kind, set,
-		                    container, word);
-	return printed_text(cluster_state_target(state), "kubectl rollout undo %s/%s {namespace}", kind, set);
+		return printed_text(cluster_state_target(state), "kubectl set image %s/%s %s=%s {namespace}%s", kind,
+		                    set, container, word, then);
+	return printed_text(cluster_state_target(state), "kubectl rollout undo %s/%s {namespace}%s", kind, set, then);
 }
