@@ -11,7 +11,6 @@ also='CON514 CON526 CON532'
 make_state() {
 	local wrong
 	deploy_ours &&
-		right=$(secret_of consul-tls 'tls\.crt') &&
 		wrong=$(reissued_certificate '1 year' consul.example.test) &&
 		put_certificate "$wrong" &&
 		choose_follower &&
@@ -19,4 +18,4 @@ make_state() {
 		until_true 300 on_any log_has 'certificate is valid for'
 }
 
-cure() { put_certificate "$right" && on_all interrupt; }
+cure() { follow_advice; }

@@ -18,4 +18,4 @@ make_state() {
 		until_true 120 event_has anti-affinity
 }
 
-cure() { apply_five . && replace_pods; }
+cure() { follow_advice; }

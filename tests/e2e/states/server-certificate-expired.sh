@@ -9,7 +9,6 @@ says=(2 'CON513 .* so CON402' 'next kubectl consul rotate certs')
 make_state() {
 	local expired
 	deploy_ours &&
-		valid=$(secret_of consul-tls 'tls\.crt') &&
 		expired=$(reissued_certificate '1 hour ago' server.dc1.consul) &&
 		put_certificate "$expired" &&
 		on_all interrupt &&
@@ -17,4 +16,4 @@ make_state() {
 		until_true 300 on_any log_has 'certificate has expired'
 }
 
-cure() { put_certificate "$valid" && on_all interrupt; }
+cure() { follow_advice; }
