@@ -63,6 +63,11 @@ record: $(BUILD)/suites/cli
 printed: $(BINARY)
 	$(Q)tests/run printed $(BINARY)
 
+# Each recommended command that changes a cluster has an entry in tests/e2e/advice.txt.
+.PHONY: advice
+advice:
+	$(Q)tests/run script advice tests/printed/advice
+
 # Lists the messages that the tests on a cluster quote. `check` fails when one of them is reworded.
 .PHONY: quotations quotations-check
 quotations:
@@ -148,7 +153,7 @@ e2e-programs: deps-test
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
 CHECK_QUICK   := all cli unit quotations-check
-CHECK_REST    := printed kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
+CHECK_REST    := printed advice kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
