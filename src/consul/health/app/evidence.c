@@ -138,7 +138,7 @@ static void add_finding(const struct judge *judge, const struct finding *finding
 	if (root->cause)
 		step_cause(judge, "The %scause: %s.", root->basis == CAUSE_SEEN ? "" : "probable ", root->cause);
 	/* A lookup could lead back to this command. */
-	if (!root->command || (root->is_lookup && judge->step->has_error))
+	if (!root->command || (root->is_lookup && (judge->step->has_error || root->addresses.count > 0)))
 		return;
 	strv_release(&judge->step->next);
 	strv_add(&judge->step->next, root->command);
