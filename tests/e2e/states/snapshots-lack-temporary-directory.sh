@@ -13,6 +13,8 @@ make_state() {
 
 blames_the_server() {
 	local out
+	plugin health -n "$namespace" --deep
+	[[ $out == *'requests from deployment/backup'* ]] || return
 	plugin health -n "$namespace" --from deployment/backup
 	[[ $out == 'FAILED '*': servers failed'*readOnlyRootFilesystem*TMPDIR=* ]]
 }

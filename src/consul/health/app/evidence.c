@@ -137,6 +137,9 @@ static void add_finding(const struct judge *judge, const struct finding *finding
 	step_cause(judge, "`health` reports %s: %s.", root->kind->code, root->message);
 	if (root->cause)
 		step_cause(judge, "The %scause: %s.", root->basis == CAUSE_SEEN ? "" : "probable ", root->cause);
+	ARRAY_FOR_EACH (evidence, root->evidence, root->evidence_count)
+		if (evidence->source == EVIDENCE_STATE)
+			step_cause(judge, "Seen: %s.", evidence->text);
 	/* A lookup could lead back to this command. */
 	if (!root->command || (root->is_lookup && (judge->step->has_error || root->addresses.count > 0)))
 		return;
