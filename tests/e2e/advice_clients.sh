@@ -31,18 +31,6 @@ agents() {
 
 # ------------------------------------------------------------------------------------------------------ tokens
 
-# One agent is enough.
-apply_agent() {
-	succeeds client agent --keep-registrations=false && kubectl create --dry-run=client -o json -f - <<<"$out" |
-		jq --arg node "$(node_of consul-0)" 'select(.kind == "DaemonSet").spec.template.spec.nodeName = $node' | kube apply -f - &&
-		kube rollout status daemonset/consul-agent --timeout 8m
-}
-
-revoke_agent_token() {
-	consul_in consul-0 acl token delete -id \
-		"$(consul_in consul-0 acl token list -format json | jq -r '.[] | select(.Policies[0].Name == "kubectl-consul-client").AccessorID')"
-}
-
 logs_in() {
 	kube create token default | kube exec -i consul-0 -- consul login -method pods -bearer-token-file /dev/stdin -token-sink-file /tmp/token
 }

@@ -26,12 +26,6 @@ permissions() {
 
 # ---------------------------------------------------------------------------------------------------- tokens
 
-revoke() { # SECRET KEY
-	local accessor
-	accessor=$(token=$(secret_of "$1" "$2" | grep -oE -m 1 '[0-9a-f-]{36}' | head -n 1) consul_in consul-0 acl token read -self -format json) &&
-		succeeds exec -- acl token delete -id "$(jq -r .AccessorID <<<"$accessor")"
-}
-
 job_ends() { # Complete|Failed
 	local job=job-$RANDOM
 	kube create job "$job" --from cronjob/consul-snapshot && kube wait --for "condition=$1" --timeout 8m "job/$job"
@@ -149,12 +143,6 @@ certificates() {
 }
 
 # --------------------------------------------------------------------------- certificates of other clusters
-
-issue() { # CA END
-	sign tls "$2" /CN=server.dc1.consul subjectAltName=DNS:server.dc1.consul,DNS:localhost -cert "$1.crt" -keyfile "$1.key" &&
-		kube create secret generic tls --from-file "ca.crt=$scratch/$1.crt,$scratch/tls.crt,$scratch/tls.key" --dry-run=client -o json |
-		kube apply -f -
-}
 
 deliver() { issue "$@" && eventually pod_has_file consul-0 /tls/tls.crt "$(<"$scratch/tls.crt")"; } # CA END
 

@@ -185,6 +185,14 @@ in_pod() { # POD COMMAND…
 copy_once() { in_pod "$1" cat "$2" >"$3" && [ "$(in_pod "$1" sh -c 'sha256sum <"$0"' "$2")" = "$(sha256sum <"$3")" ]; }
 copy_from_pod() { until_true 600 copy_once "$@"; } # POD PATH FILE
 
+# The version is a text with a line end in the program: another one of the same length takes its place.
+image_that_reports() { # VERSION: made from $scratch/consul, a copy of the program
+	local file=$scratch/consul-$1 new=${E2E_IMAGE##*:}
+	LC_ALL=C sed -z "s/${new//./\\.}\\n/$(printf "%-${#new}s" "$1")\\n/" "$scratch/consul" >"$file"
+	chmod +x "$file"
+	tests/lab/lab image consul "$file" && rm "$file"
+}
+
 # Whoever knows the Secret may do everything: $token is the management token from now on, none where there is no Secret.
 secret_of() { kube get secret "$1" -o "jsonpath={.data.$2}" 2>/dev/null | base64 -d; } # NAME KEY
 read_token() { token=$(secret_of consul-acl-bootstrap token); }

@@ -41,14 +41,6 @@ check 'nothing is changed' test "$before" = "$(set_and_pods)"
 copy_from_pod consul-0 /bin/consul "$scratch/consul"
 drop_namespace
 
-# The version is a text with a line end in the program: another one of the same length takes its place.
-image_that_reports() { # VERSION
-	local file=$scratch/consul-$1
-	LC_ALL=C sed -z "s/${new//./\\.}\\n/$(printf "%-${#new}s" "$1")\\n/" "$scratch/consul" >"$file"
-	chmod +x "$file"
-	tests/lab/lab image consul "$file" && rm "$file"
-}
-
 new_namespace versions-all
 must_deploy --image "$old_image" --replicas 1
 check 'a key is written' until_true 120 in_pod consul-0 consul kv put greeting hello

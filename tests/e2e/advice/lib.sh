@@ -148,3 +148,71 @@ fail_agent() { # POD
 	crash "$1"
 	kube delete pod "$1" --now && eventually is_member "$1" failed
 }
+
+# One agent is enough.
+apply_agent() {
+	succeeds client agent --keep-registrations=false && kubectl create --dry-run=client -o json -f - <<<"$out" |
+		jq --arg node "$(node_of consul-0)" 'select(.kind == "DaemonSet").spec.template.spec.nodeName = $node' | kube apply -f - &&
+		kube rollout status daemonset/consul-agent --timeout 8m
+}
+
+revoke_agent_token() {
+	consul_in consul-0 acl token delete -id \
+		"$(consul_in consul-0 acl token list -format json | jq -r '.[] | select(.Policies[0].Name == "kubectl-consul-client").AccessorID')"
+}
+
+revoke() { # SECRET KEY
+	local accessor
+	accessor=$(token=$(secret_of "$1" "$2" | grep -oE -m 1 '[0-9a-f-]{36}' | head -n 1) consul_in consul-0 acl token read -self -format json) &&
+		succeeds exec -- acl token delete -id "$(jq -r .AccessorID <<<"$accessor")"
+}
+
+issue() { # CA END
+	sign tls "$2" /CN=server.dc1.consul subjectAltName=DNS:server.dc1.consul,DNS:localhost -cert "$1.crt" -keyfile "$1.key" &&
+		kube create secret generic tls --from-file "ca.crt=$scratch/$1.crt,$scratch/tls.crt,$scratch/tls.key" --dry-run=client -o json |
+		kube apply -f -
+}
+
+# ------------------------------------------------------------------------------------------ runs that stop
+
+admits_probe() { kube create quota probe --dry-run=server; }
+
+# Rejects these requests in $namespace until `allow`. A rejected ResourceQuota shows that the policy is in effect.
+deny() { # OPERATION RESOURCE CONDITION
+	add_policy Validating <<<"  validations: [{expression: 'true'}]" &&
+		kubectl patch validatingadmissionpolicy "$namespace" --type merge -p "spec:
+  validations: [{reason: Forbidden, expression: 'request.resource.resource != \"resourcequotas\" && !($3)'}]
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: ['*'], apiVersions: [v1], operations: [$1], resources: [$2]}
+    - {apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [resourcequotas]}" &&
+		eventually fails_with denied admits_probe
+}
+
+# The annotation makes a StatefulSet retry a rejected pod at once.
+allow() {
+	kubectl delete validatingadmissionpolicy,validatingadmissionpolicybinding "$namespace" && eventually admits_probe &&
+		kube annotate statefulsets --all --overwrite "test/allowed=$EPOCHSECONDS"
+}
+
+# Stops the plugin as soon as the shell code CONDITION succeeds. Its output is in $scratch/out, and afterward in $out.
+stop_when() { # CONDITION COMMAND ARGUMENT…
+	local pid status=0
+	: >"$scratch/out"
+	"$KUBECTL_CONSUL" "$2" -n "$namespace" "${@:3}" >"$scratch/out" 2>&1 &
+	pid=$!
+	eventually eval "! kill -0 $pid || { $1; }" || status=1
+	kill "$pid" || status=1
+	wait "$pid"
+	out=$(<"$scratch/out") err=''
+	show_last
+	return "$status"
+}
+
+# Like has_hint, but ignores the output before TEXT, and joins continued lines.
+has_hint_after() { # TEXT START
+	local all
+	all=$(sed -zE 's/ \\\n +/ /g' <<<"$out"$'\n'"$err")
+	[[ $all == *"$1"* ]] || { show_last && return 1; }
+	out=${all#*"$1"} err='' has_hint "$2"
+}
