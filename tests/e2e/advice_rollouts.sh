@@ -93,6 +93,46 @@ held() {
 	check 'CON502: a restart gives all servers the same version' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
 }
 
+not_deleted() {
+	given add_image "$previous"
+	E2E_IMAGE=$(image_of "$previous") given apply_foreign "$on_delete"
+	given eventually is_settled consul
+	given apply_foreign "$on_delete"
+	given delete_pods consul-2
+	given eventually runs "$previous" "$newest"
+	given eventually is_settled consul
+	check 'CON502: a restart also works with OnDelete' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
+}
+
+# Three servers with the data of one cluster run in bootstrap mode, and their ConfigMap is already corrected.
+make_bootstrap_mode() { # FILTER
+	given reinstall_as_single
+	given kube delete statefulset consul --cascade=foreground
+	given kube create configmap settings --from-literal 'size.hcl=bootstrap_expect = 1'
+	given apply_bare "$1"' | pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
+		container.volumeMounts += [{name: "settings", mountPath: "/consul/config"}]' -retry-join="consul.$namespace.svc"
+	given eventually is_settled consul
+	given eventually reports CON416 ''
+	given kube patch configmap settings -p '{"data": {"size.hcl": "bootstrap_expect = 3"}}'
+}
+
+bootstrap_mode() {
+	make_bootstrap_mode .
+	check 'restart refers servers in bootstrap mode to a rollout' hints 'rollout restart' restart --dry-run
+	check 'CON416: a rollout ends bootstrap mode' eval 'finding_cures CON416 "rollout restart" && eventually has_former_cluster'
+}
+
+bootstrap_on_delete() {
+	local pod
+	make_bootstrap_mode "$on_delete"
+	given eventually reports CON416 explain
+	for pod in consul-{0,1,2}; do
+		given delete_pods "$pod"
+		given eventually has_leader "$pod"
+	done
+	check 'CON416: deleting the pods ends bootstrap mode' eval 'eventually is_healthy_without CON416 && eventually has_former_cluster'
+}
+
 host_ports() {
 	local node
 	node=$(kubectl get nodes -o 'jsonpath={.items[0].metadata.name}')
@@ -159,5 +199,5 @@ no_token() {
 		eventually consul_in consul-0 kv get kept'
 }
 
-[ $# -gt 0 ] || set -- files kept_data mixed held host_ports unnamed_peer recovery no_token
+[ $# -gt 0 ] || set -- files kept_data mixed held not_deleted bootstrap_mode bootstrap_on_delete host_ports unnamed_peer recovery no_token
 run_parts "$@"

@@ -21,8 +21,10 @@ static void check_bootstrap_mode(struct diagnosis *diagnosis)
 	                           "server that loses its data starts a separate cluster");
 	if (cluster_state_is_rolling(state))
 		remedy_health("--wait", finding);
+	else if (state->agent.expect > 1 && remedy_can_roll(state))
+		finding_set_command(finding, "kubectl rollout restart statefulset/%s {namespace}", diagnosis->set_word);
 	else if (state->agent.expect > 1)
-		remedy_plugin(diagnosis, "restart", finding);
+		remedy_explain(finding);
 	else
 		remedy_raise_expect(diagnosis, cluster_state_size(state), finding);
 }

@@ -116,7 +116,8 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	finding_guess(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
 	                           ? "updateStrategy is OnDelete, so pods keep their version until they are deleted"
 	                           : "an upgrade is in progress, or was interrupted");
-	if (cluster_state_has_held_update(diagnosis->state))
+	if (cluster_state_has_held_update(diagnosis->state) ||
+	    str_equal(diagnosis->state->set.update_strategy, "OnDelete"))
 		remedy_plugin(diagnosis, "restart", finding);
 	else
 		finding_set_command(finding, "kubectl rollout status %s %s {namespace}",

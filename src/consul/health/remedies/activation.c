@@ -3,6 +3,18 @@
 #include "consul/health/remedies/remedy.h"
 #include "util/format.h"
 
+static size_t count_in_bootstrap_mode(const struct cluster_state *state)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	size_t count = 0;
+
+	if (!leader)
+		return 0;
+	ARRAY_FOR_EACH (member, leader->view.members, leader->view.member_count)
+		count += member->status == MEMBER_ALIVE && member->expect == 1;
+	return count;
+}
+
 const char *activation_obstacle(const struct cluster_state *state, const struct pending_config *pending)
 {
 	if (pending->effect == PENDING_ABANDONS_DATA)
@@ -15,6 +27,9 @@ const char *activation_obstacle(const struct cluster_state *state, const struct 
 		return "ACLs would deny the plugin access to a restarted server, so Kubernetes must restart the "
 		       "servers; "
 		       "expect a short outage, after which clients may need a token";
+	if (count_in_bootstrap_mode(state) > 1)
+		return "the leader does not update the Raft addresses of servers in bootstrap mode, so Kubernetes "
+		       "must restart the servers; expect a short outage";
 	return NULL;
 }
 
