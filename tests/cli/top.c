@@ -227,7 +227,7 @@ Test(top, shows_a_small_prefix_that_grew_although_the_total_shrank)
 Test(top, names_the_prefixes_that_shrank_or_disappeared)
 {
 	_cleanup_buf_ struct buf before = BUF_TEXT, after = BUF_TEXT;
-	_cleanup_file_ struct file old_file = { "" }, new_file = { "" };
+	_cleanup_file_ struct file old_file, new_file;
 	_cleanup_result_ struct run_result result;
 
 	buf_adds(&before, START);

@@ -226,7 +226,7 @@ static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 		return -1;
 	if (report->permission == TOP_DENIED)
 		strv_add(&report->gaps, "the current data: a snapshot needs a token with acl:write");
-	if (report->risk)
+	if (!taker || report->risk)
 		return read_from_volume(run, err);
 	if (read_new_snapshot(run, taker, VIA_TUNNEL, &failure) == 0)
 		return 0;

@@ -18,7 +18,8 @@ static void advise_policy(const struct judge *judge)
 static void advise(const struct judge *judge, const struct app_line *line)
 {
 	const cJSON *secret = app_client_secret(judge->app, &judge->app->settings.token);
-	const bool is_usable = secret && fact_is_no(judge->app->has_permission) && !strchr("-/", *line->segment);
+	const bool is_usable =
+	    secret && line->segment && fact_is_no(judge->app->has_permission) && !strchr("-/", *line->segment);
 	const char *slash = is_usable ? strrchr(line->segment, '/') : NULL;
 	_cleanup_free_ char *name = NULL, *word = NULL, *command = NULL;
 

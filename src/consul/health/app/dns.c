@@ -20,16 +20,15 @@ static bool judge_service_name(const struct judge *judge)
 	const struct app *app = judge->app;
 	_cleanup_service_name_ struct kube_service_name name = kube_service_name_of(app->route.host);
 	const bool has_own_resolver = str_equal(json_string_at(app->pod, "spec.dnsPolicy"), "None");
+	const bool has_resolved = has_succeeded(judge) && !logged_error(judge, APP_LINE_LOOKUP).line;
 
 	if (has_own_resolver && !name.domain && !json_first(json_at(app->pod, "spec.dnsConfig.searches"))) {
 		step_set(judge, APP_FAILED, "%s needs a search domain, but dnsConfig has none", app->route.host);
-	} else if (has_succeeded(judge) && !logged_error(judge, APP_LINE_LOOKUP).line) {
-		return false;
-	} else if (!app->dns.uses_cluster_dns && !app->dns.has_answer) {
+	} else if (!has_resolved && !app->dns.uses_cluster_dns && !app->dns.has_answer) {
 		step_set(judge, APP_WARNING, "the pod's resolver may not know %s", app->route.host);
 		step_cause(judge, "To use the cluster DNS, set the pod's dnsPolicy to ClusterFirst%s.",
 		           json_bool_at(app->pod, "spec.hostNetwork", false) ? "WithHostNet" : "");
-	} else if (app->dns.has_other_domain) {
+	} else if (!has_resolved && app->dns.has_other_domain) {
 		step_set(judge, APP_WARNING, "%s may not be this cluster's domain", name.domain);
 	} else {
 		return false;

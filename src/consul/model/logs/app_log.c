@@ -186,7 +186,7 @@ void app_log_add(struct app_log *log, const struct app_log_source *source, struc
 		/* Shell traces, which start with "+", may contain passwords. */
 		if (!*rest || *rest == '+' || clock_parse_rfc3339(stamp, &line.at) < 0)
 			continue;
-		if (line.is_of_agent)
+		if (source->sender)
 			words = classify_of_agent(source, rest, &line);
 		else if (classify_own(source, rest, &line))
 			words = xstrdup(rest);

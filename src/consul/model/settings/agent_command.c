@@ -412,7 +412,7 @@ void agent_command_read(const struct kube_container *container, const cJSON *con
 	read_environment(&scope, config_maps, ret);
 	expand_all(&container->command, &scope, &words);
 	expand_all(&container->args, &scope, &words);
-	if (container->command.count > 0)
+	if (container->command.count > 0 && words.items)
 		read_words(words.items, 0, ret);
 	else
 		read_args(container, words.count > 0 ? words.items : none, ret);

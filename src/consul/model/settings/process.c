@@ -53,14 +53,15 @@ static void add_texts(const struct kube_scope *scope, const char *name, struct s
 	name += strspn(name, "-");
 	process_add_words(scope, &words);
 	for (size_t i = 0; i < words.count; i++) {
-		const char *word = words.items[i], *start = word + strspn(word, "-"), *next = words.items[i + 1];
+		const char *word = words.items[i], *start = word + strspn(word, "-");
+		const bool has_value = i + 1 < words.count && *words.items[i + 1] != '-';
 
 		if (is_flag != (start > word) || !str_starts_with(start, name))
 			continue;
 		if (start[strlen(name)] == '=')
 			strv_add_once(texts, start + strlen(name) + 1);
 		else if (is_flag && !start[strlen(name)])
-			strv_add_once(texts, next && *next != '-' ? next : "true");
+			strv_add_once(texts, has_value ? words.items[i + 1] : "true");
 	}
 }
 

@@ -237,9 +237,10 @@ static int read_permission(const struct app_observer *observer, const char *toke
 	if (!line || !line->segment || strchr(line->segment, '<') || !line->accessor ||
 	    !str_equal(line->accessor, json_string_at(app->token.json, "AccessorID")))
 		return 0;
-	call.body = body = json_text_take(
+	body = json_text_take(
 	    json_array(json_object("Resource", json_string(line->resource), "Segment", json_string(line->segment),
 	                           "Access", json_string(line->access), NULL)));
+	call.body = body;
 	if (call_server(observer, &call, &response, err) < 0)
 		return -1;
 	allows = json_get(json_first(response.json), "Allow");
