@@ -18,7 +18,7 @@ expect "upgrade prints the owner's way" 4 'Helm release m manages' \
 	'helm upgrade m .* --version 0.1.0 .*server.image=registry.example/consul:latest,server.updatePartition=3' \
 	'2. kubectl consul restart' 'server.updatePartition=0'
 kc rotate certs
-expect "rotate prints the owner's way" 4 'Helm release m manages' 'helm upgrade m '
+expect 'rotate says that these servers have no certificate' 4 'does not use TLS'
 kc deploy --image "$E2E_IMAGE" --dry-run
 expect 'deploy names the release' 0 'Helm release m runs Consul servers' 'a second, empty cluster'
 
