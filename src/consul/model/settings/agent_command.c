@@ -415,7 +415,7 @@ void agent_command_read(const struct kube_container *container, const cJSON *con
 	if (container->command.count > 0 && words.items)
 		read_words(words.items, 0, ret);
 	else
-		read_args(container, words.count > 0 ? words.items : none, ret);
+		read_args(container, words.items ? words.items : none, ret);
 	if (ret->start == AGENT_START_UNKNOWN && !is_about_consul(container))
 		ret->start = AGENT_START_NONE;
 }
