@@ -69,6 +69,9 @@ kept_data() {
 	# An interrupted replace leaves such a Secret. This copy names an invalid file.
 	given kube create secret generic consul-0-kubectl-consul-registrations --from-literal 'copy={"volume": "former", "files": "x\nend\n"}'
 	check 'the hint discards a damaged copy of registrations' hint_unblocks 'delete secret' restart --yes
+	given kube create secret generic consul-0-kubectl-consul-registrations --from-literal 'copy={"volume": "former", "files": "services/a {"}'
+	plugin restart -n "$namespace" --yes
+	expect 'restart reports a truncated copy' 1 'are truncated' 'delete secret'
 }
 
 has_new_pod() { [[ $(kube get pods consul-{0,1,2} -o 'jsonpath={..spec..image}') == *"$E2E_IMAGE"* ]]; }

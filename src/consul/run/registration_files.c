@@ -252,9 +252,12 @@ int registration_files_restore(struct consul_cluster *cluster, const struct clus
 	const char *files = json_string_at(json_get(cluster->registrations, server->name), "files");
 	const struct operation reload = { OPERATION_RELOAD, "" };
 
-	if (run_script(cluster, server, write_script, files, NULL, err) == 0 &&
-	    operation_send(cluster->client, server, &reload, &cluster->access, cluster_deadline(cluster, EXEC_MS),
-	                   err) == 0)
+	/* The script would wait for the last line, because its input is never closed. */
+	if (!files || !str_ends_with(files, "\n" LAST_LINE))
+		err_set(err, ERR_FAILED, "the saved registrations of %s are truncated", server->name);
+	else if (run_script(cluster, server, write_script, files, NULL, err) == 0 &&
+	         operation_send(cluster->client, server, &reload, &cluster->access, cluster_deadline(cluster, EXEC_MS),
+	                        err) == 0)
 		return forget(cluster, state, server, err);
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
