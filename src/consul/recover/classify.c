@@ -470,7 +470,7 @@ static void add_gone(struct recovery_planner *planner, const struct peer *peer, 
 }
 
 /*
- * Adds a peer that has no pod to the recovery's list of servers. Such a peer was removed by a scale-down, or runs
+ * Adds a peer that has no pod to the recovery's list of servers. Such a peer is no longer in the StatefulSet, or runs
  * elsewhere. A server with the status "left" may still return, because a server also leaves when it reboots.
  */
 static void add_placeless(struct recovery_planner *planner, const struct peer *peer, const char *node,
@@ -481,7 +481,7 @@ static void add_placeless(struct recovery_planner *planner, const struct peer *p
 	bool returns = true;
 
 	if (cluster_state_set_of_name(planner->state, node)) {
-		buf_adds(&why, "was removed by a scale-down; ");
+		buf_adds(&why, "is no longer in the StatefulSet; ");
 		returns = recovery_may_have_data(planner, node, NULL, &why);
 	} else {
 		buf_addf(&why, "none of the checked pods has its name%s, so the location of its data is unknown",
@@ -542,12 +542,12 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 
 		if (!name || cluster_state_wants_name(state, name) || has_row(planner, name))
 			continue;
-		buf_adds(&why, "was removed by a scale-down, and may be one of the voters; ");
+		buf_adds(&why, "is no longer in the StatefulSet, and may be one of the voters; ");
 		if (!recovery_may_have_data(planner, name, NULL, &why))
 			continue;
 		if (!must_be && !may_still_vote(planner, name)) {
 			strv_addf(&planner->doubts,
-			          "%s was removed by a scale-down, but its PVC %s still exists. If that server is "
+			          "%s is no longer in the StatefulSet, but its PVC %s still exists. If that server is "
 			          "still a voter, the recovery loses any data that is only in this PVC",
 			          name, state->claims[i].name);
 			strv_add_once(&planner->scaled_away, name);

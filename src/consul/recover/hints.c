@@ -60,7 +60,7 @@ void recovery_hint_scale_back(struct recovery_planner *planner)
 		    (row->role == ROLE_REMAINS && !cluster_state_wants(planner->state, row->server)))
 			strv_add(&pods, row->name);
 	command = remedy_scale_back(planner->state, &pods);
-	add_hint(planner, "start the servers that were removed by a scale-down: %s", command);
+	add_hint(planner, "start the servers that are no longer in the StatefulSet: %s", command);
 }
 
 void recovery_hint_wait(struct recovery_planner *planner)

@@ -356,8 +356,8 @@ static void object_to_haste(struct recovery_planner *planner)
 }
 
 /*
- * Adds an objection (a refusal that --force overrides) if a server that was removed by a scale-down might have newer
- * data. If the removal from Raft was never committed, that server could have been the leader afterward.
+ * Adds an objection (a refusal that --force overrides) if a server that is no longer in the StatefulSet might have
+ * newer data. If the removal from Raft was never committed, that server could have been the leader afterward.
  *
  * Only the commit index and the member list of planner->best can rule this out. Both are lost in a restart, so the
  * objection is added if planner->best might have restarted.
@@ -370,7 +370,8 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	if (servers->count == 0 || !recovery_may_have_restarted(planner))
 		return;
 	names = list_names(servers);
-	object(planner, "cannot determine whether the %s of %s (removed by a scale-down) %s newer data, because %s %s",
+	object(planner,
+	       "cannot determine whether the %s of %s (no longer in the StatefulSet) %s newer data, because %s %s",
 	       servers->count == 1 ? "PVC" : "PVCs", names, servers->count == 1 ? "has" : "have", planner->best->name,
 	       planner->peers->self_known ? "has restarted and no longer knows what Raft had committed"
 	                                  : "requires an ACL token to report which Raft log entries were committed");

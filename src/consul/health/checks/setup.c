@@ -332,7 +332,7 @@ static void add_claims(struct diagnosis *diagnosis, enum finding_id kind, const 
 	words = strv_join(names, " ", " ");
 	finding = diagnosis_add(diagnosis, kind, NULL, "PVCs of removed servers: %s (%screated %s ago)", list,
 	                        names->count == 1 ? "" : "the oldest was ", age);
-	finding_set_cause(finding, "a scale-down keeps the PVCs, and a scale-up reuses them with their data");
+	finding_set_cause(finding, "Kubernetes keeps these PVCs, and a scale-up reuses them with their data");
 	if (names->count == 1 && strchr(words, '\'') == NULL) {
 		_cleanup_free_ char *word = shell_quote(words);
 

@@ -20,8 +20,9 @@ Test(recovery_claims, scaled_away)
 				sample_forget_member(&scene.snapshot, -1, scene.snapshot.servers[i].name);
 		sample_scale(&scene.snapshot, 1, MEMBER_FAILED);
 		recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:may return consul-2:may return");
-		cr_expect(strstr(scene.recovery.hint, "start the servers that were removed by a scale-down: kubectl "
-		                                      "scale statefulset/consul --replicas=3 -n ns"));
+		cr_expect(strstr(scene.recovery.hint,
+		                 "start the servers that are no longer in the StatefulSet: kubectl "
+		                 "scale statefulset/consul --replicas=3 -n ns"));
 		recovery_scene_end(&scene);
 	}
 }
@@ -61,7 +62,7 @@ Test(recovery_claims, old_claims_do_not_count)
 	free(recovery_scene_judge(&outage));
 	cr_expect_eq(outage.recovery.kind, RECOVERY_GO, "%s", outage.recovery.text);
 	cr_expect(recovery_scene_is_noted(
-	    &outage, "consul-4 was removed by a scale-down, but its PVC data-consul-4 still exists"));
+	    &outage, "consul-4 is no longer in the StatefulSet, but its PVC data-consul-4 still exists"));
 }
 
 /* consul-3 may have led after a removal that was never committed. Each sign of a restart is enough. */
@@ -89,8 +90,8 @@ Test(recovery_claims, after_a_restart_old_claims_need_force)
 			    recovery_scene_is_noted(&scene, "--force ignores this: cannot determine whether the"));
 		} else {
 			recovery_scene_text(&scene,
-			                    "cannot determine whether the PVCs of consul-3 and consul-4 (removed by a "
-			                    "scale-down) have newer data, because consul-0 has restarted and*");
+			                    "cannot determine whether the PVCs of consul-3 and consul-4 (no longer in "
+			                    "the StatefulSet) have newer data, because consul-0 has restarted and*");
 			cr_expect(scene.recovery.forceable);
 			cr_expect(strstr(scene.recovery.hint, "--replicas=5"), "%s", scene.recovery.hint);
 		}
@@ -126,9 +127,11 @@ Test(recovery_claims, a_removal_that_may_not_be_committed)
 		free(recovery_scene_judge(&scene));
 		if (is_committed) {
 			cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-			cr_expect(recovery_scene_is_noted(&scene, "consul-2 was removed by a scale-down, but its PVC"));
+			cr_expect(
+			    recovery_scene_is_noted(&scene, "consul-2 is no longer in the StatefulSet, but its PVC"));
 		} else {
-			recovery_scene_text(&scene, "consul-2 may return with its data (was removed by a scale-down*");
+			recovery_scene_text(&scene,
+			                    "consul-2 may return with its data (is no longer in the StatefulSet*");
 			cr_expect(scene.recovery.forceable);
 			cr_expect(strstr(scene.recovery.hint, "--replicas=3"), "%s", scene.recovery.hint);
 		}
@@ -146,7 +149,7 @@ Test(recovery_claims, a_recent_removal_that_may_not_be_committed)
 	sample_add_member(&outage.snapshot, "consul-3", "10.0.0.77", MEMBER_LEFT, true);
 	outage.snapshot.servers[2].view.self.commit_index = 990;
 	free(recovery_scene_judge(&outage));
-	recovery_scene_text(&outage, "consul-3 may return with its data (was removed by a scale-down*");
+	recovery_scene_text(&outage, "consul-3 may return with its data (is no longer in the StatefulSet*");
 }
 
 /* The last server waits for its first start, on a claim of this age. */
