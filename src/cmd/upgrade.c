@@ -70,6 +70,16 @@ static char *versions_of(const struct cluster_state *state)
 	return versions.count > 0 ? strv_join(&versions, ", ", " and ") : NULL;
 }
 
+/* Returns whether every server has a pod with this image, and no update is pending. */
+static bool is_rolled_out(const struct cluster_state *state, const char *image)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!server->container || !str_equal(server->container->image, image) ||
+		    cluster_state_has_old_pod(state, server))
+			return false;
+	return state->server_count > 0 && !cluster_state_has_held_update(state);
+}
+
 static void add_chart(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
 	struct upgrade_version from, next;
@@ -150,6 +160,9 @@ static int refuse_owned(const struct cmd_context *context, struct consul_cluster
 		return err_hint(err, "%s", upgrade.advice);
 	}
 	warn(context, &upgrade);
+	if (is_rolled_out(state, image))
+		strv_addf(&way, "all server pods already have the image %s, so %s", image,
+		          state->set.partition > 0 ? "only step 3 remains" : "you do not need these steps");
 	if (options->rollback || (upgrade.refusal && options->force))
 		owner_advice_upgrade(state, image, upgrade.refusal && options->force, &way);
 	else

@@ -16,6 +16,12 @@ upgrade() {
 	for step in 1 2 3; do
 		check "Helm $major: upgrade, step $step" paste "$(step_of "$step")"
 		[ "$failures" = "$failed" ] || { kc health && show_last && exit 1; }
+		kc upgrade "$E2E_IMAGE" --force
+		case $step in
+		1) check "Helm $major: upgrade does not count a pending update as done" does_not_say 'already have' ;;
+		2) expect "Helm $major: upgrade names the remaining step" 4 'only step 3 remains' ;;
+		3) expect "Helm $major: upgrade says that nothing remains" 4 'do not need these steps' ;;
+		esac
 	done
 	check "Helm $major: all servers run the new version" all_run "${E2E_IMAGE##*:}"
 	kc health --deep

@@ -52,6 +52,7 @@ static void check_at_once(struct diagnosis *diagnosis)
 
 static void check_held_back(struct diagnosis *diagnosis)
 {
+	const bool is_pending = cluster_state_has_held_update(diagnosis->state);
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
@@ -61,7 +62,9 @@ static void check_held_back(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_UPDATES_HELD_BACK, NULL,
-	                        "updates of the StatefulSet are not rolled out to %s", group_names(&group));
+	                        is_pending ? "an update of the StatefulSet is not rolled out to %s"
+	                                   : "future updates of the StatefulSet will not be rolled out to %s",
+	                        group_names(&group));
 	finding_set_cause(finding,
 	                  "its updateStrategy has partition %" PRId64
 	                  ", so Kubernetes does not update pods with a lower ordinal",
@@ -71,7 +74,7 @@ static void check_held_back(struct diagnosis *diagnosis)
 	 * Kubernetes would stop each server as soon as the previous one is ready, possibly before the previous one is a
 	 * voter.
 	 */
-	if (cluster_state_has_held_update(diagnosis->state))
+	if (is_pending)
 		remedy_plugin(diagnosis, "restart", finding);
 	else
 		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",

@@ -52,7 +52,7 @@ Test(assess_update, says_what_to_do)
 	replace_string(&snapshot.set.managed_by, xstrdup("kubectl-consul"));
 	snapshot.set.partition = 2;
 	expect_words(&snapshot, "updates-held-back",
-	             "updates of the StatefulSet are not rolled out to consul-0 and consul-1",
+	             "future updates of the StatefulSet will not be rolled out to consul-0 and consul-1",
 	             "kubectl consul deploy -n ns");
 	replace_string(&snapshot.set.update_strategy, xstrdup("Recreate"));
 	expect_words(&snapshot, "updates-at-once",
