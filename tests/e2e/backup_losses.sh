@@ -45,7 +45,8 @@ write_keys
 snapshot schedule --release --yes
 expect 'the keys are back, and a user releases the copy' 0 'now contains: keys 100,' 'configured'
 consul kv delete -recurse app/ >/dev/null
-check 'they are deleted again before the next job' job_ends Complete again
+snapshot schedule --now
+expect 'they are deleted again, and --now warns' 0 'data may have been lost, because keys went from 100 to 0'
 jq -n '[range(200) | {key: "new/\(.)"}]' | consul kv import - >/dev/null
 check 'and one after other keys were written' job_ends Complete grown
 check 'the copy from before is held in both places' listed 'map(select(.held) | .keys) == [100, 100]'
@@ -58,6 +59,8 @@ expect 'the numbers in the name are those of the file' 0 '^keys +100$' "^service
 	"^ACL tokens +$(jq .aclTokens <<<"$good")\$" "^index +$(jq .index <<<"$good")\$"
 snapshot restore "$scratch/good.snap" --key-prefix app/ --yes
 check 'the keys come back beside the newer ones' test "$(consul kv export | jq length)" = 300
+snapshot list
+expect 'list shows how to release the copy' 0 "kubectl consul snapshot schedule --release -n $namespace\$"
 snapshot schedule --release --yes
 expect 'a user releases the copy' 0 ' 100 .* yes$' 'configured'
 check 'the warning ends at once' lacks_finding CON547

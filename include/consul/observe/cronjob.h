@@ -19,6 +19,9 @@ enum job_phase cronjob_job_phase(const cJSON *job);
  */
 char *cronjob_job_message(const cJSON *job, const cJSON *pods, int64_t now_s) __attribute__((warn_unused_result));
 
+/* Returns why a completed job holds earlier snapshots, as a new string that is safe to print, or NULL. */
+char *cronjob_job_hold(const cJSON *job, const cJSON *pods) __attribute__((warn_unused_result));
+
 /* Fills state->schedule from three lists, each of which may be NULL. */
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
 

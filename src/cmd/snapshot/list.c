@@ -134,6 +134,14 @@ void places_print(const struct cmd_context *context, const struct stored_list *l
 	fputs(buf_text(&out), context->output);
 }
 
+static void notify_release(const struct cmd_context *context, const struct consul_cluster *cluster)
+{
+	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule --release");
+
+	cmd_notify(context, "After you have restored the data, or if the change was intended, release them:");
+	cmd_notify(context, "  %s", command);
+}
+
 static void notify_held(const struct cmd_context *context, const struct places *places)
 {
 	_cleanup_strv_ struct strv reasons = STRV_INIT, unheld = STRV_INIT;
@@ -147,6 +155,8 @@ static void notify_held(const struct cmd_context *context, const struct places *
 	}
 	for (size_t i = 0; i < reasons.count; i++)
 		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
+	if (reasons.count > 0 && places->has_cron_job && places->settings.series)
+		notify_release(context, places->cluster);
 	for (size_t i = 0; i < unheld.count; i++)
 		cmd_notify(context,
 		           "Warning: the snapshots from before a data loss are not protected from deletion, because "

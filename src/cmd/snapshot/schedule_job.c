@@ -55,9 +55,9 @@ static int create_job(const struct consul_cluster *cluster, char **ret_name, str
 	return *ret_name ? 0 : err_set(err, ERR_PROTOCOL, "the API server's response contains no object name");
 }
 
-/* Reads the job's phase, and its message as cronjob_job_message returns it. */
+/* Reads the job's phase, its message (cronjob_job_message) and its hold (cronjob_job_hold). */
 static int read_job(const struct consul_cluster *cluster, const char *name, enum job_phase *ret_phase,
-                    char **ret_message, struct err *err)
+                    char **ret_message, char **ret_hold, struct err *err)
 {
 	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
 	_cleanup_free_ char *path = kube_object_path(KUBE_JOBS, cluster->namespace_name, name);
@@ -70,7 +70,17 @@ static int read_job(const struct consul_cluster *cluster, const char *name, enum
 		return -1;
 	*ret_phase = cronjob_job_phase(job);
 	*ret_message = cronjob_job_message(job, pods, clock_wall_s());
+	*ret_hold = cronjob_job_hold(job, pods);
 	return 0;
+}
+
+static void warn_of_hold(const struct cmd_context *context, const struct consul_cluster *cluster, const char *reason)
+{
+	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot list");
+
+	cmd_notify(context,
+	           "Warning: data may have been lost, because %s. To see the earlier snapshots that are held:", reason);
+	cmd_notify(context, "  %s", command);
 }
 
 static int wait_for_job(const struct cmd_context *context, struct consul_cluster *cluster, const char *name,
@@ -80,16 +90,18 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
 	    poller_on(cluster, INTERVAL_MS, clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS));
 
 	while (poller_next(&poller, err)) {
-		_cleanup_free_ char *message = NULL;
+		_cleanup_free_ char *message = NULL, *hold = NULL;
 		enum job_phase phase = JOB_RUNNING;
 
-		if (read_job(cluster, name, &phase, &message, err) < 0 && !poller_retries(&poller, err))
+		if (read_job(cluster, name, &phase, &message, &hold, err) < 0 && !poller_retries(&poller, err))
 			return err_wrap(err, "the result of job %s is unknown", name);
 		if (phase == JOB_FAILED)
 			return err_set(err, ERR_FAILED, "job %s failed: %s", name,
 			               message ? message : "no reason was reported");
 		if (message && poller_wait(&poller, message))
 			cmd_notify(context, "Warning: %s", message);
+		if (phase == JOB_COMPLETE && hold)
+			warn_of_hold(context, cluster, hold);
 		if (phase == JOB_COMPLETE)
 			return 0;
 		if (poller_is_late(&poller))

@@ -146,6 +146,29 @@ int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *
 	return has_last_success ? newest : 0;
 }
 
+/* Returns why the pod holds snapshots, as a new string that is safe to print, or NULL if it reports no hold. */
+static char *pod_hold(const cJSON *pod, int64_t *ret_count)
+{
+	int64_t saved_at;
+	_cleanup_free_ char *line = pod_summary(pod, &saved_at);
+	char *space = line ? strchr(line, ' ') : NULL;
+
+	if (!space)
+		return NULL;
+	*space = '\0';
+	return str_to_int64(line, ret_count) == 0 ? redact_quote(space + 1) : NULL;
+}
+
+char *cronjob_job_hold(const cJSON *job, const cJSON *pods)
+{
+	int64_t count;
+
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
+		if (is_owned_by(pod, job) && pod_message(pod))
+			return pod_hold(pod, &count);
+	return NULL;
+}
+
 /*
  * Records how many snapshots the job's pod reported as held, and why. A held snapshot is protected from automatic
  * deletion after a suspected data loss. The pod's report is ignored if the user has released the held snapshots since
@@ -156,19 +179,14 @@ static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_s
 	static const char annotation[] = "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED;
 	const char *release = json_string_at(json_at(cron_job, SCHEDULE_TEMPLATE), annotation);
 	const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
-	int64_t saved_at;
-	_cleanup_free_ char *line = pod_summary(pod, &saved_at);
-	char *space = line ? strchr(line, ' ') : NULL;
 
 	if (!str_equal(json_string_at(pod, "status.phase"), "Succeeded") || created_at < schedule->held_at)
 		return;
 	schedule->held_at = created_at;
 	replace_string(&schedule->held_because, NULL);
-	if (!space || schedule->disables_holds || (release && !str_equal(release, json_string_at(pod, annotation))))
+	if (schedule->disables_holds || (release && !str_equal(release, json_string_at(pod, annotation))))
 		return;
-	*space = '\0';
-	if (str_to_int64(line, &schedule->held_count) == 0)
-		schedule->held_because = redact_quote(space + 1);
+	schedule->held_because = pod_hold(pod, &schedule->held_count);
 }
 
 enum job_phase cronjob_job_phase(const cJSON *job)
