@@ -69,7 +69,7 @@ static void add_writes_heading(const struct top_screen *screen)
 	_cleanup_free_ char *total = writes->has_total ? rate_text(writes->entries_per_s) : xstrdup("?");
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
-	buf_addf(&line, "Writes: %s", total);
+	buf_addf(&line, "Writes: %s over %.0fs", total, (double)writes->sample_ms / 1000);
 	for (size_t i = 0; i < writes->kinds.count && i < screen->detail_rows; i++) {
 		const struct tally_entry *kind = &writes->kinds.entries[i];
 		_cleanup_free_ char *rate = rate_text((double)kind->measure.now.count / WRITES_METRICS_INTERVAL_S);
