@@ -2,6 +2,8 @@
  * A block of the manual that starts with "$ kubectl consul" shows what that command prints on a terminal. This file
  * checks the blocks that come from scripted clusters, and writes them for `make screens`. Every other block must come
  * from a real cluster: from tests/e2e/screens.sh, or from tests/e2e/tutorial.sh for the tutorial.
+ *
+ * The table of keys in values.md is checked and written in the same way.
  */
 #include "cli.h"
 
@@ -10,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/manifest/settings.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -110,6 +113,39 @@ static void add_screen(const struct screen *screen, struct buf *out)
 		buf_addf(out, "%s%s\n", lines.items[i][0] ? INDENT : "", lines.items[i]);
 }
 
+/* ---------------------------------------------------------------------------------- the table of keys */
+
+#define KEYS_HEADING "| Kind | Keys |"
+
+enum key_kind { KEY_OPTION, KEY_SERVER_PODS, KEY_OTHER };
+
+static enum key_kind kind_of(const struct setting *setting)
+{
+	if (setting->field.option)
+		return KEY_OPTION;
+	return setting->targets & SETTING_SERVERS ? KEY_SERVER_PODS : KEY_OTHER;
+}
+
+static void add_keys(const char *title, enum key_kind kind, struct buf *out)
+{
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	FOR_EACH_SETTING (setting)
+		if (kind_of(setting) == kind)
+			strv_addf(&keys, "`%s`", setting->field.name);
+	list = strv_join(&keys, ", ", ", ");
+	buf_addf(out, "| %s | %s |\n", title, list);
+}
+
+static void add_key_table(struct buf *out)
+{
+	buf_adds(out, KEYS_HEADING "\n| --- | --- |\n");
+	add_keys("Option keys", KEY_OPTION, out);
+	add_keys("Values for the server pods", KEY_SERVER_PODS, out);
+	add_keys("Other values", KEY_OTHER, out);
+}
+
 /* ------------------------------------------------------------------------------------------ the pages */
 
 static const struct screen *find_screen(const char *page, const char *line)
@@ -143,6 +179,13 @@ static size_t make_page(const char *page, const char *text, struct buf *out)
 
 	strv_split(&lines, text, '\n');
 	for (size_t i = 0; i + 1 < lines.count; i++) {
+		if (str_equal(lines.items[i], KEYS_HEADING)) {
+			add_key_table(out);
+			made++;
+			while (i + 2 < lines.count && lines.items[i + 1][0] == '|')
+				i++;
+			continue;
+		}
 		if (!str_starts_with(lines.items[i], PROMPT) || is_from_real_cluster(page, lines.items[i])) {
 			buf_addf(out, "%s\n", lines.items[i]);
 			continue;
@@ -211,6 +254,6 @@ Test(manual, its_screens_are_what_the_program_prints)
 			               "%s: not what the program prints: `make screens` mends it. Today:\n%.*s", page,
 			               (int)strcspn(difference, "\n"), difference);
 	}
-	cr_assert_eq(made, ARRAY_SIZE(screens), "each screen has its place in a page");
+	cr_assert_eq(made, ARRAY_SIZE(screens) + 1, "each screen and the table of keys have their places in the pages");
 	globfree(&pages);
 }
