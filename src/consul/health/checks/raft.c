@@ -200,6 +200,17 @@ static int64_t running_for(const struct diagnosis *diagnosis, const struct serve
 	return diagnosis->state->taken_at - container->started_at;
 }
 
+/* The leader never adds a server in bootstrap mode while another server is in that mode (observed with Consul 1.14). */
+static bool shares_bootstrap_mode(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	if (!info->member || info->member->expect != 1)
+		return false;
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && other->member && other->member->expect == 1)
+			return true;
+	return false;
+}
+
 static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *info)
 {
 	struct finding *finding;
@@ -210,6 +221,9 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	    diagnosis_add(diagnosis, FINDING_NOT_IN_RAFT, info, "%s is alive, but not a Raft peer", server_name(info));
 	if (info->server->view.self_known && !info->server->view.self.is_server)
 		finding_set_cause(finding, "its agent runs as a client, without -server");
+	else if (shares_bootstrap_mode(diagnosis, info))
+		finding_set_cause(finding,
+		                  "the leader does not add this server, because several servers run in bootstrap mode");
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else

@@ -163,6 +163,16 @@ Test(evidence, the_leaders_log_explains_a_server_that_it_names)
 	cr_expect_eq(find("not-in-raft")->basis, CAUSE_GUESS);
 }
 
+Test(evidence, bootstrap_mode_explains_a_server_that_is_not_added)
+{
+	sample_forget_peer(&state, -1, "consul-2");
+	ARRAY_FOR_EACH (server, state.servers, state.server_count)
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			member->expect = 1;
+	cr_expect_eq(find("not-in-raft")->basis, CAUSE_SEEN);
+	cr_expect(strstr(find("not-in-raft")->cause, "bootstrap mode"));
+}
+
 Test(evidence, a_known_line_between_servers_replaces_the_guess)
 {
 	sample_set_leader(&state, 2, NULL);
