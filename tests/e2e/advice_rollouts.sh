@@ -107,16 +107,29 @@ not_deleted() {
 	check 'CON502: a restart also works with OnDelete' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
 }
 
-# Three servers with the data of one cluster run in bootstrap mode, and their ConfigMap is already corrected.
+set_expect() { kube patch configmap settings -p "{\"data\": {\"size.hcl\": \"bootstrap_expect = $1\"}}"; } # NUMBER
+is_bootstrapping() { grep "^$1 .*alive.*bootstrap=1" <<<"$(consul_in "$1" members -detailed)"; } # POD
+
+# Three servers with the data of one cluster run in bootstrap mode, and their ConfigMap is already corrected. They restart in
+# their pods, because the leader would not add such a server again after removing it.
 make_bootstrap_mode() { # FILTER
-	given reinstall_as_single
-	given kube delete statefulset consul --cascade=foreground
-	given kube create configmap settings --from-literal 'size.hcl=bootstrap_expect = 1'
+	local pod
+	given kube create configmap settings --from-literal 'size.hcl=bootstrap_expect = 3'
 	given apply_bare "$1"' | pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
-		container.volumeMounts += [{name: "settings", mountPath: "/consul/config"}]' -retry-join="consul.$namespace.svc"
+		container.volumeMounts += [{name: "settings", mountPath: "/consul/config"}]' -retry-join="consul.$namespace.svc" \
+		'-hcl=autopilot { cleanup_dead_servers = false }'
+	given eventually is_settled consul
+	given eventually consul_in consul-0 kv put former kept
+	given set_expect 1
+	for pod in consul-{0,1,2}; do
+		given eventually pod_has_file "$pod" /consul/config/size.hcl 'bootstrap_expect = 1'
+		given interrupt "$pod"
+		given eventually is_bootstrapping "$pod"
+		given eventually has_leader "$pod"
+	done
 	given eventually is_settled consul
 	given eventually reports CON416 ''
-	given kube patch configmap settings -p '{"data": {"size.hcl": "bootstrap_expect = 3"}}'
+	given set_expect 3
 }
 
 bootstrap_mode() {

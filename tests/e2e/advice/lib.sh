@@ -19,6 +19,7 @@ run_parts() { # FUNCTION…
 		new_namespace "advice-${part//_/-}"
 		"$part"
 		drop_namespace
+		rm -f "$scratch"/*.snap # several pages suggest the same file name
 	done
 }
 
