@@ -47,7 +47,7 @@ tokens() {
 	local pod
 	given deploy_ours --replicas 1 --no-tls --acls
 	read_token
-	check 'client app advises agents' hints 'consul client agent' client app web
+	check 'client app advises agents' hints 'consul client agent' client app web -o wide
 	check 'with the agents, the application uses them' eval 'apply_agent && succeeds client app web --through agent'
 	given revoke_agent_token
 	check "CON646: the agents' token is created again" eval 'finding_cures CON646 "client agent" && eventually is_healthy_without CON606'
