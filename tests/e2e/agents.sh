@@ -72,7 +72,9 @@ check 'the service is healthy as soon as the command ends' is_healthy_now
 # ------------------------------------------------------------------ an interruption, and a service that is lost
 
 as_user client agent --keep-registrations=false 2>/dev/null | kubectl apply -f - >/dev/null
+check 'the application has its lock again, so its agent restarts last' until_true 300 holds_lock
 pod=$(agent_on "$web_node")
+: >"$scratch/err"
 "$KUBECTL_CONSUL" restart --agents "$pod" "$other_node" --older-than 1s --yes "${target[@]}" >"$scratch/out" 2>"$scratch/err" &
 pid=$!
 until_true 600 grep 'no healthy instance' "$scratch/err" && kill "$pid"
