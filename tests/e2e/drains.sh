@@ -4,22 +4,19 @@
 # shellcheck source=tests/e2e/helm/lib.sh
 source "$(dirname "$0")/helm/lib.sh"
 the_rest_is_long 'node drains'
-needs_quiet_lab
-[ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only nodes of the lab are drained' && exit 0; }
+needs_nodes_alone
 
-injector=m-consul-connect-injector node=''
-# shellcheck disable=SC2016 # expanded at the end
-at_exit '[ -z "$node" ] || kubectl uncordon "$node"'
+injector=m-consul-connect-injector
 
 # Drains one pod from its node, which stays cordoned only until the eviction starts. Ends the drain if a budget denies it.
 drain() { # SELECTOR
-	local pod pid log=$scratch/drain mark=drain=$namespace-$RANDOM
+	local pod node pid log=$scratch/drain mark=drain=$namespace-$RANDOM
 	pod=$(kube get pods -l "$1" -o json | jq -er '[.items[].metadata | select(.deletionTimestamp == null)][0].name') &&
 		node=$(node_of "$pod") && kube label --overwrite pod "$pod" "$mark" && : >"$log" || return
 	kubectl drain "$node" --pod-selector "$mark" --delete-emptydir-data --timeout 5m >"$log" 2>&1 &
 	pid=$!
 	until_true 120 grep -E 'evicting pod|error|drained' "$log"
-	kubectl uncordon "$node" && node=''
+	kubectl uncordon "$node"
 	until_true 300 grep -E 'error|drained' "$log"
 	grep -q drained "$log" || kill "$pid"
 	cat "$log"

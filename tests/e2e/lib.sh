@@ -322,7 +322,7 @@ needs_nodes_alone() {
 	disturbs_nodes=1
 }
 
-# tests/e2e/run also runs a file alone that calls this. Servers that are short of CPU time log real errors.
+# A file that calls this runs beside at most one other such file. Servers that are short of CPU time log real errors.
 needs_quiet_lab() { :; }
 
 lab_node() { tests/lab/lab node "$@"; } # NODE cut|join|stop|start
