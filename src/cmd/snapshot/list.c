@@ -144,6 +144,7 @@ static void notify_release(const struct cmd_context *context, const struct consu
 
 static void notify_held(const struct cmd_context *context, const struct places *places)
 {
+	const struct list_options *options = context->options;
 	_cleanup_strv_ struct strv reasons = STRV_INIT, unheld = STRV_INIT;
 
 	fflush(context->output);
@@ -155,7 +156,7 @@ static void notify_held(const struct cmd_context *context, const struct places *
 	}
 	for (size_t i = 0; i < reasons.count; i++)
 		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
-	if (reasons.count > 0 && places->has_cron_job && places->settings.series)
+	if (reasons.count > 0 && places->has_cron_job && !options->from.path)
 		notify_release(context, places->cluster);
 	for (size_t i = 0; i < unheld.count; i++)
 		cmd_notify(context,
