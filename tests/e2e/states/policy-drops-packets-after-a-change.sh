@@ -6,6 +6,7 @@
 
 cause=CON314
 says=(2 'CON314 .* timed out' 'next kubectl describe networkpolicy closed')
+also=CON318 # until the connections time out
 
 make_state() {
 	deploy_ours && deploy_ours --set-config 'log_level = "INFO"' &&
