@@ -69,7 +69,8 @@ expect 'one that excludes the servers does not' 0 CON504
 
 check 'another manager sets maxUnavailable and partition' patch_strategy '{"maxUnavailable":2,"partition":1}'
 plugin_until 0 health -n "$namespace"
-expect 'health says which servers an update does not reach' 0 'CON523 .* to consul-0'
+out=$(tr -s ' \n' ' ' <<<"$out") expect 'health says which servers an update does not reach' 0 \
+	'CON523 future updates .* rolled out to consul-0 cause'
 if [ "$(set_field .spec.updateStrategy.rollingUpdate.maxUnavailable)" = 2 ]; then
 	expect 'and how many it stops at once' 0 'CON522 .* 2 of 3'
 	settings='maxUnavailable 2 and partition 1'
