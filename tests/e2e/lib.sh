@@ -122,8 +122,7 @@ foreign_manifest() { # [IMAGE]: three servers that the plugin did not make, as Y
 
 # Installs Debian's chromium for browser.py if it is missing. Ends the file here if that fails.
 needs_browser() {
-	command -v chromium >/dev/null ||
-		DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends chromium >"$scratch/apt" 2>&1 ||
+	command -v chromium >/dev/null || src/packaging/deps packages chromium >"$scratch/apt" 2>&1 ||
 		{ echo '# skipped: chromium cannot be installed here' && exit 0; }
 }
 
