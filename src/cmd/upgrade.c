@@ -243,7 +243,7 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 	struct consul_cluster *cluster = NULL;
 
 	if (read_options(context, &options, err) < 0 || connect_open(context, &cluster, err) < 0 ||
-	    cluster_observe(cluster, OBSERVE_RELEASE | OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	    cluster_observe(cluster, OBSERVE_RELEASE | OBSERVE_FOR_UPGRADE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
 	if (!options.given.image && !options.rollback)

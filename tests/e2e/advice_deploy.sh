@@ -53,6 +53,8 @@ settings() {
 	check 'CON104: the image is rolled back' finding_cures CON104 'upgrade --rollback'
 }
 
+upgrade_by_page() { follow_page CON112 'upgrade IMAGE' "IMAGE=$E2E_IMAGE" && eventually is_healthy_without CON112 && has_key; }
+
 downgrade() {
 	local old
 	old=$(tests/lab/lab consul old)
@@ -62,7 +64,18 @@ downgrade() {
 	ours deploy --yes --force --skip-preflight --image "$old"
 	check 'CON112: the downgrade is rolled back' eval 'finding_cures CON112 --rollback && has_key'
 	ours deploy --yes --force --skip-preflight --image "$old"
-	check 'CON112: upgrade returns to the newer image' eval 'page_cures CON112 "upgrade IMAGE" "IMAGE=$E2E_IMAGE" && has_key'
+	given eventually reports CON112 ''
+	given eventually consul_in consul-0 members # After each start, the old version responds until it reads the entry.
+	check 'CON112: upgrade returns to the newer image' upgrade_by_page
+}
+
+downgrade_of_three() {
+	given deploy_ours --no-tls
+	given write_key
+	given kube exec -i consul-0 -- consul config write - <<<'Kind = "mesh"'
+	ours deploy --yes --force --skip-preflight --image "$(tests/lab/lab consul old)"
+	given eventually reports CON112 ''
+	check 'CON112: upgrade returns one of three servers to the newer image' upgrade_by_page
 }
 
 # ------------------------------------------------------------------------------------------------------ data
@@ -135,5 +148,5 @@ deny_updates_by_tenant() {
 
 patch_retention() { kube patch statefulset other -p 'spec: {persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}'; }
 
-[ $# -gt 0 ] || set -- objects settings downgrade data removal
+[ $# -gt 0 ] || set -- objects settings downgrade downgrade_of_three data removal
 run_parts "$@"

@@ -58,7 +58,7 @@ static int judge_image(struct deploy_run *run, struct pass *pass, struct apply_o
 
 	if (!set->live || !image || str_equal(image, json_string_at(manifest_consul_container(set->live), "image")))
 		return 0;
-	if (cluster_observe(deploy_cluster(run, name), OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0) {
+	if (cluster_observe(deploy_cluster(run, name), OBSERVE_FOR_UPGRADE, CLUSTER_OBSERVE_MS, &state, err) < 0) {
 		if (err->kind == ERR_INTERRUPTED || run->options->via_versions)
 			return -1;
 		strv_addf(&pass->files.warnings, "the servers' versions are unknown: %s", err->message);

@@ -91,7 +91,8 @@ static bool can_go_back(const struct deploy_run *run)
 	request.rollback = true;
 	if (deploy_read_cluster(&source, &request, &round.observed.existing, &failure) < 0 ||
 	    deploy_want(&request, &round.observed.existing, &round.wanted, &failure) < 0 ||
-	    cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &round.observed.servers, &failure) < 0)
+	    cluster_observe(run->cluster, OBSERVE_FOR_UPGRADE, CLUSTER_OBSERVE_MS, &round.observed.servers, &failure) <
+	        0)
 		return false;
 	upgrade_judge(&round.observed.servers, round.wanted.settings.image, &round.plan.upgrade);
 	return !round.plan.upgrade.refusal;

@@ -101,7 +101,7 @@ static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 	unsigned wants = changes_volumes ? OBSERVE_DIAGNOSTICS : 0u;
 
 	if (!str_equal(wanted->settings.image, json_string_at(manifest_consul_container(existing->set), "image")))
-		wants |= OBSERVE_PROXIES;
+		wants |= OBSERVE_FOR_UPGRADE;
 	if (wanted->settings.acls != manifest_acls_of(existing->config))
 		wants |= OBSERVE_STATUS;
 	if (wanted->request.only_renders)

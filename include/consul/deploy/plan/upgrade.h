@@ -48,8 +48,8 @@ struct upgrade {
 #define UPGRADE_INIT { .images = STRV_INIT, .versions = STRV_INIT }
 
 /*
- * Checks whether the servers can be upgraded to image. The state must have been observed with OBSERVE_PROXIES. The
- * caller releases ret_upgrade.
+ * Checks whether the servers can be upgraded to image. The state must have been observed with OBSERVE_PROXIES. With
+ * OBSERVE_FOR_UPGRADE, servers that are too old for their data are ignored. The caller releases ret_upgrade.
  */
 void upgrade_judge(const struct cluster_state *state, const char *image, struct upgrade *ret_upgrade);
 

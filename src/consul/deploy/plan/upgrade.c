@@ -79,6 +79,15 @@ static void add_version(const struct upgrade_version *version, struct running *r
 }
 
 /*
+ * Returns whether the server exits because a newer Consul wrote its data. It may report its version briefly after each
+ * start. Counting that version would prevent the return to the newer image, which repairs the server.
+ */
+static bool is_older_than_data(const struct server *server)
+{
+	return server->startup_error == STARTUP_NEWER;
+}
+
+/*
  * Collects the versions of the servers. If a live server does not respond, its version comes from the other servers'
  * member lists.
  */
@@ -88,6 +97,8 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 		const struct server *server = status->server;
 		struct upgrade_version version;
 
+		if (is_older_than_data(server))
+			continue;
 		running->any |= server->container && server->container->running;
 		running->has_mesh |= server->view.self.has_mesh;
 		if (server->view.members_known)
@@ -117,6 +128,8 @@ static void add_stopped_versions(const struct assessment *assessment, struct run
 		const struct kube_container *container = status->server->container;
 		struct upgrade_version version, tag;
 
+		if (is_older_than_data(status->server))
+			continue;
 		if (container && container->image && upgrade_version_read(status->version, &version) &&
 		    upgrade_image_version(container->image, &tag) && upgrade_version_same_line(&tag, &version) &&
 		    upgrade_version_compare(&version, &running->oldest) < 0)
