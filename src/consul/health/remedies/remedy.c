@@ -139,27 +139,47 @@ static bool explains_instead(const struct diagnosis *diagnosis, struct finding *
 	return true;
 }
 
+/*
+ * Returns a live server, or NULL if there is none. Prefers a server that lists the member as failed: a server that has
+ * joined later may not know the member, and then cannot remove it.
+ */
+static const struct server_info *find_remover(const struct diagnosis *diagnosis, const char *name)
+{
+	const struct server_info *first = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct member *member = agent_view_member_by_name(&info->server->view, name);
+
+		if (!info->live || !info->server->container)
+			continue;
+		if (member && member->status == MEMBER_FAILED)
+			return info;
+		if (!first)
+			first = info;
+	}
+	return first;
+}
+
 /* Suggests running `consul force-leave` in a live server. Returns false if there is no live server. */
-static bool force_leave(const struct diagnosis *diagnosis, const struct strv *words, struct finding *finding)
+static bool force_leave(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding)
 {
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
-	FOR_EACH_SERVER (info, diagnosis) {
-		const struct kube_container *container = info->server->container;
-		_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+	for (size_t i = 0; i < names->count; i++) {
+		const struct server_info *info = find_remover(diagnosis, names->items[i]);
+		_cleanup_free_ char *container = NULL, *name = shell_quote(names->items[i]);
 
-		if (!info->live || !name)
-			continue;
-		for (size_t i = 0; i < words->count; i++)
-			strv_take(&commands, printed_text(cluster_state_target(diagnosis->state),
-			                                  "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
-			                                  info->word, name, words->items[i]));
-		text = strv_join(&commands, " && ", " && ");
-		finding_set_command(finding, "%s", text);
-		return true;
+		if (!info)
+			return false;
+		container = shell_quote(info->server->container->name);
+		strv_take(&commands, printed_text(cluster_state_target(diagnosis->state),
+		                                  "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
+		                                  info->word, container, name));
 	}
-	return false;
+	text = strv_join(&commands, " && ", " && ");
+	finding_set_command(finding, "%s", text);
+	return true;
 }
 
 /*
@@ -213,7 +233,7 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		strv_take(&words, shell_quote(names->items[i]));
 		all_ours &= is_of_this_set(diagnosis, names->items[i]);
 	}
-	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, &words, finding))
+	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, names, finding))
 		return;
 	list = strv_join(&words, " ", " ");
 	if (!explains_instead(diagnosis, finding))

@@ -32,6 +32,20 @@ Test(remedy, failed_leftovers_are_reaped)
 	expect_command(&snapshot, "leftover-failed", "kubectl consul reap -n ns");
 }
 
+Test(remedy, force_leave_runs_in_a_server_that_knows_the_member)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	snapshot.set.workload = KUBE_DEPLOYMENT;
+	sample_lead(&snapshot, 1);
+	sample_add_member(&snapshot, "former", "10.0.0.13", MEMBER_FAILED, true);
+	sample_add_peer(&snapshot, "former", "10.0.0.13", true);
+	sample_forget_member(&snapshot, 0, "former");
+	expect_command(&snapshot, "leftover-failed",
+	               "kubectl exec consul-1 -n ns -c consul -- consul force-leave former");
+}
+
 Test(remedy, a_dead_peer_without_a_name_is_reaped_by_id_or_address)
 {
 	struct cluster_state snapshot;
