@@ -128,8 +128,6 @@ static void add_stopped_versions(const struct assessment *assessment, struct run
 		const struct kube_container *container = status->server->container;
 		struct upgrade_version version, tag;
 
-		if (is_older_than_data(status->server))
-			continue;
 		if (container && container->image && upgrade_version_read(status->version, &version) &&
 		    upgrade_image_version(container->image, &tag) && upgrade_version_same_line(&tag, &version) &&
 		    upgrade_version_compare(&version, &running->oldest) < 0)

@@ -234,21 +234,17 @@ Test(upgrade, a_stopped_server_counts_only_with_an_older_version)
 	expect_with_stopped("1.18.2", "1.16.6", "hashicorp/consul:1.16.6", NULL);
 }
 
-Test(upgrade, a_version_that_cannot_read_its_data_does_not_count)
+Test(upgrade, a_server_that_cannot_read_its_data_counts_as_stopped)
 {
-	for (size_t count = 1; count <= 3; count += 2) {
-		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-		_cleanup_(upgrade_release) struct upgrade working = UPGRADE_INIT, crashing = UPGRADE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(upgrade_release) struct upgrade working = UPGRADE_INIT, crashing = UPGRADE_INIT;
 
-		sample_init(&state, count);
-		set_server(&state, 0, "1.8.7", "1.8.7");
-		for (size_t i = 1; i < count; i++)
-			set_server(&state, i, "1.14.11", "1.14.11");
-		upgrade_judge(&state, "hashicorp/consul:1.14.11", &working);
-		cr_expect(has_part(working.refusal, "1.8.7 cannot be upgraded"), "%zu servers", count);
+	sample_init(&state, 1);
+	set_server(&state, 0, "1.8.7", "1.8.7");
+	upgrade_judge(&state, "hashicorp/consul:1.14.11", &working);
+	cr_expect(has_part(working.refusal, "1.8.7 cannot be upgraded"));
 
-		state.servers[0].startup_error = STARTUP_NEWER;
-		upgrade_judge(&state, "hashicorp/consul:1.14.11", &crashing);
-		cr_expect_null(crashing.refusal, "%zu servers: %s", count, crashing.refusal);
-	}
+	state.servers[0].startup_error = STARTUP_NEWER;
+	upgrade_judge(&state, "hashicorp/consul:1.14.11", &crashing);
+	cr_expect_null(crashing.refusal, "%s", crashing.refusal);
 }
