@@ -294,13 +294,32 @@ follow_plans() {
 }
 
 # In the steps edit and delete, kubectl stops the servers, without a plan.
+may_lose_lock() {
+	[[ $next == delete* || $1$next == directedit* ]] || was_said "sessions? \([^)]*\"$1\"|lose their locks|locks that are newer" ||
+		{ [ "$1" = near ] && was_said 'A rollout still ends their sessions'; }
+}
+
+# During an outage, `consul lock` stops renewing its session, which has a TTL of 15 s. The session then expires only after
+# the servers are back. When a newer session with a longer TTL has expired, all such sessions have expired too.
+outlast_abandoned_sessions() {
+	local id
+	id=$(api "$first" session/create -X PUT -d '{"Name": "marker", "TTL": "16s"}' | jq -er .ID) || return
+	until_true 300 has_expired "$id"
+}
+has_expired() { [ "$(api "$first" "session/info/$1" | jq length)" = 0 ]; }
+holds_lock() { [ -n "$(api "$first" "kv/$1/leader/.lock" | jq -r '.[0].Session // empty')" ]; }
+
 keeps_lock() {
 	local before=${lost_locks[$1]:-0}
+	# A delayed loss belongs to this step, not to the next one.
+	if may_lose_lock "$1" && [ "$(app_lost_locks "$1")" = "$before" ]; then
+		echo "$1: lock kept so far; letting abandoned sessions expire" >>"$scratch/notes"
+		slowly 300 outlast_abandoned_sessions && slowly 300 holds_lock "$1" || return
+	fi
 	lost_locks[$1]=$(app_lost_locks "$1")
 	[ "${lost_locks[$1]}" != "$before" ] || return 0
 	echo "$1: $(app_log "$1" | grep '^lock lost' | tail -n 1 | cut -c 1-200)" >>"$scratch/notes"
-	[[ $next == delete* || $1$next == directedit* ]] || was_said "sessions? \([^)]*\"$1\"|lose their locks|locks that are newer" ||
-		{ [ "$1" = near ] && was_said 'A rollout still ends their sessions'; } || { grep -E '^note' "$scratch/said" && return 1; }
+	may_lose_lock "$1" || { grep -E '^note' "$scratch/said" && return 1; }
 }
 
 apps_are_served() { # LABEL
