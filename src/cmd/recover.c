@@ -13,6 +13,7 @@
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/poller.h"
+#include "recover/accept.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -32,6 +33,7 @@
 struct recover_options {
 	bool yes;
 	bool force;
+	bool accepts_loss;
 	const char *directory;
 	const char *snapshot_path;
 };
@@ -52,6 +54,9 @@ static const struct option recover_option_table[] = {
 	       .help = "Recover even if this leaves out servers that may return or may have newer data. Data that "
 	               "exists only on those servers is lost. The command still refuses if there is a leader, or if "
 	               "the servers form two clusters."),
+	OPTION(struct recover_options, accepts_loss, OPTION_FLAG, "accept-data-loss",
+	       .help = "After all servers have lost their data, continue with their current data instead of restoring "
+	               "a snapshot. This only ends the report of the loss in health."),
 	{ 0 },
 };
 
@@ -432,11 +437,15 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 
 	(void)ret_exit_code;
 	run.output.run = &run.base;
+	if (options->accepts_loss && (options->force || options->directory || options->snapshot_path))
+		return err_set(err, ERR_USAGE,
+		               "--accept-data-loss cannot be combined with --force, --save or --snapshot");
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	status = change_begin(&run.base, err);
 	if (status == 0)
-		status = observe_and_decide(&run, err);
+		status = options->accepts_loss ? recover_accept_loss(&run.base, options->yes, err)
+		                               : observe_and_decide(&run, err);
 	change_output_release(&run.output);
 	recovery_observation_release(&run.observation);
 	change_end(&run.base);

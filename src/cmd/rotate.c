@@ -478,6 +478,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		run.progress.lease = lease_check_of(run.cluster);
 		live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
 		status = is_dry ? dry_run(&run, err) : rotate(context, &run, err);
+		run.cluster->journal.is_paused = run.renewed.is_paused;
 		cluster_unlock(run.cluster);
 		live_end(&run.live, run.cluster);
 	}

@@ -340,6 +340,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
 		return -1;
+	base->cluster->journal.is_open = false;
 	report_deleted(uninstall, "lease.coordination.k8s.io", name);
 	return 0;
 }

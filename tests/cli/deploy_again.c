@@ -35,7 +35,7 @@ Test(deploy_again, a_deploy_without_changes_takes_the_lease)
 {
 	_cleanup_result_ struct run_result result = { 0 };
 
-	cr_assert_eq(apiserver_count(kept.server, NULL, "*/leases*"), 0);
+	cr_assert_eq(apiserver_count(kept.server, "POST", "*/leases"), 0);
 	run_deploy(&result);
 	cli_assert_exit(&result, 0);
 	cli_assert_says(&result, "statefulset.apps/consul unchanged");

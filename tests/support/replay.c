@@ -114,6 +114,11 @@ static void answer_http(void *context, const struct apiserver_request *request, 
 		answer->status = HTTP_PASS;
 		return;
 	}
+	/* A recording without the Lease stands for a cluster that has no journal. This 404 is a stand-in. */
+	if (strstr(request->path, "/leases/") && !json_get(json_get(replay->part, "answers"), name)) {
+		answer->status = 404;
+		return;
+	}
 	recorded = find_answer(replay, name);
 	answer->status = recorded ? (int)json_int_at(recorded, "status", 200) : 404;
 	answer->fault = cJSON_IsNull(recorded) ? FAULT_SILENCE : FAULT_NONE;

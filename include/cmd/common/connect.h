@@ -40,15 +40,18 @@ void connect_notify_found(const struct cmd_context *context, const struct cluste
 int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
 		 struct term_live *live, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Calls cluster_open_journal on behalf of the current user. */
+void connect_open_journal(const struct cmd_context *context, struct consul_cluster *cluster);
+
 /* Prints the API server's warnings on context->messages, except for the warnings that were already printed. */
 void connect_print_warnings(const struct cmd_context *context, struct connection *connection);
 
 /*
  * The code that runs a command uses these functions to create and free context->connection. connect_free calls
- * connect_print_warnings.
+ * connect_print_warnings, and passes the result of the command to cluster_close_journal.
  */
 struct connection *connect_new(void);
-void connect_free(const struct cmd_context *context, struct connection *connection);
+void connect_free(const struct cmd_context *context, struct connection *connection, enum err_kind failure);
 
 /* Appends " --NAME VALUE" to a printed command, with the value quoted for a shell. Does nothing if `value` is NULL. */
 void connect_add_option(struct buf *out, const char *name, const char *value);

@@ -24,4 +24,7 @@ char *resume_arguments(const struct cmd_context *context, const char *const *omi
 char *resume_arguments_with(const struct cmd_context *context, const char *const *omitted, const char *added)
 	__attribute__((warn_unused_result));
 
+/* Works like resume_arguments, but replaces the free text of options with "...", because it could contain a secret. */
+char *resume_arguments_for_journal(const struct cmd_context *context) __attribute__((warn_unused_result));
+
 #endif

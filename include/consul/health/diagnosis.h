@@ -30,6 +30,7 @@
 
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
+#include "consul/model/journal/leftover.h"
 
 /* ------------------------------------------------------------------------------------------ limits */
 
@@ -41,7 +42,6 @@
 /* After an election, autopilot may report a server as unhealthy for this long. */
 #define UNHEALTHY_S         ((int64_t)30)
 #define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* The longest election timeout with Consul's default settings. */
-#define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* The default of server_rejoin_age_max. */
 
 /* One server, matched with its gossip member and its Raft peer. */
 struct server_info {
@@ -100,6 +100,7 @@ struct diagnosis_check {
 /* Each table ends with an empty row. */
 extern const struct diagnosis_check pod_checks[];
 extern const struct diagnosis_check data_checks[];
+extern const struct diagnosis_check lost_data_checks[];
 extern const struct diagnosis_check capacity_checks[];
 extern const struct diagnosis_check commit_checks[];
 extern const struct diagnosis_check certificate_checks[];

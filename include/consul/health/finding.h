@@ -128,7 +128,7 @@ struct finding {
 };
 
 struct findings {
-	struct finding *items; /* Sorted by descending severity, then by code, then by server. */
+	struct finding *items; /* Lost data is first. The rest is sorted by descending severity, then by code, then by server. */
 	size_t count;
 };
 

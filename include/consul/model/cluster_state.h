@@ -17,7 +17,9 @@
 #include "consul/model/applications.h"
 #include "consul/model/diagnostics.h"
 #include "consul/model/inventory/inventory.h"
+#include "consul/model/journal/lineage.h"
 #include "consul/model/owners/owner.h"
+#include "consul/model/paused_change.h"
 #include "consul/model/start_blocker.h"
 #include "consul/model/logs/startup_error.h"
 #include "kube/config/printed_command.h"
@@ -189,11 +191,13 @@ struct cluster_state {
 	bool rotates_gossip_key;
 	bool is_disabling_tls; /* See manifest_is_disabling_tls. */
 	bool awaits_deny;      /* See manifest_awaits_deny. */
+	struct paused_change paused;
 	/*
 	 * True if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
 	 * should get it too (see injector_shares_label). The label exempts a pod from the mesh injector's webhook.
 	 */
 	bool shares_injector_label;
+	struct lineage lineage; /* Includes this observation. Known with OBSERVE_JOURNAL, and after cluster_lock. */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */
@@ -291,8 +295,8 @@ int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const cha
 const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name);
 
 /*
- * Adds to ret_pods the names of the pods whose StatefulSet is scaled to 0 but whose PVCs still exist and are not being
- * deleted.
+ * Adds to ret_pods the names of the pods whose StatefulSet is scaled to 0 but whose PVCs still exist, are not being
+ * deleted, and are not left from a lost cluster.
  */
 void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_pods);
 

@@ -66,10 +66,11 @@
 #define MANIFEST_ANNOTATION_PREVIOUS   "kubectl-consul/previous-values"
 #define MANIFEST_ANNOTATION_UNFINISHED "kubectl-consul/unfinished-run"
 
-/* This annotation is on the StatefulSet from the pause of a deploy until the objects are applied again. */
+/* This annotation is on the StatefulSet from the pause of a deploy until that change is continued. */
 #define MANIFEST_ANNOTATION_PAUSED "kubectl-consul/paused-for-clients"
 #define MANIFEST_PAUSED_DEPLOY     "deploy" /* Its values tell which command has paused. */
 #define MANIFEST_PAUSED_ROLLBACK   "rollback"
+#define MANIFEST_PAUSED_EARLIER    "earlier" /* Another run has changed the values since the pause. */
 
 /*
  * The plugin disables autopilot's upgrade migration while it replaces the servers. This annotation records that the

@@ -17,6 +17,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
+#include "consul/model/journal/journal.h"
 #include "consul/observe/observe.h"
 #include "kube/config/printed_command.h"
 #include "kube/objects/lease.h"
@@ -50,6 +51,15 @@ struct consul_cluster {
 	 * NULL. The copies can contain ACL tokens.
 	 */
 	cJSON *registrations;
+	/* Every write of the Lease also writes the journal, so a run that is killed leaves what it has observed. */
+	struct {
+		struct journal_run run; /* The caller describes the run before cluster_lock. */
+		struct lineage lineage;
+		bool is_open;      /* Each observation updates `lineage`. */
+		bool has_locked;   /* The run has held the Lease. */
+		bool has_observed; /* `lineage` is newer than the one that the run has read. */
+		bool is_paused;    /* The run has stopped so that the user can update the clients. */
+	} journal;
 };
 
 /*
@@ -168,5 +178,19 @@ int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms,
  */
 int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* --------------------------------------------------------------------------------------------- journal */
+
+/* Opens the journal for a run that creates the cluster without the Lease. The run gets an entry if it sees a leader. */
+void cluster_open_journal(struct consul_cluster *cluster);
+
+/* Records that the data in the last observation replaces any lost data (lineage_accept). The Lease must be held. */
+int cluster_accept_data(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Releases the Lease, and records the run's result if it has an entry. `failure` is ERR_NONE after a success. Like
+ * cluster_unlock, it works after Ctrl-C, and ignores errors.
+ */
+void cluster_close_journal(struct consul_cluster *cluster, enum err_kind failure);
 
 #endif

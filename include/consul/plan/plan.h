@@ -208,6 +208,7 @@ enum rule {
 	RULE_CONNECTS,     /* rule 10 */
 	RULE_STORES,       /* rule 11 */
 	RULE_IN_USE,       /* a PVC that another pod uses is not deleted */
+	RULE_FOREIGN_DATA, /* no server runs with the data of another cluster */
 	RULE_ONE_CLUSTER,  /* a joining server never starts a separate cluster */
 };
 

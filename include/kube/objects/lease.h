@@ -29,6 +29,9 @@ struct kube_lease_options {
 	const char *holder; /* The identity that other users see, such as "alice@workstation (pid 1234, scale 5)". */
 	int64_t duration_s; /* 0 means KUBE_LEASE_DURATION_S. */
 	int64_t (*now_ms)(void); /* The clock for renewal and expiry. NULL means clock_monotonic_ms. */
+	/* Called before each write of the Lease, and may change its annotations. May be NULL. */
+	void (*annotate)(void *context, cJSON *lease);
+	void *context;
 };
 
 /*
@@ -82,6 +85,15 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
  * After Ctrl-C, first call loop_set_interrupt(kube_client_loop(client), -1). Otherwise the request is interrupted.
  */
 void kube_lease_release(struct kube_lease *lease, int64_t deadline_ms);
+
+/* Returns the Lease as it was last read or written, or NULL. The result is valid until the event loop runs. */
+const cJSON *kube_lease_object(const struct kube_lease *lease);
+
+/*
+ * Writes the annotations now, without changing the holder, which may be another process. Creates the Lease if it does
+ * not exist.
+ */
+int kube_lease_annotate(struct kube_lease *lease, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 void kube_lease_free(struct kube_lease *lease); /* Accepts NULL. Does not release the Lease. */
 

@@ -223,7 +223,7 @@ static void add_from_cluster(struct lookup *lookup)
 		else
 			add_observed(lookup);
 	}
-	connect_free(lookup->context, TAKE(lookup->context->connection));
+	connect_free(lookup->context, TAKE(lookup->context->connection), ERR_NONE);
 }
 
 /*

@@ -141,7 +141,7 @@ static int run_command(struct cmd_context *context, char *const *words, int *ret
 		cmd_print_help(context, command);
 	else if (result == 0 && (result = check_operands(command, &parsed.operands, err)) == 0)
 		result = command->run(context, ret_exit_code, err);
-	connect_free(context, TAKE(context->connection));
+	connect_free(context, TAKE(context->connection), err->kind);
 	context->global = NULL;
 	context->options = NULL;
 	context->words = NULL;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cmd/common/live_progress.h"
+#include "cmd/common/resume.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/format.h"
@@ -253,9 +254,10 @@ void connect_print_warnings(const struct cmd_context *context, struct connection
 		cmd_notify(context, "Warning: %s", warnings->items[connection->printed_warnings++]);
 }
 
-void connect_free(const struct cmd_context *context, struct connection *connection)
+void connect_free(const struct cmd_context *context, struct connection *connection, enum err_kind failure)
 {
 	for (size_t i = 0; i < connection->cluster_count; i++) {
+		cluster_close_journal(connection->clusters[i], failure);
 		cluster_release(connection->clusters[i]);
 		free(connection->clusters[i]);
 	}
@@ -274,7 +276,7 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 
 /* ------------------------------------------------------------------------------------------ the Lease */
 
-static char *holder(const struct cmd_context *context, const char *label)
+static char *user_at_host(const struct cmd_context *context)
 {
 	const struct cmd_environment *environment = context->environment;
 	_cleanup_free_ char *user =
@@ -283,7 +285,26 @@ static char *holder(const struct cmd_context *context, const char *label)
 
 	if (gethostname(host, sizeof(host) - 1) < 0)
 		host[0] = '\0';
-	return xasprintf("%s%s%s (pid %ld, %s)", user, *host ? "@" : "", host, (long)getpid(), label);
+	return xasprintf("%s%s%s", user, *host ? "@" : "", host);
+}
+
+static const struct journal_run *describe_run(const struct cmd_context *context, struct consul_cluster *cluster)
+{
+	struct journal_run *run = &cluster->journal.run;
+
+	if (!run->id) {
+		run->id = xasprintf("%lx-%llx", (unsigned long)getpid(), (unsigned long long)clock_monotonic_ms());
+		run->user = user_at_host(context);
+		run->command = resume_arguments_for_journal(context);
+		run->began_at = clock_wall_s();
+	}
+	return run;
+}
+
+void connect_open_journal(const struct cmd_context *context, struct consul_cluster *cluster)
+{
+	describe_run(context, cluster);
+	cluster_open_journal(cluster);
 }
 
 static void show_holder(void *context, const char *who, int64_t quiet_ms, int64_t left_ms)
@@ -302,7 +323,8 @@ static void show_holder(void *context, const char *who, int64_t quiet_ms, int64_
 int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
                  struct term_live *live, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ char *who = holder(context, label);
+	_cleanup_free_ char *who =
+	    xasprintf("%s (pid %ld, %s)", describe_run(context, cluster)->user, (long)getpid(), label);
 	struct term_live own = { 0 }, *shown = live ? live : &own;
 	int status;
 

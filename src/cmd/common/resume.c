@@ -68,3 +68,24 @@ char *resume_arguments(const struct cmd_context *context, const char *const *omi
 {
 	return resume_arguments_with(context, omitted, NULL);
 }
+
+char *resume_arguments_for_journal(const struct cmd_context *context)
+{
+	const struct option_words *words = context->words;
+	_cleanup_free_ char *operands = shell_quote_all(&words->operands);
+	struct buf out = BUF_TEXT;
+
+	buf_addf(&out, "%s%s", context->command->name, operands);
+	for (size_t i = 0; i < words->given.count; i++) {
+		const struct option *option = option_find(context->command->options, words->given.items[i], 0);
+
+		if (!option)
+			continue;
+		if ((option->kind == OPTION_STRING || option->kind == OPTION_LIST) &&
+		    !str_is_one_of(option->name, WORDS("image", "values", "storage-size", "storage-class")))
+			buf_addf(&out, " --%s ...", option->name);
+		else
+			add_option(&out, option, context->options);
+	}
+	return buf_detach(&out);
+}

@@ -7,6 +7,9 @@
 #include "util/json.h"
 #include "util/table.h"
 
+/* The list does not need the servers, so they get only this long to respond. */
+#define LOSS_MS ((int64_t)5000)
+
 enum list_output { LIST_TABLE, LIST_WIDE, LIST_JSON };
 
 struct list_options {
@@ -169,6 +172,38 @@ static void notify_held(const struct cmd_context *context, const struct places *
 		    "This schedule does not protect older snapshots from deletion after a data loss (--max-holds 0).");
 }
 
+/* After a loss of data, names the snapshot to restore, because the newest one may be of the empty cluster. */
+static void notify_loss(const struct cmd_context *context, const struct places *places)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_free_ char *text = NULL, *time = NULL, *fetch = NULL, *restore = NULL;
+	const struct data_loss *loss = &state.lineage.loss;
+	const struct stored_snapshot *newest = NULL;
+
+	if (cluster_observe(places->cluster, OBSERVE_FOR_LOSS, LOSS_MS, &state, &unread) < 0 || !loss->evidence)
+		return;
+	text = data_loss_describe(loss);
+	cmd_notify(context, "Warning: %s.", text);
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
+		if (item->saved_at <= loss->before && places_is_own(places, item))
+			newest = item;
+	if (!newest)
+		return;
+	if (!loss->has_new_claims && newest->saved_at > loss->after) {
+		cmd_notify(context, "Compare the numbers of keys to find the last snapshot from before the loss. To "
+		                    "restore it, see: kubectl consul explain backup");
+		return;
+	}
+	time = clock_format_rfc3339(newest->saved_at);
+	fetch = printed_text(cluster_target(places->cluster),
+	                     "kubectl consul snapshot fetch restore.snap --saved %s {set}", time);
+	restore = printed_text(cluster_target(places->cluster), "kubectl consul snapshot restore restore.snap {set}");
+	cmd_notify(context, "To restore the newest snapshot from before the loss:");
+	cmd_notify(context, "  %s", fetch);
+	cmd_notify(context, "  %s", restore);
+}
+
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct list_options *options = context->options;
@@ -185,8 +220,10 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 		           places.is_partial ? " in the readable location; the other location could not be read" : "");
 	if (options->output != LIST_JSON)
 		notify_held(context, &places);
-	if (options->output != LIST_JSON && !options->from.path)
+	if (options->output != LIST_JSON && !options->from.path) {
 		schedule_warn_if_off(context, places.cluster);
+		notify_loss(context, &places);
+	}
 	*ret_exit_code = places.is_partial;
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
+#include "consul/model/journal/leftover.h"
 #include "consul/run/poller.h"
 #include "consul/security/owner_acls.h"
 #include "consul/snapshot/live_counts.h"
@@ -110,8 +111,9 @@ static int read_present(struct restore_run *run, struct err *err)
 	bool token_unknown;
 
 	cluster_state_release(&run->state);
-	if (choose_server_observing(run->context, OBSERVE_INVENTORY | OBSERVE_HOLDERS | OBSERVE_RELEASE, &run->state,
-	                            &run->leader, err) < 0 ||
+	if (choose_server_observing(run->context,
+	                            OBSERVE_INVENTORY | OBSERVE_HOLDERS | OBSERVE_RELEASE | OBSERVE_JOURNAL,
+	                            &run->state, &run->leader, err) < 0 ||
 	    (run->leader->view.self_known && check_leader(run, err) < 0))
 		return -1;
 	if (live_counts_read(run->cluster->client, run->leader, access, run->deadline_ms, &run->present, &token_unknown,
@@ -157,6 +159,17 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 	owner_acls_describe(&run->owner_acls, &run->saved, notes);
 }
 
+static void note_leftovers(const struct cluster_state *state, struct strv *notes)
+{
+	_cleanup_free_ char *names = leftover_list_suspects(state);
+
+	if (names)
+		strv_addf(notes,
+		          "These PVCs of removed servers may not match the restored data, so delete them before you "
+		          "add servers: %s.",
+		          names);
+}
+
 /* Appends the lines as a paragraph, if there are any. Commands are not wrapped. */
 static void add_lines(const struct restore_run *run, const struct strv *lines, struct buf *out)
 {
@@ -186,6 +199,7 @@ static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 	if (run->present.counts[SNAPSHOT_SESSIONS] > 0)
 		strv_add(&notes, "Sessions and locks that are newer than the snapshot will be lost.");
 	note_tokens(run, &notes);
+	note_leftovers(&run->state, &notes);
 	if (open)
 		strv_add(&notes, open);
 	restore_clients_describe(&run->clients, &notes);
@@ -366,7 +380,7 @@ static int restore(struct restore_run *run, struct err *err)
 	run->is_restored = true;
 	fprintf(output, "snapshot restored: %s\n", run->file.shown);
 	fflush(output);
-	if (repair(run, &progress, err) == 0)
+	if (repair(run, &progress, err) == 0 && cluster_accept_data(cluster, err) == 0)
 		return 0;
 	err_wrap(err, "the data was restored, but the repairs after the restore did not finish");
 	return hint_to_go_on(run, err);

@@ -126,11 +126,19 @@ static int compare_names(const char *a, const char *b)
 	return strcmp(a, b);
 }
 
+/* Lost data is reported first, because the advice of other findings can lead to a healthy but empty cluster. */
+static bool is_data_loss(const struct finding *finding)
+{
+	return finding_is(finding, FINDING_DATA_LOST) || finding_is(finding, FINDING_DATA_MAYBE_LOST);
+}
+
 static int compare_findings(const void *a, const void *b)
 {
 	const struct finding *left = a, *right = b;
 	int order;
 
+	if (is_data_loss(left) != is_data_loss(right))
+		return is_data_loss(left) ? -1 : 1;
 	if (left->kind->severity != right->kind->severity)
 		return left->kind->severity > right->kind->severity ? -1 : 1;
 	order = strcmp(left->kind->code, right->kind->code);
@@ -168,7 +176,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		budget_checks,         snapshot_checks, update_checks,       encryption_checks, restart_risk_checks,
 		owner_checks,          client_checks,   installation_checks, controller_checks, client_agent_checks,
 		credential_checks,     request_checks,  machine_checks,      ca_holder_checks,  client_mode_checks,
-		running_config_checks, job_checks,
+		running_config_checks, job_checks,      lost_data_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)

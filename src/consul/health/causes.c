@@ -199,7 +199,8 @@ struct finding *finding_of_server(const struct diagnosis *diagnosis, const struc
 struct finding *finding_of_outage(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_FINDING (finding, diagnosis)
-		if (finding->kind->severity == SEVERITY_CRITICAL)
+		if (finding->kind->severity == SEVERITY_CRITICAL && !finding_is(finding, FINDING_DATA_LOST) &&
+		    !finding_is(finding, FINDING_FOREIGN_DATA))
 			return finding_root(diagnosis, finding);
 	return NULL;
 }

@@ -231,7 +231,9 @@ bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct serve
 {
 	return diagnosis->peers_of && !follows_leader(diagnosis, &info->server->view.self) &&
 	       info->server->view.peer_count > 0 &&
-	       !agent_view_shares_peer(&info->server->view, &diagnosis->peers_of->view);
+	       !agent_view_shares_peer(&info->server->view, &diagnosis->peers_of->view) &&
+	       !(lineage_was_voter(diagnosis->state, info->server) &&
+	         lineage_was_voter(diagnosis->state, diagnosis->peers_of));
 }
 
 const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagnosis)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/model/journal/leftover.h"
 #include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "util/str.h"
@@ -98,7 +99,8 @@ void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_po
 		const char *pod = cluster_state_claim_pod(state, state->claims[i].name);
 		const struct kube_statefulset *set = pod ? cluster_state_set_of_name(state, pod) : NULL;
 
-		if (set && set->replicas == 0 && !state->claims[i].deleting)
+		if (set && set->replicas == 0 && !state->claims[i].deleting &&
+		    !leftover_judge(state, &state->claims[i], LEFTOVER_HARMLESS))
 			strv_add_once(ret_pods, pod);
 	}
 }
@@ -337,6 +339,7 @@ void cluster_state_release(struct cluster_state *state)
 	owner_release(&state->owner);
 	err_release(&state->token.err);
 	diagnostics_release(&state->diagnostics);
+	lineage_release(&state->lineage);
 	inventory_release(&state->inventory);
 	strv_release(&state->proxies.names);
 	err_release(&state->proxies.err);

@@ -21,7 +21,6 @@
  * If such a request times out, the command only reports fewer details.
  */
 #define BRIEF_MS ((int64_t)3 * 1000)
-#define RENEW_MS ((int64_t)10 * 1000)
 /*
  * This timeout applies to requests whose results can change the health verdict. It is long because an exec takes
  * several seconds on a busy node.
@@ -61,6 +60,8 @@ void cluster_release(struct consul_cluster *cluster)
 	cluster_unlock(cluster);
 	access_release(&cluster->access);
 	json_free_secret(cluster->registrations);
+	journal_run_release(&cluster->journal.run);
+	lineage_release(&cluster->journal.lineage);
 	free(cluster->name);
 	*cluster = (struct consul_cluster){ 0 };
 }
@@ -259,6 +260,29 @@ static int find_causes(struct consul_cluster *cluster, unsigned wants, struct cl
 	return join_failure_find(cluster->client, &cluster->access, state, cluster_deadline(cluster, BRIEF_MS), err);
 }
 
+static void follow_lineage(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state)
+{
+	if (cluster->journal.is_open) {
+		cluster->journal.has_observed |= lineage_follow(&cluster->journal.lineage, state);
+		lineage_copy(&state->lineage, &cluster->journal.lineage);
+	} else if (wants & OBSERVE_JOURNAL) {
+		lineage_follow(&state->lineage, state);
+	}
+}
+
+/*
+ * A run with an open journal already has the lineage. If that lineage is empty, the time of the last backup is evidence
+ * that must be judged before the run records the current data.
+ */
+static unsigned wants_with_journal(const struct consul_cluster *cluster, unsigned wants)
+{
+	if (!cluster->journal.is_open)
+		return wants;
+	if (cluster->journal.lineage.at == 0)
+		wants |= OBSERVE_SCHEDULE;
+	return wants & ~(unsigned)OBSERVE_JOURNAL;
+}
+
 void cluster_observe_all(struct cluster_observation *observations, size_t count, unsigned wants, int64_t timeout_ms)
 {
 	_cleanup_free_ struct observed *clusters = xcalloc(count + 1, sizeof(*clusters));
@@ -270,7 +294,7 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 		clusters[i].state = observations[i].state;
 		clusters[i].options = (struct observe_options){ .namespace_name = cluster->namespace_name,
 			                                        .name = cluster->name,
-			                                        .wants = wants,
+			                                        .wants = wants_with_journal(cluster, wants),
 			                                        .access = &cluster->access,
 			                                        .deadline_ms = cluster_deadline(cluster, timeout_ms) };
 	}
@@ -279,10 +303,13 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 	for (size_t i = 0; i < count; i++) {
 		struct consul_cluster *cluster = observations[i].cluster;
 
-		if (err_move(&observations[i].err, &clusters[i].err) == 0 &&
-		    add_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state,
-		                    &observations[i].err) == 0 &&
-		    find_causes(cluster, wants, observations[i].state, &observations[i].err) == 0 && !cluster->name)
+		if (err_move(&observations[i].err, &clusters[i].err) < 0 ||
+		    add_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state, &observations[i].err) <
+		        0 ||
+		    find_causes(cluster, wants, observations[i].state, &observations[i].err) < 0)
+			continue;
+		follow_lineage(cluster, wants, observations[i].state);
+		if (!cluster->name)
 			cluster->name = xstrdup(observations[i].state->set.name);
 	}
 }
@@ -294,73 +321,4 @@ int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t time
 
 	cluster_observe_all(&observation, 1, wants, timeout_ms);
 	return err_move(err, &observation.err);
-}
-
-/* --------------------------------------------------------------------------------------------- locking */
-
-char *cluster_lease_name(const struct consul_cluster *cluster)
-{
-	return xasprintf("%s-kubectl-consul", cluster_name(cluster));
-}
-
-static struct kube_lease *lease_new(const struct consul_cluster *cluster, const char *holder)
-{
-	_cleanup_free_ char *name = cluster_lease_name(cluster);
-	const struct kube_lease_options options = { .namespace_name = cluster->namespace_name,
-		                                    .name = name,
-		                                    .holder = holder };
-
-	return kube_lease_new(cluster->client, &options);
-}
-
-int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
-                 void *context, struct err *err)
-{
-	/*
-	 * The credentials might have expired while the user read the plan. cluster_sleep is called with 0 ms because it
-	 * also waits until a new login has finished.
-	 */
-	if (cluster_sleep(cluster, 0, err) < 0)
-		return -1;
-	if (cluster->lease)
-		return cluster_check_lease(cluster, err);
-	cluster->lease = lease_new(cluster, holder);
-	return kube_lease_take(cluster->lease, deadline_ms, waiting, context, err);
-}
-
-int cluster_check_lease(const struct consul_cluster *cluster, struct err *err)
-{
-	return cluster->lease ? kube_lease_keep(cluster->lease, cluster_deadline(cluster, RENEW_MS), err) : 0;
-}
-
-void cluster_unlock(struct consul_cluster *cluster)
-{
-	struct loop *loop;
-	int interrupt_fd;
-
-	if (!cluster->lease)
-		return;
-	loop = kube_client_loop(cluster->client);
-	interrupt_fd = loop_set_interrupt(loop, -1);
-	kube_lease_release(cluster->lease, clock_monotonic_ms() + BRIEF_MS);
-	kube_lease_free(TAKE(cluster->lease));
-	loop_set_interrupt(loop, interrupt_fd);
-}
-
-int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms, char **ret_holder, struct err *err)
-{
-	struct kube_lease *lease = lease_new(cluster, "");
-	const int status = kube_lease_peek(lease, cluster_deadline(cluster, timeout_ms), ret_holder, err);
-
-	kube_lease_free(lease);
-	return status;
-}
-
-int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
-{
-	_cleanup_err_ struct err problem = ERR_INIT;
-
-	if (cluster_peek_lease(cluster, BRIEF_MS, ret_holder, &problem) < 0)
-		*ret_holder = NULL;
-	return problem.kind == ERR_INTERRUPTED ? err_move(err, &problem) : 0;
 }

@@ -19,6 +19,7 @@
 #include "consul/discovery/statefulset.h"
 #include "consul/model/settings/bootstrap_expect.h"
 #include "consul/model/inventory/collect.h"
+#include "consul/model/journal/journal.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/model/settings/lost_flags.h"
@@ -80,8 +81,8 @@ struct observe_run {
 	const char *name;
 	enum kube_workload workload; /* The kind of the workload that `name` refers to. */
 	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets;                      /* Calls in the batch. */
-	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL if not requested. */
+	struct kube_call *set, *pods, *claims, *budgets;                              /* Calls in the batch. */
+	struct kube_call *config, *schedules, *records, *services, *policies, *lease; /* NULL if not requested. */
 	/* NULL unless the number of nodes affects a finding. */
 	struct kube_call *nodes;
 	/* NULL if the namespace has no snapshot CronJob. */
@@ -152,6 +153,13 @@ static void start_config(struct observe_run *run)
 	    kube_batch_get(&run->batch, kube_object_path(KUBE_CONFIGMAPS, run->options->namespace_name, name));
 }
 
+static void start_lease(struct observe_run *run)
+{
+	_cleanup_free_ char *name = journal_lease_name(run->name);
+
+	run->lease = kube_batch_get(&run->batch, kube_object_path(KUBE_LEASES, run->options->namespace_name, name));
+}
+
 static void start_all(struct observe_run *run)
 {
 	start_set(run);
@@ -160,6 +168,8 @@ static void start_all(struct observe_run *run)
 	run->budgets = start_list(run, KUBE_BUDGETS, NULL);
 	if (run->options->wants & OBSERVE_AUTOPILOT)
 		start_config(run);
+	if (run->options->wants & OBSERVE_JOURNAL)
+		start_lease(run);
 	if (run->options->wants & OBSERVE_SCHEDULE) {
 		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
 		run->records = kube_batch_get(
@@ -188,6 +198,7 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
 	state->is_disabling_tls = manifest_is_disabling_tls(call->json);
 	state->awaits_deny = manifest_awaits_deny(call->json);
+	state->paused = paused_change_of(call->json);
 	state->shares_injector_label = injector_shares_label(call->json);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
@@ -668,6 +679,8 @@ static int find_set(struct observe_run *run, struct workload *ret_other, struct 
 	run->name = ret_other->name;
 	run->workload = ret_other->kind;
 	start_set(run);
+	if (run->lease)
+		start_lease(run);
 	if (run->config) {
 		kube_batch_give_up(&run->batch, run->config);
 		start_config(run);
@@ -911,6 +924,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
 	take_nodes(run, state);
+	if (run->lease)
+		journal_read_lineage(run->lease->json, &state->lineage);
 	if (run->services)
 		take_services(run, state);
 	if (run->policies)

@@ -38,6 +38,7 @@ const char *rule_name(enum rule rule)
 		[RULE_CONNECTS] = "no server is stopped if it would be unable to reconnect to the other servers",
 		[RULE_STORES] = "a voter counts toward the quorum only while it stores the leader's log entries",
 		[RULE_IN_USE] = "a PVC that another pod uses is not deleted",
+		[RULE_FOREIGN_DATA] = "no server runs with the data of another cluster",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
 
@@ -322,6 +323,34 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 }
 
 /*
+ * Refuses while a server has another cluster's data, unless the goal only removes or replaces such servers. Any other
+ * change could make that server the leader.
+ */
+static bool has_foreign_server(struct planner *planner)
+{
+	const struct cluster_state *state = planner->state;
+	const struct goal *goal = planner->goal;
+	const struct server_info *foreign = NULL;
+	bool replaces_own = false;
+
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
+		const struct server *server = info->server;
+
+		if (!lineage_is_foreign(state, server))
+			replaces_own |= goal->old_claims && info->live && goal_replaces(goal, state, server);
+		else if (info->wanted && (goal->kind != GOAL_SCALE || server->other ||
+		                          cluster_state_would_want(state, server->ordinal, goal->replicas)))
+			foreign = info;
+	}
+	/* plan_check_agreement refuses a server that has not joined. */
+	if (!foreign || (goal->old_claims && !replaces_own) || diagnosis_is_stranger(&planner->diagnosis, foreign))
+		return false;
+	plan_refuse(planner, RULE_FOREIGN_DATA, false, foreign, "%s uses the data of a lost or separate cluster",
+	            foreign->server->name);
+	return plan_hint_health(planner, "replace or remove that server first");
+}
+
+/*
  * Runs the planning functions for the goal, and returns true as soon as one of them has made a decision. The order
  * depends on the goal. `reap` removes dead servers without first waiting for terminating pods, because those pods might
  * be stuck on a failed node. It waits for them at the end, unless the user named the servers to remove. `scale` first
@@ -336,7 +365,7 @@ static bool decides(struct planner *planner)
 		       (!(goal->servers && goal->servers->count > 0) && plan_check_in_progress(planner));
 	if (goal->kind == GOAL_UNBLOCK)
 		return plan_unblock(planner);
-	if (plan_registers_again(planner))
+	if (has_foreign_server(planner) || plan_registers_again(planner))
 		return true;
 	if (goal->kind == GOAL_ROLLOUT)
 		return goal->old_claims ? plan_replaces_volumes(planner) : plan_rollout(planner);

@@ -105,93 +105,64 @@ static bool deletes_claims(struct planner *planner)
 	return false;
 }
 
-/*
- * Returns true if the PVC's data might be too old for the server to rejoin. Kubernetes does not record when a PVC was
- * last used, so any PVC that is older than REJOIN_AGE_MAX_S (168 hours) might have such data. The exception is a server
- * that Consul still lists as a member. That server has been down for less than 72 hours, because Consul forgets a left
- * or failed server after that time (reconnect_timeout).
- */
-static bool may_be_too_old(const struct planner *planner, const struct kube_claim *claim, const char *server)
+static bool hint_origin(struct planner *planner, enum leftover_fault fault)
 {
-	return claim->created_at > 0 && planner->state->taken_at - claim->created_at > REJOIN_AGE_MAX_S &&
-	       !agent_view_member_by_name(&planner->diagnosis.members_of->view, server);
+	if (planner->state->lineage.loss.evidence)
+		return plan_hint_health(planner,
+		                        "the PVC may have the last copy of lost data, so resolve the loss first");
+	return plan_hint(
+	    planner,
+	    "to delete the old PVCs and add the servers: kubectl consul scale %" PRId64 " --delete-claims%s {set}%s",
+	    planner->goal->replicas, planner->goal->force ? " --force" : "",
+	    fault == LEFTOVER_FOREIGN
+	        ? ""
+	        : "\nif you are sure that the cluster has never lost its data, add --skip-preflight instead");
 }
 
-/* Refuses if a joining server would mount a PVC whose data might be too old. */
-static bool refuses_old_data(struct planner *planner)
+/* Refuses if one of the joining servers would start with a PVC that it must not use. */
+static bool refuses_leftover(struct planner *planner)
 {
-	const struct kube_statefulset *set = &planner->state->set;
 	const struct goal *goal = planner->goal;
+	const unsigned waived =
+	    (goal->force ? LEFTOVER_TOO_OLD : 0u) | (goal->unchecked ? LEFTOVER_OLD_KEY | LEFTOVER_UNKNOWN_ORIGIN : 0u);
+	const struct leftover leftover = leftover_find(planner->state, goal->replicas, waived);
+	_cleanup_free_ char *text = NULL;
 
-	if (goal->force || goal->delete_claims)
+	if (goal->delete_claims || !leftover.fault)
 		return false;
-	for (int64_t i = set->replicas; i < goal->replicas; i++) {
-		_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + i), *age = NULL;
-		const struct kube_claim *claim;
-
-		for (size_t k = 0; (claim = plan_claim(planner->state, set->ordinal_start + i, k)); k++) {
-			if (claim->deleting || !may_be_too_old(planner, claim, server))
-				continue;
-			age = plan_claim_age(planner->state, claim);
-			plan_refuse(planner, RULE_OLD_DATA, false, NULL,
-			            "PVC %s is %s old, and %s is not in Consul's member list, so that server may have "
-			            "been down for more than 168 hours; after such a downtime, Consul can refuse to "
-			            "start with the old data",
-			            claim->name, age, server);
-			planner->decision->hint =
-			    xstrdup("add --delete-claims to delete the old data before the server starts, or --force "
-			            "to start the server with the old data");
-			return true;
-		}
+	text = leftover_describe(planner->state, leftover);
+	if (leftover.fault == LEFTOVER_TOO_OLD) {
+		plan_refuse(planner, RULE_OLD_DATA, false, NULL, "%s", text);
+		return plan_hint(planner, "add --delete-claims to delete the old data before the server starts, or "
+		                          "--force to start the server with the old data");
 	}
-	return false;
-}
-
-/*
- * Refuses if a joining server's PVC contains an outdated gossip key. Consul prefers the keyring on its volume to the
- * key in its configuration.
- */
-static bool refuses_old_key(struct planner *planner)
-{
-	const struct cluster_state *state = planner->state;
-	const struct goal *goal = planner->goal;
-
-	for (size_t i = 0; !goal->unchecked && !goal->delete_claims && i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
-		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
-
-		if (!claim->has_old_key || claim->deleting || cluster_state_wants_ordinal(state, ordinal) ||
-		    !cluster_state_would_want(state, ordinal, goal->replicas))
-			continue;
-		plan_refuse(planner, RULE_COMES_BACK, false, NULL,
-		            "%s would be unable to join: PVC %s is marked as containing an old gossip key, which "
-		            "`rotate` has replaced",
-		            cluster_state_claim_pod(state, claim->name), claim->name);
+	if (leftover.fault == LEFTOVER_OLD_KEY) {
+		plan_refuse(planner, RULE_COMES_BACK, false, NULL, "%s", text);
 		return plan_hint(
 		    planner,
 		    "--delete-claims starts the server without the old data\n"
 		    "if you have repaired its keyring: kubectl annotate pvc %s " MANIFEST_ANNOTATION_OLD_KEY
 		    "- {namespace}",
-		    claim->name);
+		    leftover.claim->name);
 	}
-	return false;
+	plan_refuse(planner, RULE_FOREIGN_DATA, false, NULL, "%s", text);
+	return hint_origin(planner, leftover.fault);
 }
 
 /*
- * Handles the PVCs left by an earlier server with this ordinal. Deletes them, waits for their deletion, or refuses if
- * their data is too old.
+ * Handles the PVCs left by an earlier server with this ordinal. Deletes them, or waits for their deletion.
  */
 static bool prepares_claims(struct planner *planner, int64_t ordinal, const char *server)
 {
 	const struct kube_claim *claim;
-	bool must_know =
-	    planner->goal->delete_claims || (!planner->goal->force && planner->state->claims_err.kind != ERR_FORBIDDEN);
+	bool must_know = planner->goal->delete_claims || planner->state->claims_err.kind != ERR_FORBIDDEN ||
+	                 lineage_has_suspects(&planner->state->lineage);
 
 	/*
 	 * If the user has no permission to list PVCs, continue without the list, because plan_notes has already warned
-	 * the user. With --delete-claims, however, the list is required.
+	 * the user. The list is required with --delete-claims, and if the journal knows of an unusable PVC.
 	 */
-	if ((must_know && plan_lacks_claims(planner)) || refuses_old_key(planner) || refuses_old_data(planner))
+	if (must_know && plan_lacks_claims(planner))
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {
 		if (claim->deleting)
@@ -223,7 +194,13 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 	_cleanup_free_ char *rest = xasprintf("set it to 3%s; servers that already have data ignore bootstrap_expect",
 	                                      adds ? ", and add servers first" : "");
 	const char *place = state->expect.place;
+	const struct leftover leftover = leftover_find(state, replicas, 0);
 
+	if (leftover.fault) {
+		_cleanup_free_ char *text = leftover_describe(state, leftover);
+
+		return xasprintf("%s\nif you do not need that PVC, delete it, and run this command again", text);
+	}
 	if (state->owner.kind != OWNER_NONE) {
 		_cleanup_free_ char *values = owner_advice_size_values(&state->owner, replicas, state->set.replicas);
 		_cleanup_free_ char *way = owner_advice(state, values, "bootstrap_expect to 3");
@@ -290,7 +267,8 @@ static bool scales_up(struct planner *planner)
 		            server, after.voters, after.live_voters, after.quorum);
 		return plan_hint_health(planner, "dead voters must be removed first");
 	}
-	return settles_expect(planner, server) || prepares_claims(planner, ordinal, server) ||
+	return refuses_leftover(planner) || settles_expect(planner, server) ||
+	       prepares_claims(planner, ordinal, server) ||
 	       set_replicas(planner, set->replicas + 1, server, "joins", 1, 1);
 }
 

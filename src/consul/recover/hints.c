@@ -22,7 +22,11 @@ void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 	int64_t replicas = planner->state->set.replicas;
 	bool usual = replicas >= 3 && replicas % 2 == 1;
 
-	if (live_voters < replicas)
+	if (planner->state->lineage.loss.evidence)
+		planner->recovery->hint = printed_text(
+		    cluster_state_target(planner->state),
+		    "only a snapshot can bring back data that all servers have lost: kubectl consul health {set}");
+	else if (live_voters < replicas)
 		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
 		                                       "to restore the cluster to %" PRId64
 		                                       " voter%s: kubectl consul scale %" PRId64 "%s {set}",

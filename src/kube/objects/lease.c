@@ -37,6 +37,8 @@ struct kube_lease {
 	char *holder;
 	int64_t duration_s;
 	int64_t (*now_ms)(void);
+	void (*annotate)(void *context, cJSON *lease);
+	void *context;
 	char *list_path;
 	char *path;
 	char *acquired; /* The acquireTime that this process writes. NULL before kube_lease_take. */
@@ -81,6 +83,8 @@ struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_
 	lease->holder = str_utf8(options->holder);
 	lease->duration_s = options->duration_s > 0 ? options->duration_s : KUBE_LEASE_DURATION_S;
 	lease->now_ms = options->now_ms ? options->now_ms : clock_monotonic_ms;
+	lease->annotate = options->annotate;
+	lease->context = options->context;
 	lease->list_path = kube_list_path(KUBE_LEASES, options->namespace_name, NULL);
 	lease->path = kube_object_path(KUBE_LEASES, options->namespace_name, options->name);
 	lease->timer = loop_timer_new(kube_client_loop(client), on_timer, lease);
@@ -215,12 +219,10 @@ static char *micro_time(void)
 	return xasprintf("%s.%06ldZ", seconds, now.tv_nsec / 1000);
 }
 
-/* Returns a copy of the Lease with this process as the holder. Unrelated fields are kept. */
-static cJSON *claimed(const struct kube_lease *lease)
+/* Returns a copy of the Lease, or a new Lease, with the caller's annotations. */
+static cJSON *annotated(const struct kube_lease *lease)
 {
-	cJSON *body = cJSON_Duplicate(lease->object, true), *spec;
-	int64_t transitions = json_int_at(body, "spec.leaseTransitions", 0);
-	_cleanup_free_ char *now = micro_time();
+	cJSON *body = cJSON_Duplicate(lease->object, true);
 
 	if (!body)
 		body = json_object("apiVersion", json_string("coordination.k8s.io/v1"), "kind", json_string("Lease"),
@@ -228,7 +230,19 @@ static cJSON *claimed(const struct kube_lease *lease)
 		                   json_object("name", json_string(lease->name), "namespace",
 		                               json_string(lease->namespace_name), NULL),
 		                   NULL);
-	else if (!is_ours(lease))
+	if (lease->annotate)
+		lease->annotate(lease->context, body);
+	return body;
+}
+
+/* Returns a copy of the Lease with this process as the holder. Unrelated fields are kept. */
+static cJSON *claimed(const struct kube_lease *lease)
+{
+	cJSON *body = annotated(lease), *spec;
+	int64_t transitions = json_int_at(body, "spec.leaseTransitions", 0);
+	_cleanup_free_ char *now = micro_time();
+
+	if (lease->object && !is_ours(lease))
 		transitions++;
 	if (!cJSON_IsObject(json_get(body, "spec")))
 		json_set(body, "spec", cJSON_CreateObject());
@@ -580,7 +594,7 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 	lease->held = false;
 	if (!is_ours(lease))
 		return 0;
-	body = cJSON_Duplicate(lease->object, true);
+	body = annotated(lease);
 	json_set(json_member(body, "spec"), "holderIdentity", NULL);
 	return exchange(lease, KUBE_PUT, body, deadline_ms, err);
 }
@@ -596,4 +610,27 @@ void kube_lease_release(struct kube_lease *lease, int64_t deadline_ms)
 	}
 	lease->held = false;
 	replace_string(&lease->acquired, NULL);
+}
+
+/* ------------------------------------------------------------------------------------- annotations */
+
+const cJSON *kube_lease_object(const struct kube_lease *lease)
+{
+	return lease->object;
+}
+
+int kube_lease_annotate(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
+{
+	for (int round = 1;; round++) {
+		_cleanup_json_ cJSON *body = NULL;
+
+		if (read_lease(lease, deadline_ms, err) < 0)
+			return -1;
+		body = annotated(lease);
+		if (exchange(lease, lease->object ? KUBE_PUT : KUBE_POST, body, deadline_ms, err) == 0)
+			return 0;
+		if (!has_changed(err) || round == ROUNDS_MAX)
+			return -1;
+		err_release(err);
+	}
 }

@@ -1,7 +1,8 @@
-/* Finding 616 reports clients that were set up before the servers' TLS or ACL settings changed. */
+/* Findings 553 and 616 report a change of TLS or ACLs that the clients have yet to follow. */
 #include "consul/health/diagnosis.h"
 
 #include "consul/health/remedies/clients.h"
+#include "consul/health/remedies/remedy.h"
 #include "consul/model/inventory/client_modes.h"
 #include "consul/model/tls/encryption.h"
 
@@ -61,4 +62,20 @@ static void check_modes(struct diagnosis *diagnosis)
 	}
 }
 
-const struct diagnosis_check client_mode_checks[] = { { .cluster = check_modes }, { 0 } };
+static void check_pause(struct diagnosis *diagnosis)
+{
+	const struct paused_change *change = &diagnosis->state->paused;
+	_cleanup_free_ char *words = NULL;
+	struct finding *finding;
+
+	if (!change->is_reached)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CHANGE_PAUSED, NULL, "a change of %s is paused",
+	                        paused_change_subject(change));
+	finding_set_cause(finding,
+	                  "the last stage cuts off clients that have the old settings; update them, and then continue");
+	words = xasprintf("%s --pause", paused_change_arguments(change));
+	remedy_plugin(diagnosis, words, finding);
+}
+
+const struct diagnosis_check client_mode_checks[] = { { .cluster = check_modes }, { .cluster = check_pause }, { 0 } };

@@ -304,9 +304,11 @@ static void add_unverified(struct diagnosis *diagnosis)
 	}
 	finding = diagnosis_add(diagnosis, FINDING_RPC_UNVERIFIED, NULL,
 	                        "unencrypted or unverified RPC is possible on %s", group_names(&group));
-	if (encryption_has_our_certificates(&diagnosis->state->set)) {
-		finding_guess(finding, "a `deploy` command that enables or disables TLS is still running, was "
-		                       "interrupted, or has paused so that you can update the clients");
+	if (diagnosis->state->paused.is_reached) {
+		finding_set_cause(finding, "the change of TLS is paused");
+	} else if (encryption_has_our_certificates(&diagnosis->state->set)) {
+		finding_guess(finding,
+		              "a `deploy` command that enables or disables TLS is still running, or was interrupted");
 		remedy_resume_deploy(diagnosis, finding);
 	} else {
 		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is disabled in their configuration");

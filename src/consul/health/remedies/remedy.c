@@ -327,12 +327,28 @@ void remedy_raise_expect(const struct diagnosis *diagnosis, int64_t expect, stru
 		finding_set_lookup(finding, EXPLAIN_BOOTSTRAP);
 }
 
+/* Returns true, and explains the obstacle, if a scale-up would reuse a PVC that must be deleted first. */
+static bool explains_leftover(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
+{
+	const struct leftover leftover = leftover_find(diagnosis->state, replicas, 0);
+	_cleanup_free_ char *text = NULL;
+
+	if (!leftover.fault)
+		return false;
+	text = leftover_describe(diagnosis->state, leftover);
+	finding_add_evidence(finding, EVIDENCE_STATE, "do not add servers yet: %s", text);
+	finding_set_lookup(finding, "kubectl consul explain scale");
+	return true;
+}
+
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
 	int64_t running = diagnosis->state->set.replicas;
 	_cleanup_free_ char *values = owner_advice_size_values(&diagnosis->state->owner, replicas, running);
 	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
 
+	if (explains_leftover(diagnosis, replicas, finding))
+		return;
 	if (replicas != running && syncs_our_render(diagnosis->state)) {
 		replace_string(
 		    &finding->cause,
@@ -396,6 +412,8 @@ char *remedy_scale_back(const struct cluster_state *state, const struct strv *po
 {
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
+	if (leftover_find(state, replicas_for(&state->set, pods), LEFTOVER_HARMLESS | LEFTOVER_UNKNOWN_ORIGIN).fault)
+		return xstrdup("kubectl consul explain CON127");
 	add_scale_back(state, &state->set, pods, &commands);
 	for (size_t i = 0; i < state->other_count; i++)
 		add_scale_back(state, &state->others[i], pods, &commands);
@@ -626,6 +644,10 @@ void remedy_reload(const struct diagnosis *diagnosis, const struct group *group,
 
 void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	remedy_plugin(diagnosis, diagnosis->state->awaits_deny ? "deploy --acl-default-policy deny" : "deploy",
+	const struct cluster_state *state = diagnosis->state;
+
+	/* A request for the policy would skip the pause that the interrupted run had planned. */
+	remedy_plugin(diagnosis,
+	              state->awaits_deny && !state->paused.exists ? "deploy --acl-default-policy deny" : "deploy",
 	              finding);
 }

@@ -1,0 +1,65 @@
+/* Findings 124 to 127 report that the cluster has lost its data, and the PVCs that are left from before a loss. */
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
+
+static void check_loss(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct data_loss *loss = &state->lineage.loss;
+	_cleanup_free_ char *text = NULL;
+	struct finding *finding;
+
+	if (!loss->evidence)
+		return;
+	text = data_loss_describe(loss);
+	finding =
+	    diagnosis_add(diagnosis, loss->is_proven ? FINDING_DATA_LOST : FINDING_DATA_MAYBE_LOST, NULL, "%s", text);
+	finding_set_cause(finding, "%s; restore a snapshot from before the loss, or run `recover --accept-data-loss`",
+	                  loss->evidence);
+	if (state->schedule.exists || state->schedule.was_removed)
+		finding_set_command(finding, "kubectl consul snapshot list {set}");
+	else
+		remedy_explain(finding);
+}
+
+static void check_foreign_servers(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	/* A server that has not joined has its own finding. */
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && lineage_is_foreign(diagnosis->state, info->server) &&
+		    !diagnosis_is_stranger(diagnosis, info))
+			group_add(&group, info);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_FOREIGN_DATA, NULL, "%s %s the data of a lost or separate cluster",
+	                        group_names(&group), group.count == 1 ? "uses" : "use");
+	finding_set_cause(finding, "Raft may not notice the difference, and acknowledged writes can disappear if such "
+	                           "a server becomes the leader");
+	group_mark(&group, finding, false);
+	/* Until the loss is resolved, these PVCs may have the last copy of the data. */
+	if (diagnosis->state->lineage.loss.evidence || !remedy_replace(diagnosis, group.infos[0], finding))
+		remedy_explain(finding);
+}
+
+static void check_foreign_claims(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *list = leftover_list_suspects(diagnosis->state);
+	struct finding *finding;
+
+	if (!list)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_FOREIGN_CLAIMS, NULL,
+	                        "PVCs of removed servers may not match the cluster's current data: %s", list);
+	finding_set_cause(finding, "`scale` refuses these PVCs, but a scale-up with kubectl or Helm would reuse them");
+	remedy_explain(finding);
+}
+
+const struct diagnosis_check lost_data_checks[] = {
+	{ .cluster = check_loss },
+	{ .cluster = check_foreign_servers },
+	{ .cluster = check_foreign_claims },
+	{ 0 },
+};

@@ -1,0 +1,232 @@
+#include "consul/model/journal/journal.h"
+
+/* These are the limits for an ID and for a line of text, in bytes. */
+enum { ID_MAX = 48, TEXT_MAX = 240 };
+
+static const char *const origins[] = {
+	[ORIGIN_UNKNOWN] = "unknown", [ORIGIN_OWN] = "own", [ORIGIN_FOREIGN] = "foreign"
+};
+
+static const struct json_field run_fields[] = {
+	JSON_FIELD(struct journal_run, id, JSON_STRING, "id", true),
+	JSON_FIELD(struct journal_run, user, JSON_STRING, "user", true),
+	JSON_FIELD(struct journal_run, command, JSON_STRING, "command", true),
+	JSON_FIELD(struct journal_run, result, JSON_STRING, "result", false),
+	JSON_FIELD(struct journal_run, began_at, JSON_INT, "began", true),
+	JSON_FIELD(struct journal_run, ended_at, JSON_INT, "ended", false),
+	JSON_FIELD(struct journal_run, values, JSON_INT, "values", false),
+	{ 0 },
+};
+
+void journal_run_release(struct journal_run *run)
+{
+	json_release(run_fields, run);
+	*run = (struct journal_run){ 0 };
+}
+
+char *journal_lease_name(const char *set_name)
+{
+	return xasprintf("%s-kubectl-consul", set_name);
+}
+
+/* ------------------------------------------------------------------------------------------- reading */
+
+/* Returns the journal as an object that has an array "runs", even if the Lease has no valid journal. */
+static cJSON *parse(const cJSON *lease)
+{
+	const char *text = json_string_at(lease, "metadata.annotations|" JOURNAL_ANNOTATION);
+	_cleanup_json_ cJSON *parsed = text ? json_parse_or_null(text, strlen(text)) : NULL;
+	cJSON *journal = cJSON_IsObject(parsed) ? TAKE(parsed) : cJSON_CreateObject();
+
+	if (!cJSON_IsArray(json_get(journal, "runs")))
+		json_set(journal, "runs", cJSON_CreateArray());
+	return journal;
+}
+
+static char *copy_text(const cJSON *json, size_t max_bytes)
+{
+	return cJSON_IsString(json) ? str_visible(json->valuestring, max_bytes) : NULL;
+}
+
+static int64_t number_at(const cJSON *json, const char *path)
+{
+	const int64_t number = json_int_at(json, path, 0);
+
+	return number > 0 ? number : 0;
+}
+
+static void decode_volume(const cJSON *json, struct lineage *lineage)
+{
+	struct lineage_volume *volume;
+
+	if (!json_string_at(json, "uid") || lineage->volume_count == LINEAGE_ITEMS_MAX)
+		return;
+	volume = ARRAY_PUSH(lineage->volumes, lineage->volume_count);
+	volume->uid = copy_text(json_get(json, "uid"), ID_MAX);
+	volume->node_id = copy_text(json_get(json, "node"), ID_MAX);
+	for (size_t i = 0; i < ARRAY_SIZE(origins); i++)
+		if (str_equal(json_string_at(json, "origin"), origins[i]))
+			volume->origin = (enum volume_origin)i;
+}
+
+static void decode_lineage(const cJSON *data, struct lineage *ret)
+{
+	lineage_release(ret);
+	ret->at = number_at(data, "at");
+	if (ret->at == 0)
+		return;
+	JSON_FOR_EACH (voter, json_get(data, "voters"))
+		if (cJSON_IsString(voter) && ret->voters.count < LINEAGE_ITEMS_MAX)
+			strv_take(&ret->voters, copy_text(voter, ID_MAX));
+	/* The Raft position proves nothing without the voters that had reached it. */
+	if (ret->voters.count > 0) {
+		ret->index = number_at(data, "index");
+		ret->term = number_at(data, "term");
+	}
+	ret->size = number_at(data, "size");
+	ret->generation = number_at(data, "generation");
+	JSON_FOR_EACH (volume, json_get(data, "volumes"))
+		decode_volume(volume, ret);
+	if (json_string_at(data, "loss.evidence"))
+		ret->loss = (struct data_loss){ .evidence = copy_text(json_at(data, "loss.evidence"), TEXT_MAX),
+			                        .is_proven = json_bool_at(data, "loss.proven", false),
+			                        .after = number_at(data, "loss.after"),
+			                        .before = number_at(data, "loss.before"),
+			                        .has_new_claims = json_bool_at(data, "loss.newClaims", false) };
+}
+
+void journal_read_lineage(const cJSON *lease, struct lineage *ret)
+{
+	_cleanup_json_ cJSON *journal = parse(lease);
+
+	decode_lineage(json_get(journal, "data"), ret);
+}
+
+bool journal_find_run(const cJSON *lease, int64_t values, struct journal_run *ret)
+{
+	_cleanup_json_ cJSON *journal = parse(lease);
+	_cleanup_err_ struct err damaged = ERR_INIT;
+	const cJSON *newest = NULL;
+
+	JSON_FOR_EACH (entry, json_get(journal, "runs"))
+		if (number_at(entry, "values") != 0)
+			newest = entry;
+	return newest && number_at(newest, "values") == values && json_decode(newest, run_fields, ret, &damaged) == 0;
+}
+
+/* ------------------------------------------------------------------------------------------- writing */
+
+static cJSON *optional_int(int64_t number)
+{
+	return number != 0 ? json_int(number) : NULL;
+}
+
+static cJSON *bounded_string(const char *text, size_t max_bytes)
+{
+	_cleanup_free_ char *shown = text ? str_visible(text, max_bytes) : NULL;
+
+	return json_string(shown);
+}
+
+/* clang-format off */
+static cJSON *encode_loss(const struct data_loss *loss)
+{
+	if (!loss->evidence || loss->is_provisional)
+		return NULL;
+	return json_object("evidence", json_string(loss->evidence),
+			   "proven", json_bool(loss->is_proven),
+			   "after", json_int(loss->after),
+			   "before", json_int(loss->before),
+			   "newClaims", json_bool(loss->has_new_claims),
+			   NULL);
+}
+
+static cJSON *encode_lineage(const struct lineage *lineage)
+{
+	cJSON *voters = cJSON_CreateArray(), *volumes = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (voter, lineage->voters.items, lineage->voters.count)
+		cJSON_AddItemToArray(voters, bounded_string(*voter, ID_MAX));
+	ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count)
+		cJSON_AddItemToArray(volumes, json_object("uid", bounded_string(volume->uid, ID_MAX),
+							  "node", bounded_string(volume->node_id, ID_MAX),
+							  "origin", json_string(origins[volume->origin]),
+							  NULL));
+	return json_object("at", json_int(lineage->at),
+			   "voters", voters,
+			   "index", json_int(lineage->index),
+			   "term", json_int(lineage->term),
+			   "size", json_int(lineage->size),
+			   "generation", json_int(lineage->generation),
+			   "volumes", volumes,
+			   "loss", encode_loss(&lineage->loss),
+			   NULL);
+}
+
+static cJSON *encode_run(const struct journal_run *run)
+{
+	return json_object("id", json_string(run->id),
+			   "user", bounded_string(run->user, TEXT_MAX),
+			   "command", bounded_string(run->command, TEXT_MAX),
+			   "began", json_int(run->began_at),
+			   "ended", optional_int(run->ended_at),
+			   "result", json_string(run->result),
+			   "values", optional_int(run->values),
+			   NULL);
+}
+/* clang-format on */
+
+/* Adds the data that the run has left. The first group of a node ID is enough to recognize it. */
+static void add_outcome(cJSON *entry, const struct lineage *lineage)
+{
+	cJSON *voters = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (voter, lineage->voters.items, lineage->voters.count)
+		cJSON_AddItemToArray(voters, json_stringf("%.8s", *voter));
+	json_set(entry, "voters", voters);
+	json_set(entry, "index", json_int(lineage->index));
+	json_set(entry, "term", json_int(lineage->term));
+}
+
+static void put_entry(cJSON *runs, cJSON *entry)
+{
+	cJSON *present;
+
+	cJSON_ArrayForEach (present, runs)
+		if (str_equal(json_string_at(present, "id"), json_string_at(entry, "id"))) {
+			cJSON_ReplaceItemViaPointer(runs, present, entry);
+			return;
+		}
+	cJSON_AddItemToArray(runs, entry);
+}
+
+static char *bounded_text(cJSON *journal)
+{
+	cJSON *runs = json_member(journal, "runs");
+	_cleanup_free_ char *whole = json_text(journal);
+
+	for (size_t size = strlen(whole); size > JOURNAL_BYTES_MAX && runs->child->next;) {
+		_cleanup_free_ char *dropped = json_text_take(cJSON_DetachItemFromArray(runs, 0));
+
+		size -= strlen(dropped) + 1;
+	}
+	return json_text(journal);
+}
+
+void journal_write(cJSON *lease, const struct journal_run *run, const struct lineage *lineage)
+{
+	_cleanup_json_ cJSON *journal = parse(lease);
+	_cleanup_free_ char *text = NULL;
+	cJSON *metadata = json_member(lease, "metadata"), *entry = encode_run(run);
+	const bool is_holder = !run->result;
+
+	if (lineage)
+		add_outcome(entry, lineage);
+	put_entry(json_member(journal, "runs"), entry);
+	if (lineage && (is_holder || !entry->next))
+		json_set(journal, "data", encode_lineage(lineage));
+	text = bounded_text(journal);
+	if (!cJSON_IsObject(json_get(metadata, "annotations")))
+		json_set(metadata, "annotations", cJSON_CreateObject());
+	json_set(json_member(metadata, "annotations"), JOURNAL_ANNOTATION, json_string(text));
+}
