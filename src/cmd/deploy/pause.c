@@ -31,12 +31,18 @@ void deploy_print_pause(const struct deploy_run *run, const struct deploy_round 
 {
 	static const char *const omitted[] = { "pause", "snapshot", NULL };
 	const struct deploy_stage *stage = &round->plan.stages[0];
-	_cleanup_free_ char *words = resume_arguments(run->context, omitted);
+	const struct paused_change inherited = deploy_unrequested_change(&run->request, &round->observed.existing);
+	_cleanup_free_ char *words =
+	    inherited.exists ? xstrdup(paused_change_arguments(&inherited)) : resume_arguments(run->context, omitted);
 	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
 
 	cmd_print(run->context, "paused: clients %s be cut off by the next stage, \"%s\"",
 	          stage->cuts_off_clients ? "would" : "may", stage->title);
 	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);
+	cmd_print(run->context,
+	          "%supdate any clients that the plugin cannot find or read; for their settings, see: kubectl consul "
+	          "explain security",
+	          round->plan.client_steps.count > 0 ? "also " : "");
 	cmd_print(run->context, "when the clients are updated, continue; this command does not pause again:");
 	cmd_print(run->context, "  %s", command);
 }

@@ -2,6 +2,7 @@
 
 #include "apply.h"
 #include "cmd/common/change.h"
+#include "consul/deploy/read/last_run.h"
 #include "consul/deploy/restore_template.h"
 #include "consul/run/poller.h"
 #include "migration.h"
@@ -56,11 +57,16 @@ static int prepare_rollout(struct deploy_run *run, struct deploy_objects *object
 int deploy_apply_stage(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err)
 {
 	struct deploy_run *run = context;
+	const struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
+	const int64_t values = last_run_checksum(set->json);
+	const bool changes_values = set->live && values != last_run_checksum(set->live);
 
 	if ((begins_rollout && prepare_rollout(run, objects, err) < 0) || deploy_renew_license(run, err) < 0 ||
-	    deploy_distribute_ca(run, objects, err) < 0)
+	    deploy_distribute_ca(run, objects, err) < 0 || deploy_apply(run, objects, err) < 0)
 		return -1;
-	return deploy_apply(run, objects, err);
+	if (changes_values)
+		run->cluster->journal.run.values = values;
+	return 0;
 }
 
 int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *err)

@@ -21,6 +21,7 @@
 #include "modes.h"
 #include "new_ca.h"
 #include "observe.h"
+#include "rollback.h"
 #include "rollout.h"
 #include "servers.h"
 #include "upgrade.h"
@@ -29,6 +30,7 @@
 
 static int review(void *context, struct deploy_round *round, struct err *err)
 {
+	deploy_print_undone(context, &round->observed.existing);
 	return deploy_review(context, round, err);
 }
 
@@ -118,6 +120,8 @@ static int lock(void *context, const struct deploy_existing *existing, bool *ret
 
 	*ret_has_locked = existing->set && !run->cluster->lease && (is_live || !run->has_tried_lock);
 	run->has_tried_lock = true;
+	if (!existing->set)
+		connect_open_journal(run->context, run->cluster);
 	return *ret_has_locked ? deploy_lock(run, run->cluster, !is_live, err) : 0;
 }
 
@@ -285,6 +289,7 @@ static void advise_agents(const struct deploy_run *run, const struct deploy_chan
 static void print_result(struct deploy_run *run, const struct deploy_round *round)
 {
 	if (round->plan.stages[0].pauses) {
+		run->cluster->journal.is_paused = true;
 		deploy_print_pause(run, round);
 		return;
 	}

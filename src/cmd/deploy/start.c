@@ -83,12 +83,13 @@ static int read_inputs(const struct deploy_options *options, int64_t now_s, stru
 	return 0;
 }
 
-/* A script pauses only if it asks to, because it would mistake a paused run for a finished one. */
+/* A script, or a run with --yes, pauses only if it asks to, because it would mistake a paused run for a finished one.
+ */
 static enum deploy_pause pause_of(const struct deploy_run *run)
 {
 	if (option_was_given(run->context->words, "pause"))
 		return run->options->pause ? PAUSE_ASKED : PAUSE_NEVER;
-	return confirm_is_possible(run->context) ? PAUSE_ONCE : PAUSE_NEVER;
+	return confirm_is_possible(run->context) && !run->options->yes ? PAUSE_ONCE : PAUSE_NEVER;
 }
 
 static struct deploy_request request_of(const struct deploy_run *run, const struct inputs *inputs, int64_t now_s)

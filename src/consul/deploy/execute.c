@@ -163,12 +163,12 @@ static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, s
 }
 
 /* Prepares the stage's StatefulSet for the stage's last apply. */
-static void end_rollout(struct deploy_stage *stage)
+static void end_rollout(const struct deploy_round *round, struct deploy_stage *stage)
 {
 	cJSON *set = apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json;
 
 	manifest_set_rolling(set, true);
-	if (stage->is_final)
+	if (stage->is_final && !deploy_keeps_last_run(&round->wanted))
 		last_run_finish(set);
 }
 
@@ -185,7 +185,7 @@ static int roll(const struct deploy_ops *ops, const struct deploy_round *round, 
 	if (ops->apply(ops->context, &stage->objects, true, err) < 0 || ops->record(ops->context, false, err) < 0 ||
 	    ops->replace_pods(ops->context, round, stage, err) < 0)
 		return -1;
-	end_rollout(stage);
+	end_rollout(round, stage);
 	if (ops->apply_set(ops->context, &stage->objects, err) < 0)
 		return err->hint ? -1
 		                 : err_hint(err, "all server pods were replaced; run deploy again to set the "
@@ -201,12 +201,13 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 	if (stage->replaces_pods && find_whether_to_roll(ops, &rolls, err) < 0)
 		return -1;
-	if (deploy_is_paused(existing) && ops->mark_pause(ops->context, NULL, err) < 0)
+	if (deploy_is_paused(existing) && !deploy_keeps_last_run(&round->wanted) &&
+	    ops->mark_pause(ops->context, round->wanted.keeps_pause ? MANIFEST_PAUSED_EARLIER : NULL, err) < 0)
 		return -1;
 	if (rolls)
 		return roll(ops, round, stage, err);
 	if (stage->replaces_pods)
-		end_rollout(stage);
+		end_rollout(round, stage);
 	if (ops->apply(ops->context, &stage->objects, false, err) < 0 || ops->record(ops->context, false, err) < 0)
 		return -1;
 	if (stage->is_final || existing->state == DEPLOY_ORPHANED)

@@ -6,6 +6,7 @@
 #define CONSUL_DEPLOY_READ_DEFINITION_H
 
 #include "consul/deploy/read/existing.h"
+#include "consul/model/paused_change.h"
 #include "consul/manifest/manifest.h"
 
 /*
@@ -45,5 +46,11 @@ cJSON *deploy_render_without_secrets(const struct manifest_settings *settings, c
 /* Returns the objects that a deploy without options would render, without Secrets. The caller frees the array. */
 cJSON *deploy_render_present(const struct deploy_request *request, const struct deploy_existing *existing)
 	__attribute__((warn_unused_result));
+
+/*
+ * Returns the cluster's paused change, unless the request continues or reverses it. A rollback does so if the paused
+ * run is the last run.
+ */
+struct paused_change deploy_unrequested_change(const struct deploy_request *request, const struct deploy_existing *existing);
 
 #endif

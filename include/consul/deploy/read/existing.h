@@ -92,6 +92,9 @@ struct deploy_existing {
 		/* A ControllerRevision whose pod template has those values, and is restored exactly. Usually NULL. */
 		char *name;
 		cJSON *template;
+		bool drops_edit; /* That template lacks an edit that was made outside of the values. */
+		enum { UNDOES_RUN, UNDOES_EDIT, UNDOES_PAUSE, UNDOES_REST } undoes; /* REST: a rollback is resumed. */
+		cJSON *lease; /* The Lease with the journal, or NULL if it is missing or unreadable. */
 	} earlier;
 };
 

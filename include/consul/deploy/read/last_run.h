@@ -33,6 +33,18 @@ cJSON *last_run_rollback_goal(const struct deploy_existing *existing) __attribut
 
 bool last_run_is_unfinished(const cJSON *set);
 
+/* Returns whether a run stopped during a rollout, or is still in one. */
+bool last_run_has_failed(const cJSON *set);
+
+/* Returns whether the pods had this ControllerRevision when they had the values of last_run_previous. */
+bool last_run_began_at(const struct deploy_existing *existing, const char *revision);
+
+/* Returns the checksum of the StatefulSet's run values, by which the journal identifies the run that applied them. */
+int64_t last_run_checksum(const cJSON *set);
+
+/* Returns whether the StatefulSet `final` has other run values than the existing one. */
+bool last_run_changes_values(const struct deploy_existing *existing, const cJSON *final);
+
 /* Copies both annotations from one StatefulSet to another. Returns whether that has changed `to`. */
 bool last_run_copy(const cJSON *from, cJSON *to);
 
@@ -46,5 +58,8 @@ bool last_run_record(const struct deploy_existing *existing, const cJSON *final,
 /* These functions add and remove the mark of an unfinished run whose goal is the StatefulSet `final`. */
 void last_run_begin(const cJSON *final, bool is_rollback, cJSON *set);
 void last_run_finish(cJSON *set);
+
+/* Adds to the mark of an unfinished run that the run will pause (consul/model/paused_change.h). */
+void last_run_plan_pause(cJSON *set);
 
 #endif

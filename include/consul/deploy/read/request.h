@@ -14,8 +14,8 @@
 /* Selects whether a run stops before a stage that cuts off clients. */
 enum deploy_pause {
 	PAUSE_NEVER,
-	PAUSE_ONCE,  /* A run that follows a pause does not stop again. */
-	PAUSE_ASKED, /* A run that follows a pause stops again if a client is known to be outdated. */
+	PAUSE_ONCE,  /* Stops if it finds such a client. A run that follows a pause does not stop again. */
+	PAUSE_ASKED, /* Always stops. A run that follows a pause stops again if a client is known to be outdated. */
 };
 
 /* All pointers are borrowed, and are NULL if the user has omitted the value. */

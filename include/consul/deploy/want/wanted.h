@@ -112,6 +112,8 @@ struct deploy_wanted {
 	char *tls_secret;   /* The name of the Secret with the server certificate. */
 	bool awaits_issuer; /* cert-manager has not written that Secret yet. */
 	bool publishes;     /* Whether deploy writes the ConfigMap NAME-ca if TLS is enabled. */
+	bool keeps_pause;   /* A paused change stays paused, because the request does not ask for it. */
+	bool follows_pause; /* With keeps_pause: this deploy changes the values, and so becomes the last run. */
 	bool sets_up_acls;  /* ACLs must be set up when there is a leader */
 
 	/* The following lists contain text for the user. */
@@ -132,6 +134,12 @@ struct deploy_wanted {
 	cJSON *values, *extra;
 	struct deploy_secrets secrets;
 };
+
+/* Returns whether the record of a paused run (consul/deploy/read/last_run.h) must stay as it is. */
+static inline bool deploy_keeps_last_run(const struct deploy_wanted *wanted)
+{
+	return wanted->keeps_pause && !wanted->follows_pause;
+}
 
 /* Validates the request without contacting a cluster. Fails with ERR_USAGE if the request is invalid. */
 int deploy_check(const struct deploy_request *request, struct err *err) __attribute__((warn_unused_result));

@@ -1,4 +1,5 @@
 /* This file determines how the changes of TLS and ACLs affect the clients. */
+#include "consul/deploy/read/last_run.h"
 #include "consul/model/inventory/client_steps.h"
 #include "planner.h"
 
@@ -55,11 +56,28 @@ static void name_clients(const struct stage_planner *planner, const struct clien
 		          list);
 }
 
-static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage)
+static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage,
+                          const struct client_requirements *required)
 {
+	const enum deploy_pause pause = planner->request->pause;
+	const bool has_servers =
+	    deploy_has_servers(planner->existing) || deploy_starts_unchanged(planner->request, planner->existing);
+
 	if (deploy_is_paused(planner->existing) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
-		return planner->request->pause == PAUSE_ASKED && stage->cuts_off_clients;
-	return planner->request->pause != PAUSE_NEVER && (stage->cuts_off_clients || stage->may_cut_off_clients);
+		return pause == PAUSE_ASKED && stage->cuts_off_clients;
+	/* The user may know of clients that the plugin cannot find. */
+	if (pause == PAUSE_ASKED && has_servers && (required->tls != TRISTATE_UNSET || required->denies))
+		return true;
+	return pause != PAUSE_NEVER && (stage->cuts_off_clients || stage->may_cut_off_clients);
+}
+
+/* The earlier stages record the pause, so that it also stops the run that completes them after an interruption. */
+static void announce_pause(const struct deploy_plan *plan, struct deploy_stage *pausing)
+{
+	strv_add(&pausing->notes, "the run pauses before this stage, so that you can update the clients");
+	for (const struct deploy_stage *stage = plan->stages; stage < pausing; stage++)
+		if (stage->kind == STAGE_OBJECTS)
+			last_run_plan_pause(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json);
 }
 
 static void list_steps(struct stage_planner *planner, const struct client_modes *clients,
@@ -91,9 +109,9 @@ void plan_clients(struct stage_planner *planner, const struct client_modes *clie
 
 		describe_requirements(&required, stage);
 		name_clients(planner, clients, &required, stage);
-		stage->pauses = pauses_before(planner, stage);
+		stage->pauses = pauses_before(planner, stage, &required);
 		if (stage->pauses)
-			strv_add(&stage->notes, "the run pauses before this stage, so that you can update the clients");
+			announce_pause(plan, stage);
 		from = stage->step;
 	}
 	plan->knows_clients = inventory->has_holders;

@@ -382,7 +382,10 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 		copy_final_objects(planner->wanted, &stage->objects);
 	else
 		deploy_render_step(planner->wanted, planner->existing, &next, is_first, &stage->objects);
-	record_run(planner, stage);
+	if (deploy_keeps_last_run(planner->wanted))
+		list_writes(planner, stage);
+	else
+		record_run(planner, stage);
 	stage->is_routine = stage->writes.count == 0;
 	if (!replaces_pods)
 		return;

@@ -282,12 +282,9 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 
 	if (judge_version(&planner, err) < 0)
 		return -1;
-	/* A script can roll back without --yes. On a terminal, every rollback is confirmed. */
-	if (!wanted->request.rollback) {
-		strv_add_all(&ret->questions, &wanted->losses);
-		if (wanted->adds_network_policy)
-			strv_add(&ret->questions, "add a NetworkPolicy");
-	}
+	strv_add_all(&ret->questions, &wanted->losses);
+	if (wanted->adds_network_policy)
+		strv_add(&ret->questions, "add a NetworkPolicy");
 
 	plan_issuer(&planner);
 	if (plan_recreation(&planner, err) < 0)

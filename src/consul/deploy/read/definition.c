@@ -41,10 +41,25 @@ struct cluster_settings deploy_settings_of(const cJSON *set, const cJSON *config
 	return present;
 }
 
+struct paused_change deploy_unrequested_change(const struct deploy_request *request,
+                                               const struct deploy_existing *existing)
+{
+	const struct paused_change change = paused_change_of(existing->set);
+	const char *paused = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
+	bool is_requested = request->given.acl_policy != ACL_POLICY_UNSET;
+
+	if (request->rollback)
+		is_requested = !str_equal(paused, MANIFEST_PAUSED_EARLIER);
+	else if (change.enables_tls || change.disables_tls)
+		is_requested = request->given.tls != TRISTATE_UNSET;
+	return is_requested ? (struct paused_change){ 0 } : change;
+}
+
 /*
  * Three kinds of request need running servers: saving a snapshot, --via-versions, and changing the names in the server
  * certificate. For these requests, a stopped cluster must first start with its old settings. Changing the names also
- * needs the old values, because only the old values show which names to remove from the certificate.
+ * needs the old values, because only the old values show which names to remove from the certificate. A
+ * cluster that was stopped during a pause also starts unchanged, so that it can pause again.
  */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {
@@ -53,7 +68,9 @@ bool deploy_starts_unchanged(const struct deploy_request *request, const struct 
 
 	if (existing->state != DEPLOY_STOPPED)
 		return existing->state == DEPLOY_ORPHANED;
-	return request->via_versions || request->saves_snapshot || renames;
+	return request->via_versions || request->saves_snapshot || renames ||
+	       deploy_unrequested_change(request, existing).exists ||
+	       (request->pause == PAUSE_ASKED && paused_change_of(existing->set).exists);
 }
 
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing)

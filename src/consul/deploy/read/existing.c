@@ -61,6 +61,7 @@ void deploy_existing_release(struct deploy_existing *existing)
 	cJSON_Delete(existing->record);
 	apply_list_release(&existing->objects);
 	free(existing->earlier.name);
+	cJSON_Delete(existing->earlier.lease);
 	cJSON_Delete(existing->earlier.template);
 	cJSON_Delete(existing->earlier.values);
 	cJSON_Delete(existing->data.claims);

@@ -80,6 +80,31 @@ bool last_run_is_unfinished(const cJSON *set)
 	return annotation(set, MANIFEST_ANNOTATION_UNFINISHED) != NULL;
 }
 
+bool last_run_has_failed(const cJSON *set)
+{
+	return str_equal(json_string_at(set, "spec.updateStrategy.type"), "OnDelete");
+}
+
+bool last_run_began_at(const struct deploy_existing *existing, const char *revision)
+{
+	_cleanup_json_ cJSON *record = cJSON_Parse(annotation(existing->set, MANIFEST_ANNOTATION_PREVIOUS));
+
+	return revision && str_equal(json_string_at(record, "revision"), revision);
+}
+
+int64_t last_run_checksum(const cJSON *set)
+{
+	return checksum_of(set, NULL);
+}
+
+bool last_run_changes_values(const struct deploy_existing *existing, const cJSON *final)
+{
+	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
+	_cleanup_json_ cJSON *goal = run_values_of(final, existing->config);
+
+	return !json_equal(present, goal);
+}
+
 cJSON *last_run_previous(const struct deploy_existing *existing)
 {
 	_cleanup_json_ cJSON *record = cJSON_Parse(annotation(existing->set, MANIFEST_ANNOTATION_PREVIOUS));
@@ -155,20 +180,30 @@ bool last_run_record(const struct deploy_existing *existing, const cJSON *final,
 {
 	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
 	_cleanup_json_ cJSON *goal = run_values_of(final, existing->config);
+	_cleanup_json_ cJSON *record = NULL;
 	_cleanup_free_ char *text = NULL;
 	const bool changes = !json_equal(present, goal);
+	const char *revision = NULL;
 	cJSON *previous;
 
 	if (!changes && !last_run_is_unfinished(existing->set))
 		return false;
 	/* The values of a failed rollout are never worth returning to, whichever tool applied them. */
-	if (changes && existing->earlier.template)
+	if (changes && existing->earlier.template) {
 		previous = TAKE(goal);
-	else
-		previous = changes && !continues(existing, goal) ? TAKE(present) : last_run_previous(existing);
+	} else if (changes && !continues(existing, goal)) {
+		previous = TAKE(present);
+		revision =
+		    manifest_is_rolling(existing->set) ? NULL : json_string_at(existing->set, "status.updateRevision");
+	} else {
+		previous = last_run_previous(existing);
+		record = cJSON_Parse(annotation(existing->set, MANIFEST_ANNOTATION_PREVIOUS));
+		revision = json_string_at(record, "revision");
+	}
 	if (previous)
-		text = json_text_take(
-		    json_object("before", previous, "applied", json_int(checksum_of(set, existing->config)), NULL));
+		text = json_text_take(json_object("before", previous, "applied",
+		                                  json_int(checksum_of(set, existing->config)), "revision",
+		                                  json_string(revision), NULL));
 	annotate(set, MANIFEST_ANNOTATION_PREVIOUS, text && strlen(text) <= PREVIOUS_TEXT_MAX ? text : NULL);
 	return true;
 }
@@ -188,4 +223,16 @@ void last_run_begin(const cJSON *final, bool is_rollback, cJSON *set)
 void last_run_finish(cJSON *set)
 {
 	annotate(set, MANIFEST_ANNOTATION_UNFINISHED, NULL);
+}
+
+void last_run_plan_pause(cJSON *set)
+{
+	_cleanup_json_ cJSON *mark = cJSON_Parse(annotation(set, MANIFEST_ANNOTATION_UNFINISHED));
+	_cleanup_free_ char *text = NULL;
+
+	if (!cJSON_IsObject(mark))
+		return;
+	json_set(mark, "pauses", json_bool(true));
+	text = json_text(mark);
+	annotate(set, MANIFEST_ANNOTATION_UNFINISHED, text);
 }

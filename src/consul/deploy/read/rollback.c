@@ -3,6 +3,7 @@
 #include "consul/deploy/read/last_run.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
+#include "consul/model/journal/journal.h"
 #include "kube/objects/revisions.h"
 #include "kube/rest/resource.h"
 #include "recreate.h"
@@ -32,6 +33,18 @@ static void keep_other_values(const struct deploy_existing *existing, cJSON *val
 	json_set(values, "values", values_going_back(json_get(values, "values"), existing->values));
 }
 
+/*
+ * Returns the values with which the revision was last used if the StatefulSet records them, or NULL. Kubernetes reuses
+ * a revision for an equal template, so the revision's own annotation may be from an earlier use.
+ */
+static cJSON *recorded_values(const struct deploy_existing *existing, const char *revision)
+{
+	if (revision &&
+	    str_equal(revision, json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK)))
+		return run_values_of(existing->set, existing->config);
+	return last_run_began_at(existing, revision) ? last_run_previous(existing) : NULL;
+}
+
 static struct revision revision_of(const struct deploy_existing *existing, const cJSON *json)
 {
 	struct revision revision = { .name = json_string_at(json, "metadata.name") };
@@ -49,6 +62,10 @@ static struct revision revision_of(const struct deploy_existing *existing, const
 	revision.lacks_config = !own && !is_shared;
 	revision.values = run_values_of(revision.set, config);
 	if (revision.values) {
+		_cleanup_json_ cJSON *recorded = recorded_values(existing, revision.name);
+
+		if (recorded)
+			json_set(revision.values, "values", cJSON_DetachItemFromObject(recorded, "values"));
 		json_set(revision.values, "tls", json_bool(revision.tls != MANIFEST_TLS_OFF));
 		keep_other_values(existing, revision.values);
 	}
@@ -112,6 +129,20 @@ static bool was_edited(const struct deploy_existing *existing, const struct revi
 	       !json_equal(then, now);
 }
 
+/* Returns whether the newest revision is an edit of the template that a failed run has applied. */
+static bool was_edited_during_rollout(const struct deploy_existing *existing, const cJSON *list)
+{
+	const cJSON *json =
+	    kube_revision_named(list, existing->set, json_string_at(existing->set, "status.updateRevision"));
+	_cleanup_(revision_release) struct revision newest = revision_of(existing, json);
+	_cleanup_(revision_release) struct revision applied =
+	    revision_of(existing, json ? kube_revision_before(list, existing->set, json) : NULL);
+	_cleanup_json_ cJSON *then = template_without_restart(applied.set), *now = template_without_restart(newest.set);
+
+	return applied.values && applied.tls == newest.tls && json_equal(applied.values, newest.values) &&
+	       !json_equal(then, now);
+}
+
 /*
  * Chooses the revision's exact template instead of a newly rendered one, if it has the wanted values and is one step
  * away. Servers that a failed rollout has not reached then do not restart, whatever was edited in their template.
@@ -154,6 +185,7 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	/* The last deploy has paused before its first change. */
 	if (str_equal(paused, MANIFEST_PAUSED_DEPLOY) && !last_run_is_unfinished(existing->set)) {
 		existing->earlier.values = TAKE(present);
+		existing->earlier.undoes = UNDOES_PAUSE;
 		return;
 	}
 	/*
@@ -162,9 +194,12 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	 */
 	if ((has_failed || !values) && was_edited(existing, &previous, present)) {
 		existing->earlier.values = TAKE(present);
+		existing->earlier.undoes = UNDOES_EDIT;
+		existing->earlier.drops_edit = true;
 		restore_exactly(existing, &previous);
 		return;
 	}
+	existing->earlier.drops_edit = is_rolling && was_edited_during_rollout(existing, list);
 	existing->earlier.values = values ? TAKE(values) : find_earlier_values(existing, list, present);
 	if (existing->earlier.values && is_rolling && !has_values(existing, &previous, present))
 		restore_exactly(existing, &previous);
@@ -174,13 +209,18 @@ int deploy_read_earlier(const struct deploy_source *source, const struct deploy_
                         struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_free_ char *selector = xasprintf(SERVER_SELECTOR "%s", request->name);
+	_cleanup_free_ char *lease = journal_lease_name(request->name);
 	_cleanup_(deploy_reads_release) struct deploy_reads reads = { 0 };
 
 	strv_take(&reads.paths, kube_selector_path(KUBE_REVISIONS, request->namespace_name, selector));
+	strv_take(&reads.paths, kube_object_path(KUBE_LEASES, request->namespace_name, lease));
 	if (deploy_reads_send(&reads, source, err) < 0 || err_move(err, &reads.calls[0].err) < 0)
 		return err_wrap(err, "cannot list controllerrevisions of statefulset \"%s\"", request->name);
-	if (resume(existing, reads.calls[0].json))
+	existing->earlier.lease = TAKE(reads.calls[1].json);
+	if (resume(existing, reads.calls[0].json)) {
+		existing->earlier.undoes = UNDOES_REST;
 		return 0;
+	}
 	if (json_int_at(existing->set, "status.observedGeneration", 0) <
 	    json_int_at(existing->set, "metadata.generation", 0)) {
 		err_set(err, ERR_UNAVAILABLE, "Kubernetes has not yet processed the last change to statefulset \"%s\"",

@@ -1,5 +1,6 @@
 #include "changes.h"
 
+#include "consul/deploy/read/last_run.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
@@ -45,7 +46,9 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 
 	if (request->keys && has_config && existing->extra)
 		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
-	if (!request->rollback)
+	/* The values that a failed rollout has added have not been in use. A NetworkPolicy takes effect at once. */
+	if (!request->rollback || !last_run_has_failed(existing->set) ||
+	    (json_get(before, VALUES_NETWORK_POLICY) && !json_get(request->values, VALUES_NETWORK_POLICY)))
 		values_list_removed(before, request->values, &removed);
 	for (size_t i = 0; i < removed.count; i++)
 		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
@@ -129,10 +132,10 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		if (str_equal(before, setting->strong_text))
 			strv_addf(&wanted->weakenings, "%s: %s", key, setting->weakening);
 		/*
-		 * A change that weakens a setting needs confirmation only if it comes from the values file. A
-		 * command-line option is deliberate, but a line in a file is easily overlooked.
+		 * A change that weakens a setting needs confirmation only if it comes from the values file or a
+		 * rollback. A command-line option is deliberate, but a line in a file is easily overlooked.
 		 */
-		if (json_get(request->keys, key) && str_equal(before, setting->strong_text))
+		if ((request->rollback || json_get(request->keys, key)) && str_equal(before, setting->strong_text))
 			strv_addf(&wanted->losses, "%s: %s -> %s: %s", key, before, after, setting->weakening);
 	}
 }

@@ -14,6 +14,7 @@
 #include "consul/manifest/values.h"
 #include "immutable.h"
 #include "kube/objects/objects.h"
+#include "pause.h"
 #include "render.h"
 #include "secrets.h"
 #include "unrecorded.h"
@@ -228,6 +229,8 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 	if (existing->earlier.template)
 		strv_addf(&wanted->changes, "pod template: returns to revision %s, without any later edits",
 		          existing->earlier.name);
+	if (existing->earlier.template && existing->earlier.drops_edit)
+		strv_addf(&wanted->losses, "pod template: the edits since revision %s", existing->earlier.name);
 	return existing->is_blind ? 0 : deploy_check_objects(request, &wanted->objects.applied, err);
 }
 
@@ -269,9 +272,11 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 	if ((!existing->is_blind && deploy_check_existing(&ret->request, existing, err) < 0) ||
 	    check_former(existing, ret, err) < 0)
 		return -1;
+	deploy_inherit_pause(existing, ret);
 	deploy_define(existing, ret);
 	ret->settings = deploy_resolve(&ret->request, existing);
-	return want_objects(existing, ret, err);
+	deploy_keep_pause(existing, ret);
+	return want_objects(existing, ret, err) < 0 ? -1 : deploy_check_pause(existing, ret, err);
 }
 
 int deploy_want_unchanged(const struct deploy_request *request, const struct deploy_existing *existing,

@@ -1,0 +1,65 @@
+#include "rollback.h"
+
+#include "consul/deploy/read/last_run.h"
+
+/* Returns when the plugin last changed the StatefulSet according to Kubernetes, or 0. */
+static int64_t last_applied_at(const cJSON *set)
+{
+	int64_t at = 0;
+
+	JSON_FOR_EACH (entry, json_at(set, "metadata.managedFields"))
+		if (str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
+		    str_equal(json_string_at(entry, "operation"), "Apply") && json_string_at(entry, "time") &&
+		    clock_parse_rfc3339(json_string_at(entry, "time"), &at) == 0)
+			return at;
+	return 0;
+}
+
+static char *time_and_age(const struct deploy_run *run, int64_t at)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(at);
+	_cleanup_free_ char *age = clock_format_age(run->request.now_s > at ? run->request.now_s - at : 0);
+
+	return xasprintf("%s (%s ago)", time, age);
+}
+
+static void print_last_run(const struct deploy_run *run, const struct deploy_existing *existing)
+{
+	_cleanup_(journal_run_release) struct journal_run undone = { 0 };
+	_cleanup_free_ char *when = NULL, *line = NULL;
+	const int64_t applied_at = last_applied_at(existing->set);
+
+	if (journal_find_run(existing->earlier.lease, last_run_checksum(existing->set), &undone) &&
+	    undone.began_at > 0) {
+		when = time_and_age(run, undone.began_at);
+		line = str_escape(xasprintf("`%s`, which %s ran at %s", undone.command, undone.user, when));
+		cmd_notify(run->context, "This rollback undoes %s.", line);
+		return;
+	}
+	cmd_notify(run->context,
+	           "This rollback undoes the last change of the values. No journal entry was found for that run.");
+	if (applied_at > 0) {
+		when = time_and_age(run, applied_at);
+		cmd_notify(run->context, "The plugin last applied the StatefulSet at %s.", when);
+	}
+}
+
+void deploy_print_undone(struct deploy_run *run, const struct deploy_existing *existing)
+{
+	if (!run->request.rollback || !deploy_is_news(run, "undone"))
+		return;
+	switch (existing->earlier.undoes) {
+	case UNDOES_RUN:
+		print_last_run(run, existing);
+		break;
+	case UNDOES_EDIT:
+		cmd_notify(run->context, "This rollback undoes the last edit of the pod template.");
+		break;
+	case UNDOES_PAUSE:
+		cmd_notify(run->context, "This rollback cancels the paused change of the default ACL policy.");
+		break;
+	case UNDOES_REST:
+		cmd_notify(run->context, "This run continues the last rollback.");
+		break;
+	}
+}
