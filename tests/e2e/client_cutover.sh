@@ -53,7 +53,7 @@ expect 'diff ends with the clients' 1 daemonset/consul-agent secret/consul-app-{
 ours deploy --tls --acl-default-policy deny --pause
 expect 'deploy pauses' 0 '^paused'
 applications_write 'during the pause'
-check 'health knows how to finish the run' health_advises 'deploy --acl-default-policy deny'
+check 'health knows how to finish the run' health_advises 'deploy --tls --acl-default-policy deny'
 ours deploy --tls --acl-default-policy deny --pause
 expect 'it pauses again while the clients are outdated' 0 '^paused'
 check 'the printed commands update the clients, and finish the change' follow '^paused' "$out"

@@ -7,13 +7,13 @@ source "$(dirname "$0")/formats/lib.sh"
 the_rest_is_long 'rollbacks'
 use_release 998cf7e5 || exit 0
 
-roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m; }
+roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m "$@"; }
 all_values() { "$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all; }
 has_first_values() { is_still "$(<"$file")" all_values && "$KUBECTL_CONSUL" diff -n "$namespace" --values "$file"; }
 template() { kube get statefulset consul -o 'jsonpath={.spec.template}'; }
 restarted() { first_three | grep -cvxF "$servers"; }
-rolls_back() { # WHAT
-	roll_back
+rolls_back() { # WHAT [OPTION]
+	roll_back "${@:2}"
 	expect "$1 is rolled back" 0
 	check 'the earlier values are back, and diff is empty' has_first_values
 }
@@ -38,14 +38,18 @@ drop_namespace
 release_creates rollback-one --no-tls --replicas 1
 all_values >"$file" || exit 1
 check 'the release enables TLS' "$released" deploy -n "$namespace" --tls --metrics --timeout 15m
-rolls_back "the release's change"
+roll_back
+expect 'a script needs --yes to disable TLS' 1 --yes
+rolls_back "the release's change" --yes
 
 echo '{podLabels: {team: a}, networkPolicy: {}, service: {type: NodePort}}' >"$scratch/more.yaml"
 deploy_again --values "$scratch/more.yaml" --yes
 expect 'values are added' 0
 kube set env statefulset/consul COLLEAGUE=yes >/dev/null
 check "a colleague's edit is rolled out" kube rollout status statefulset/consul --timeout 10m
-rolls_back 'the run before the edit'
+roll_back
+expect 'a script needs --yes to remove values' 1 --yes
+rolls_back 'the run before the edit' --yes
 check 'the edit is kept' grep -q COLLEAGUE <(template)
 check 'the NetworkPolicies are deleted' prints_nothing kube get networkpolicies -o name
 

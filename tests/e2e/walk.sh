@@ -100,7 +100,7 @@ step_rollback() {
 	wanted=$earlier
 	new_template
 	read -r image rack edit <<<"$wanted"
-	interrupts='' run upgrade --rollback
+	interrupts='' run upgrade --rollback --yes
 }
 
 # With an edit that no deploy has seen.

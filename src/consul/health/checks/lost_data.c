@@ -53,7 +53,7 @@ static void check_foreign_claims(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_FOREIGN_CLAIMS, NULL,
 	                        "PVCs of removed servers may not match the cluster's current data: %s", list);
-	finding_set_cause(finding, "`scale` refuses these PVCs, but a scale-up with kubectl or Helm would reuse them");
+	finding_set_cause(finding, "`scale` refuses these PVCs, but a scale-up with another tool would reuse them");
 	remedy_explain(finding);
 }
 
