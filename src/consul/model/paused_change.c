@@ -2,6 +2,7 @@
 
 #include "consul/model/labels.h"
 #include "consul/model/modes.h"
+#include "util/str.h"
 
 #define DENY " --acl-default-policy deny"
 
