@@ -34,6 +34,12 @@ struct planner {
 bool plan_check_agreement(struct planner *planner);
 
 /*
+ * Refuses while a server has another cluster's data, unless the goal only removes or replaces such servers. Any other
+ * change could make that server the leader.
+ */
+bool plan_check_foreign_data(struct planner *planner);
+
+/*
  * Waits if Kubernetes has not finished an earlier change (safety rules 2 and 3). There are two exceptions. If stopping
  * a server that is being removed would endanger the quorum, plans a step in which that server leaves first
  * (plan_saves_quorum). If a missing pod cannot start, refuses.

@@ -164,7 +164,7 @@ static bool forbids(struct planner *planner, const char *pod, const char **ret_p
 	const struct server *leader;
 	const struct server_info *target;
 
-	if (plan_check_agreement(planner))
+	if (plan_check_foreign_data(planner) || plan_check_agreement(planner))
 		return true;
 	leader = planner->assessment.leader;
 	target = plan_server(&planner->diagnosis, pod ? pod : leader ? leader->name : NULL);

@@ -322,11 +322,7 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 	step_release(&step);
 }
 
-/*
- * Refuses while a server has another cluster's data, unless the goal only removes or replaces such servers. Any other
- * change could make that server the leader.
- */
-static bool has_foreign_server(struct planner *planner)
+bool plan_check_foreign_data(struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
 	const struct goal *goal = planner->goal;
@@ -365,7 +361,7 @@ static bool decides(struct planner *planner)
 		       (!(goal->servers && goal->servers->count > 0) && plan_check_in_progress(planner));
 	if (goal->kind == GOAL_UNBLOCK)
 		return plan_unblock(planner);
-	if (has_foreign_server(planner) || plan_registers_again(planner))
+	if (plan_check_foreign_data(planner) || plan_registers_again(planner))
 		return true;
 	if (goal->kind == GOAL_ROLLOUT)
 		return goal->old_claims ? plan_replaces_volumes(planner) : plan_rollout(planner);

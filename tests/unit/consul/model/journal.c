@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "../plan/plan_check.h"
+#include "consul/failover/drill.h"
 #include "consul/model/journal/journal.h"
 #include "consul/model/journal/leftover.h"
 
@@ -229,6 +230,8 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
 	const struct goal replace = { .kind = GOAL_ROLLOUT, .old_claims = &uids };
+	_cleanup_(decision_release) struct decision failover = DECISION_INIT;
+	const char *victim;
 
 	replace_all(0, false);
 	restore();
@@ -239,6 +242,8 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 	sample_check_finding(&state, "foreign-data", NULL, NULL, "kubectl consul replace consul-3 -n ns");
 	plan_check(&state, SCALE(5, .delete_claims = true), "refuse consul-3: *uses the data of a lost*");
 	plan_check(&state, ROLLOUT, "refuse consul-3: *");
+	drill_check(&state, NULL, &victim, &failover);
+	cr_assert_eq(failover.rule, RULE_FOREIGN_DATA);
 	plan_check(&state, SCALE(3), "step *");
 	strv_add(&uids, "uid-data-consul-3");
 	plan_check(&state, &replace, "step *");
