@@ -79,6 +79,21 @@ static struct data_loss judge_by_age(const struct cluster_state *state, int64_t 
 	return loss;
 }
 
+/*
+ * The user may have deleted the installation with its PVCs on purpose, and left only the Lease behind. The new PVCs are
+ * then as old as the StatefulSet. A change of the PVC template also creates a new StatefulSet, but keeps the PVCs.
+ */
+static bool may_be_reinstalled(const struct lineage *lineage, const struct cluster_state *state,
+                               struct claim_times claims)
+{
+	const int64_t created_at = state->set.created_at;
+
+	if (claims.count > 0 &&
+	    (claim_age_is_newer(claims.first, created_at) || claim_age_is_newer(created_at, claims.first)))
+		return false;
+	return created_at >= lineage->at;
+}
+
 struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_state *state,
                             const struct server *leader)
 {
@@ -103,8 +118,7 @@ struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_
 	} else if (began_together) {
 		loss.evidence = xstrdup("every server's PVC was created at that time; ACLs prevented further checks");
 	}
-	/* The user may have deleted the installation with its PVCs on purpose, and left only the Lease behind. */
-	if (loss.evidence && state->set.created_at >= lineage->at) {
+	if (loss.evidence && may_be_reinstalled(lineage, state, claims)) {
 		replace_string(&loss.evidence, xasprintf("the StatefulSet was created again, and %s", loss.evidence));
 		loss.is_proven = false;
 	}

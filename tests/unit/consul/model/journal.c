@@ -187,6 +187,16 @@ Test(journal, a_reinstallation_is_only_a_warning)
 	sample_check(&state, "HEALTHY data-maybe-lost foreign-claims");
 }
 
+Test(journal, a_statefulset_that_was_recreated_at_another_time_does_not_excuse_a_loss)
+{
+	state.set.created_at = SAMPLE_NOW + 1;
+	replace_all(0, false);
+	cr_assert(state.lineage.loss.is_proven);
+	state.set.created_at = state.taken_at;
+	observe();
+	cr_assert(state.lineage.loss.is_proven);
+}
+
 Test(journal, ages_replace_a_missing_or_damaged_journal)
 {
 	static const char *const texts[] = { NULL, "", "[1]", "{\"runs\":7,\"data\":{\"at\":\"x\"}}", "{\"data\":" };
