@@ -51,6 +51,21 @@ static bool may_have_moved(const struct lineage *lineage, const struct cluster_s
 	return size < lineage->size || (size < 3 && state->set.generation >= generation + 2);
 }
 
+/* Returns whether a server that was added after the last observation has kept its PVC when the others lost theirs. */
+static bool has_survivor(const struct lineage *lineage, const struct cluster_state *state, int64_t lost_at)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct kube_claim *claim = data_volume_claim(state, server);
+
+		if (!claim || claim->created_at + CREATED_TOGETHER_S > lost_at)
+			continue;
+		/* An older PVC may have been unused at that time, unless the pod is also older than the loss. */
+		if (claim->created_at >= lineage->at || (server->has_pod && server->pod.created_at < lost_at))
+			return true;
+	}
+	return false;
+}
+
 /* In one Raft log, the index never falls, and every new leader has a higher term. */
 static char *find_raft_proof(const struct lineage *lineage, const struct self *leader)
 {
@@ -99,8 +114,8 @@ struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_
 {
 	const struct claim_times claims = claim_times_of(state, lineage->size > 0 ? lineage->size : INT64_MAX);
 	const bool are_new = claims.count > 0 && claims.first >= lineage->at;
-	const bool began_together =
-	    are_new && claims.last - claims.first < CREATED_TOGETHER_S && !may_have_moved(lineage, state);
+	const bool began_together = are_new && claims.last - claims.first < CREATED_TOGETHER_S &&
+	                            !may_have_moved(lineage, state) && !has_survivor(lineage, state, claims.first);
 	struct data_loss loss = { .after = lineage->at,
 		                  .before = are_new ? claims.first : state->taken_at,
 		                  .has_new_claims = are_new };

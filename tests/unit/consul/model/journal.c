@@ -172,6 +172,22 @@ Test(journal, unrecorded_replacements_are_no_loss_but_leave_old_claims_in_doubt)
 	plan_check(&state, SCALE(5, .unchecked = true), "step replicas 4*");
 }
 
+Test(journal, a_recovery_from_servers_that_the_journal_does_not_know_is_no_loss)
+{
+	cluster_state_release(&state);
+	create(5);
+	state.taken_at += HOUR_S;
+	replace_all(0, false);
+	cr_assert_null(state.lineage.loss.evidence);
+	/* These pods started after the loss, on leftover PVCs. */
+	state.servers[3].pod.created_at = state.servers[4].pod.created_at = state.taken_at;
+	observe();
+	cr_assert(state.lineage.loss.is_proven);
+	state.claims[3].created_at = SAMPLE_NOW + 1;
+	observe();
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
 Test(journal, copies_of_the_volumes_are_no_loss)
 {
 	for (size_t i = 0; i < 3; i++)
