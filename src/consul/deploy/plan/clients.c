@@ -56,6 +56,12 @@ static void name_clients(const struct stage_planner *planner, const struct clien
 		          list);
 }
 
+/* A pause for TLS alone has not told the user to give tokens to the clients. */
+static bool has_paused_for(const struct deploy_existing *existing, const struct client_requirements *required)
+{
+	return deploy_is_paused(existing) && (!required->denies || paused_change_of(existing->set).denies);
+}
+
 static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage,
                           const struct client_requirements *required)
 {
@@ -63,7 +69,7 @@ static bool pauses_before(const struct stage_planner *planner, const struct depl
 	const bool has_servers =
 	    deploy_has_servers(planner->existing) || deploy_starts_unchanged(planner->request, planner->existing);
 
-	if (deploy_is_paused(planner->existing) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
+	if (has_paused_for(planner->existing, required) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
 		return pause == PAUSE_ASKED && stage->cuts_off_clients;
 	/* The user may know of clients that the plugin cannot find. */
 	if (pause == PAUSE_ASKED && has_servers && (required->tls != TRISTATE_UNSET || required->denies))

@@ -272,3 +272,26 @@ Test(deploy_plan, a_rollback_of_tls_passes_through_all_stages)
 	cr_expect_not(plan_for(&fixture, &usual)->differs);
 	fixture_stop(&fixture);
 }
+
+static void mark_pause(struct fixture *fixture)
+{
+	json_set(json_member(json_member(fixture_kept(fixture, SET_PATH), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_PAUSED, json_string(MANIFEST_PAUSED_DEPLOY));
+}
+
+Test(deploy_plan, a_pause_for_tls_does_not_count_as_a_pause_for_deny)
+{
+	struct deploy_request request =
+	    request_for((struct cluster_settings){ .tls = TRISTATE_YES, .acls = TRISTATE_YES });
+	struct fixture fixture;
+
+	request.pause = PAUSE_ASKED;
+	start(&fixture);
+	fixture_deploy(&fixture, &request);
+	fixture_deploy(&fixture, &request);
+	mark_pause(&fixture);
+	cr_expect_not(deploy_find_stage(plan_for(&fixture, &request), STAGE_OBJECTS)->pauses);
+	request.given.acl_policy = ACL_POLICY_DENY;
+	cr_expect(deploy_find_stage(plan_for(&fixture, &request), STAGE_OBJECTS)->pauses);
+	fixture_stop(&fixture);
+}
