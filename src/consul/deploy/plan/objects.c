@@ -284,7 +284,9 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 		strv_add(&purposes, purpose_of_addresses(planner));
 	if (to->tls != from->tls)
 		strv_addf(&purposes, "%s", to->tls > from->tls ? enabling[to->tls] : disabling[to->tls]);
-	if (to->acls != from->acls)
+	if (from->acls && !to->acls)
+		strv_add(&purposes, "disable ACLs");
+	else if (to->acls != from->acls)
 		strv_addf(&purposes, "%s %s",
 		          from->acls ? "set the default ACL policy to" : "enable ACLs with the default policy", policy);
 	if (!str_equal(to->image, from->image))

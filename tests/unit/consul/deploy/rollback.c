@@ -230,6 +230,7 @@ Test(deploy_back, acls_are_disabled_only_while_their_rollout_is_unfinished)
 	manifest_set_rolling(fixture_kept(&world, SET_PATH), false);
 	cr_assert_eq(plan_back(&world), 0, "%s", world.err.message);
 	cr_expect_eq(world.stage->step.acls, MANIFEST_ACLS_OFF);
+	cr_expect_str_eq(world.stage->title, "restart the servers to disable ACLs");
 	cr_expect_eq(world.round.plan.risks.count, 1);
 }
 
