@@ -78,12 +78,15 @@ static bool pauses_before(const struct stage_planner *planner, const struct depl
 }
 
 /* The earlier stages record the pause, so that it also stops the run that completes them after an interruption. */
-static void announce_pause(const struct deploy_plan *plan, struct deploy_stage *pausing)
+static void announce_pause(const struct stage_planner *planner, struct deploy_stage *pausing)
 {
 	strv_add(&pausing->notes, "the run pauses before this stage, so that you can update the clients");
-	for (const struct deploy_stage *stage = plan->stages; stage < pausing; stage++)
-		if (stage->kind == STAGE_OBJECTS)
-			last_run_plan_pause(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json);
+	for (struct deploy_stage *stage = planner->plan->stages; stage < pausing; stage++) {
+		if (stage->kind != STAGE_OBJECTS)
+			continue;
+		last_run_plan_pause(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json);
+		stage_writes_record(planner, stage);
+	}
 }
 
 static void list_steps(struct stage_planner *planner, const struct client_modes *clients,
@@ -117,7 +120,7 @@ void plan_clients(struct stage_planner *planner, const struct client_modes *clie
 		name_clients(planner, clients, &required, stage);
 		stage->pauses = pauses_before(planner, stage, &required);
 		if (stage->pauses)
-			announce_pause(plan, stage);
+			announce_pause(planner, stage);
 		from = stage->step;
 	}
 	plan->knows_clients = inventory->has_holders;

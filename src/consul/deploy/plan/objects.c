@@ -119,6 +119,9 @@ static void record_run(struct stage_planner *planner, struct deploy_stage *stage
 	/* The executor removes this mark after the last rollout. */
 	if (is_recorded && stage->is_final && stage->replaces_pods)
 		last_run_begin(final, request->rollback, set->json);
+	/* Removing that mark, or the mark of a rollback, changes the record. */
+	if ((is_recorded || existing->earlier.name) && stage->is_final && stage->replaces_pods)
+		stage_writes_record(planner, stage);
 }
 
 static void copy_final_objects(const struct deploy_wanted *wanted, struct deploy_objects *objects)

@@ -14,6 +14,15 @@ static cJSON *copy_at(const cJSON *object, const char *path)
 	return cJSON_Duplicate(json_at(object, path), true);
 }
 
+/* The record omits the mark of a pause, so it must not change when that mark is set or removed. */
+static bool owns_only_pause(const cJSON *entry)
+{
+	const cJSON *annotations = json_at(entry, "fieldsV1.f:metadata.f:annotations");
+
+	return cJSON_GetArraySize(annotations) == 1 && json_get(annotations, "f:" MANIFEST_ANNOTATION_PAUSED) &&
+	       !json_at(entry, "fieldsV1.f:spec");
+}
+
 /*
  * Returns the StatefulSet's managedFields in the form that is saved in the record ConfigMap. They show which fields
  * were set explicitly, and which are Kubernetes defaults (consul/manifest/merge.h).
@@ -26,7 +35,7 @@ static cJSON *managers_of(const cJSON *set)
 		_cleanup_json_ cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"),
 		                                           "f:spec", copy_at(entry, "fieldsV1.f:spec"), NULL);
 
-		if (!fields->child)
+		if (!fields->child || owns_only_pause(entry))
 			continue;
 		cJSON_AddItemToArray(managers, json_object("manager", json_string(MANIFEST_MANAGED_BY), "operation",
 		                                           json_string("Apply"), "fieldsV1", TAKE(fields), NULL));

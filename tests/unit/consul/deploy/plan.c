@@ -295,3 +295,15 @@ Test(deploy_plan, a_pause_for_tls_does_not_count_as_a_pause_for_deny)
 	cr_expect(deploy_find_stage(plan_for(&fixture, &request), STAGE_OBJECTS)->pauses);
 	fixture_stop(&fixture);
 }
+
+Test(deploy_plan, a_pause_does_not_change_the_record)
+{
+	_cleanup_json_ cJSON *set = cJSON_Parse("{\"metadata\":{\"name\":\"consul\",\"managedFields\":[]}}");
+	_cleanup_json_ cJSON *record = record_render(set, NULL);
+
+	cJSON_AddItemToArray(
+	    json_member(json_member(set, "metadata"), "managedFields"),
+	    cJSON_Parse("{\"fieldsV1\":{\"f:metadata\":{\"f:annotations\":{\"f:" MANIFEST_ANNOTATION_PAUSED
+	                "\":{}}}}}"));
+	cr_expect(record_is_current(record, set));
+}
