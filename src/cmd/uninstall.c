@@ -319,6 +319,7 @@ static int wait_for_pods(void *context, struct err *err)
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
+	const struct lineage *lineage = &base->cluster->journal.lineage;
 	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
 	_cleanup_free_ char *path = kube_object_path(KUBE_LEASES, base->cluster->namespace_name, name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
@@ -336,6 +337,11 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	if (status == 0)
 		status = uninstall_execute(&ops, &uninstall->plan, err);
 	change_give_lease_back(base);
+	if (status == 0 && !uninstall->options->data && (lineage->loss.evidence || lineage_has_suspects(lineage))) {
+		cmd_notify(base->context, "lease/%s is kept, because its journal records lost data or unusable PVCs.",
+		           name);
+		return 0;
+	}
 	if (status < 0 || kube_client_try(base->cluster->client, &call, base->deadline_ms, err) < 0)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)

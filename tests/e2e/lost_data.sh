@@ -9,6 +9,10 @@ is_first() { list_findings && jq -e --arg code "$1" '.findings[0].code == $code'
 reports_no_loss() { eventually succeeds health && is_healthy_without CON124 && is_healthy_without CON125; }
 write_keys() { in_pod consul-0 sh -c 'for i in $(seq "$1"); do consul kv put "$0/$i" x >/dev/null || exit; done' "$@"; } # PREFIX COUNT
 
+lower_expect() {
+	kube get configmap consul-server -o json | jq '.data["server.json"] |= (fromjson | .bootstrap_expect = 3 | tojson)' | kube replace -f -
+}
+
 all_have() { # SERVERS SUMMARY
 	local pod
 	for pod in $(first_servers "$1"); do
@@ -26,7 +30,13 @@ leftovers() {
 		'.runs | map([.result, (.voters | length)]) == [["done", 5], ["done", 3]] and .[1].command == "scale 3 --yes"'
 	given destroy consul-0 consul-1 consul-2
 	check 'the loss is the first finding' eventually is_first CON124
-	expect 'the verdict is CRITICAL' 2
+	given lower_expect
+	given delete_pods consul-0 consul-1 consul-2
+	check 'the empty servers elect a leader' eventually exactly 3
+	ours health
+	expect 'the verdict stays CRITICAL' 2 CON124
+	ours scale 5 --yes --delete-claims
+	expect 'the last copies are not deleted before a restore' 4 data-consul-3
 	ours deploy
 	check 'another run does not hide the loss' is_first CON124
 	check 'CON124: a restore ends the finding' page_cures CON124 'snapshot restore' FILE=backup.snap
@@ -57,6 +67,7 @@ with_acls() {
 	check 'with ACLs, the loss is the first finding' eventually is_first CON124
 	ours deploy --reset-acls
 	expect 'new ACLs do not make the cluster healthy' 2 CON124
+	given succeeds snapshot schedule
 	given succeeds snapshot schedule --now
 	given reports CON124 'snapshot list'
 	given succeeds snapshot list
@@ -83,6 +94,12 @@ without_journal() {
 	ours scale 5 --yes
 	expect 'the age of a PVC is enough for a refusal' 4 data-consul-3
 	check 'CON124: the loss is accepted' eval 'follow_page CON124 accept-data-loss && reports_no_loss'
+	given kube scale statefulset consul --replicas 0
+	given eventually has_no pods -l app.kubernetes.io/component=server
+	given kube delete statefulset/consul configmap/consul-record
+	given eventually has_no controllerrevisions
+	check 'a new StatefulSet does not start on that PVC' fails_with 'lost cluster' deploy_ours --replicas 5 --yes
+	given deploy_ours --replicas 3 --yes
 	check 'CON127: the PVC is deleted' eval 'page_cures CON127 delete-claims N=3 && has_no pvc/data-consul-3'
 }
 

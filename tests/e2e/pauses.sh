@@ -17,7 +17,7 @@ tls() {
 	given deploy_ours --no-tls --replicas 1
 	given stop_when 'grep -q "^statefulset.apps/consul configured" "$scratch/out"' deploy --tls --pause
 	ours deploy
-	expect 'the run that completes an interrupted one stops at its pause' 0 '^paused' 'deploy --tls -n'
+	expect 'the run that completes an interrupted one stops at its pause' 0 'stays paused.*deploy --tls -n'
 	uid=$(pod_field .metadata.uid)
 	check 'a deploy without options keeps the pause' eval 'succeeds deploy && is_paused'
 	check 'it restarts no server' test "$uid" = "$(pod_field .metadata.uid)"

@@ -220,6 +220,9 @@ void agent_view_move_peers(struct agent_view *view, struct agent_view *from, enu
 /* Returns true if the server responded, that is, if at least one of self, members and peers is known. */
 bool agent_view_answered(const struct agent_view *view);
 
+/* Returns true if the server reports that it has no Raft data. */
+bool agent_view_is_empty(const struct agent_view *view);
+
 /* Returns the first error that is set among self_err, members_err and peers_err, or NULL. */
 const struct err *agent_view_first_err(const struct agent_view *view);
 

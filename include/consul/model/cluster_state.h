@@ -198,6 +198,7 @@ struct cluster_state {
 	 */
 	bool shares_injector_label;
 	struct lineage lineage; /* Includes this observation. Known with OBSERVE_JOURNAL, and after cluster_lock. */
+	bool is_journal_unread; /* The Lease was requested, and could not be read. */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */

@@ -31,9 +31,7 @@ void deploy_print_pause(const struct deploy_run *run, const struct deploy_round 
 {
 	static const char *const omitted[] = { "pause", "snapshot", NULL };
 	const struct deploy_stage *stage = &round->plan.stages[0];
-	const struct paused_change inherited = deploy_unrequested_change(&run->request, &round->observed.existing);
-	_cleanup_free_ char *words =
-	    inherited.exists ? xstrdup(paused_change_arguments(&inherited)) : resume_arguments(run->context, omitted);
+	_cleanup_free_ char *words = resume_arguments(run->context, omitted);
 	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
 
 	cmd_print(run->context, "paused: clients %s be cut off by the next stage, \"%s\"",

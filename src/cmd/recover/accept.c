@@ -17,6 +17,11 @@ int recover_accept_loss(struct change_run *run, bool yes, struct err *err)
 		    cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &state, err) < 0)
 			return -1;
 	}
+	if (!state.lineage.loss.evidence && state.lineage.at != state.taken_at) {
+		err_set(err, ERR_UNAVAILABLE,
+		        "cannot check for lost data, because the state of the leader or of the PVCs is unknown");
+		return printed_hint_command(err, cluster_target(cluster), "to see why", "health");
+	}
 	if (!state.lineage.loss.evidence) {
 		cmd_print(run->context, "found no data loss to accept");
 		return 0;

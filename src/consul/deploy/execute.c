@@ -317,9 +317,19 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 		if (deploy_prepare(ops, request, history, is_patient, ret_last, err) < 0 ||
 		    approve(&executor, &is_current, err) < 0)
 			return -1;
-		if (is_current && plan->stages[0].pauses)
-			return ops->mark_pause(
-			    ops->context, request->rollback ? MANIFEST_PAUSED_ROLLBACK : MANIFEST_PAUSED_DEPLOY, err);
+		if (is_current && plan->stages[0].pauses) {
+			const struct paused_change inherited =
+			    deploy_unrequested_change(request, &ret_last->observed.existing);
+			const bool is_rollback = request->rollback || inherited.is_rollback;
+
+			if (ops->mark_pause(ops->context,
+			                    is_rollback ? MANIFEST_PAUSED_ROLLBACK : MANIFEST_PAUSED_DEPLOY, err) < 0)
+				return -1;
+			if (!inherited.exists || inherited.is_reached)
+				return 0;
+			/* The pause belongs to an interrupted run, so this run continues with its own work. */
+			continue;
+		}
 		if (is_current && plan->stages[0].is_final)
 			break;
 		if (is_current && run_stage(&executor, &plan->stages[0], err) < 0)

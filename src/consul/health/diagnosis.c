@@ -128,13 +128,7 @@ const char *server_name(const struct server_info *info)
 
 bool server_is_empty(const struct server_info *info)
 {
-	const struct agent_view *view = &info->server->view;
-
-	if (view->peers_known)
-		return view->peer_count == 0;
-	if (view->status.known)
-		return view->status.peers.count == 0;
-	return view->self_known && view->self.is_server && view->self.last_log_index == 0;
+	return agent_view_is_empty(&info->server->view);
 }
 
 bool server_is_out_of_memory(const struct server_info *info)

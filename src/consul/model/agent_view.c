@@ -228,6 +228,15 @@ void agent_view_release(struct agent_view *view)
 	*view = (struct agent_view)AGENT_VIEW_INIT;
 }
 
+bool agent_view_is_empty(const struct agent_view *view)
+{
+	if (view->peers_known)
+		return view->peer_count == 0;
+	if (view->status.known)
+		return view->status.peers.count == 0;
+	return view->self_known && view->self.is_server && view->self.last_log_index == 0;
+}
+
 bool agent_view_answered(const struct agent_view *view)
 {
 	return view->self_known || view->members_known || view->peers_known;

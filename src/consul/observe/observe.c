@@ -924,8 +924,10 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
 	take_nodes(run, state);
-	if (run->lease)
+	if (run->lease) {
 		journal_read_lineage(run->lease->json, &state->lineage);
+		state->is_journal_unread = !run->lease->json && run->lease->err.kind != ERR_NOT_FOUND;
+	}
 	if (run->services)
 		take_services(run, state);
 	if (run->policies)

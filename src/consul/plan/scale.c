@@ -65,6 +65,11 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 {
 	if (claim->mounted_by)
 		return plan_deletes_claim(planner, claim, server);
+	if (planner->state->lineage.loss.is_proven && leftover_judge(planner->state, claim, LEFTOVER_HARMLESS)) {
+		plan_refuse(planner, RULE_DATA, false, NULL,
+		            "PVC %s may have the last copy of the data that the servers have lost", claim->name);
+		return plan_hint_health(planner, "restore a snapshot, or accept the loss first");
+	}
 	if (planner->state->mounts_unknown) {
 		plan_refuse(
 		    planner, RULE_COULD_RETURN, false, NULL,

@@ -23,7 +23,9 @@ struct leftovers {
 	struct strv shown; /* "data-consul-0 (3d)" */
 	int64_t servers;   /* The number of servers that have such a PVC. */
 	int64_t oldest_s;
-	struct strv going; /* The names of the PVCs that are being deleted. */
+	struct strv going;         /* The names of the PVCs that are being deleted. */
+	int64_t first_at, last_at; /* When the PVCs of the first three servers were created. */
+	struct strv older;         /* The PVCs of further servers that are older than all of those. */
 };
 
 static void leftovers_release(struct leftovers *leftovers)
@@ -31,6 +33,21 @@ static void leftovers_release(struct leftovers *leftovers)
 	strv_release(&leftovers->names);
 	strv_release(&leftovers->shown);
 	strv_release(&leftovers->going);
+	strv_release(&leftovers->older);
+}
+
+/* Three PVCs that were created together after another one suggest that their servers started a new cluster. */
+static void compare_age(struct leftovers *leftovers, const char *name, int64_t made_at)
+{
+	if (leftovers->servers < MANIFEST_REPLICAS) {
+		if (leftovers->first_at == 0 || made_at < leftovers->first_at)
+			leftovers->first_at = made_at;
+		if (made_at > leftovers->last_at)
+			leftovers->last_at = made_at;
+	} else if (leftovers->last_at - leftovers->first_at < CREATED_TOGETHER_S &&
+	           made_at + CREATED_TOGETHER_S < leftovers->first_at) {
+		strv_add(&leftovers->older, name);
+	}
 }
 
 static bool take_claim(const struct preflight_input *input, const cJSON *claim, struct leftovers *leftovers)
@@ -52,6 +69,7 @@ static bool take_claim(const struct preflight_input *input, const cJSON *claim, 
 		strv_add(&leftovers->shown, name);
 		return true;
 	}
+	compare_age(leftovers, name, made_at);
 	age = clock_format_age(input->now_s - made_at);
 	strv_addf(&leftovers->shown, "%s (%s)", name, age);
 	if (input->now_s - made_at > leftovers->oldest_s)
@@ -187,6 +205,16 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 		          "gossip key, and could not join servers that use the new key",
 		          shown);
 		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
+	} else if (leftovers->older.count > 0 && input->request->stopped_s == 0) {
+		_cleanup_free_ char *older = strv_join(&leftovers->older, ", ", " and ");
+
+		check_say(check, PREFLIGHT_PROBLEM,
+		          "these PVCs are older than those of the first three servers, so they may belong to a lost "
+		          "cluster: %s",
+		          older);
+		check_hint(check, PREFLIGHT_PROBLEM,
+		           "if they are left from a scale-down, delete them; if their servers were voters when the "
+		           "cluster stopped, add --skip-preflight");
 	} else if (may_be_too_old(input, leftovers) && away > rejoin_age_max_s(input)) {
 		_cleanup_free_ char *age = clock_format_age(away);
 

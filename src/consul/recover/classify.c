@@ -542,6 +542,9 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 
 		if (!name || cluster_state_wants_name(state, name) || has_row(planner, name))
 			continue;
+		/* A PVC of a lost cluster is not a voter's, and must not be started. */
+		if (lineage_origin(state, &state->claims[i]) == ORIGIN_FOREIGN)
+			continue;
 		buf_adds(&why, "is no longer in the StatefulSet, and may be one of the voters; ");
 		if (!recovery_may_have_data(planner, name, NULL, &why))
 			continue;

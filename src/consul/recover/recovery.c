@@ -788,6 +788,15 @@ static void decide(struct recovery_planner *planner, bool force)
 	recovery_note(planner);
 }
 
+static void object_to_foreign_data(struct recovery_planner *planner)
+{
+	ARRAY_FOR_EACH (row, planner->recovery->servers, planner->recovery->count)
+		if (row->role == ROLE_REMAINS && lineage_is_foreign(planner->state, row->server))
+			strv_addf(&planner->objections,
+			          "%s uses the data of a lost or separate cluster, and could become the leader",
+			          row->name);
+}
+
 static void plan(struct recovery_planner *planner, bool force)
 {
 	struct recovery *recovery = planner->recovery;
@@ -811,6 +820,7 @@ static void plan(struct recovery_planner *planner, bool force)
 		return;
 	object_to_haste(planner);
 	object_to_scaled_away(planner);
+	object_to_foreign_data(planner);
 	for (size_t i = 0; i < recovery->count; i++)
 		object_to_row(planner, &recovery->servers[i]);
 	decide(planner, force);

@@ -18,6 +18,12 @@ struct server;
 /* A lineage remembers at most this many voters, and this many PVCs. */
 #define LINEAGE_ITEMS_MAX 64
 
+/*
+ * Servers whose PVCs were created within this time were not replaced one after another, because autopilot observes each
+ * new server for 10 seconds before that server may vote.
+ */
+#define CREATED_TOGETHER_S ((int64_t)10)
+
 enum volume_origin {
 	ORIGIN_UNKNOWN, /* The PVC may predate the cluster's current data. */
 	ORIGIN_OWN,
@@ -34,7 +40,8 @@ struct lineage_volume {
 struct data_loss {
 	char *evidence; /* What was observed, or NULL if no loss is known. */
 	bool is_proven;
-	bool is_provisional; /* The node IDs were unreadable, so the next observation judges again. */
+	bool is_reinstalled; /* The data is certainly gone, but the user may have deleted it on purpose. */
+	bool is_provisional; /* No leader could be read, so the next observation judges again. */
 	int64_t after;       /* The former data still existed at this time. */
 	int64_t before;      /* The former data was gone at this time. */
 	bool has_new_claims; /* `before` is the creation time of the servers' PVCs, and not the time of the observation. */

@@ -171,10 +171,26 @@ static bool resume(struct deploy_existing *existing, const cJSON *list)
 	return existing->earlier.values != NULL;
 }
 
+/*
+ * Returns the revision from before the last change. If a failed run and then an edit have each added a revision, that
+ * is the revision from before the run.
+ */
+static const cJSON *find_previous(const struct deploy_existing *existing, const cJSON *list)
+{
+	const cJSON *previous = kube_revision_previous(list, existing->set);
+	const cJSON *older = previous ? kube_revision_before(list, existing->set, previous) : NULL;
+	const bool is_edited = last_run_is_unfinished(existing->set) && last_run_has_failed(existing->set) &&
+	                       was_edited_during_rollout(existing, list);
+	const bool has_run = str_equal(json_string_at(previous, "metadata.name"),
+	                               json_string_at(existing->set, "status.currentRevision"));
+
+	return is_edited && !has_run && last_run_began_at(existing, json_string_at(older, "metadata.name")) ? older
+	                                                                                                    : previous;
+}
+
 static void choose(struct deploy_existing *existing, const cJSON *list)
 {
-	_cleanup_(revision_release) struct revision previous =
-	    revision_of(existing, kube_revision_previous(list, existing->set));
+	_cleanup_(revision_release) struct revision previous = revision_of(existing, find_previous(existing, list));
 	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
 	_cleanup_json_ cJSON *values = last_run_previous(existing);
 	const char *paused = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);

@@ -42,14 +42,17 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 	const bool has_config = json_get(request->values, "config");
 	_cleanup_json_ cJSON *before =
 	    existing->values ? cJSON_Duplicate(existing->values, true) : cJSON_CreateObject();
+	_cleanup_json_ cJSON *after = cJSON_Duplicate(request->values, true);
 	_cleanup_strv_ struct strv removed = STRV_INIT, changes = STRV_INIT;
 
-	if (request->keys && has_config && existing->extra)
+	if (request->rollback)
+		json_set(after, "config", cJSON_Duplicate(request->extra, true));
+	if ((request->rollback || (request->keys && has_config)) && existing->extra)
 		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
 	/* The values that a failed rollout has added have not been in use. A NetworkPolicy takes effect at once. */
 	if (!request->rollback || !last_run_has_failed(existing->set) ||
 	    (json_get(before, VALUES_NETWORK_POLICY) && !json_get(request->values, VALUES_NETWORK_POLICY)))
-		values_list_removed(before, request->values, &removed);
+		values_list_removed(before, after, &removed);
 	for (size_t i = 0; i < removed.count; i++)
 		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
 	wanted->adds_network_policy = existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&

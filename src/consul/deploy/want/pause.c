@@ -33,6 +33,7 @@ int deploy_check_pause(const struct deploy_existing *existing, struct deploy_wan
 	const struct cluster_settings present = deploy_settings_of(existing->set, existing->config, true);
 	const cJSON *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL)->json;
 	_cleanup_free_ char *command = NULL;
+	const bool changes_tls = manifest_tls_is_changing(wanted->settings.tls);
 	bool recreates;
 
 	if (!wanted->keeps_pause)
@@ -45,11 +46,12 @@ int deploy_check_pause(const struct deploy_existing *existing, struct deploy_wan
 	 * A half-finished change of TLS must remain the last run, so that a rollback can undo it. A new PVC template
 	 * needs a new StatefulSet, which would not have the pause.
 	 */
-	if (manifest_tls_is_changing(wanted->settings.tls) && (wanted->follows_pause || recreates)) {
-		err_set(err, ERR_REFUSED,
-		        "cannot change other settings of statefulset.apps/%s while its change of TLS is paused",
-		        request->name);
+	if (recreates || (changes_tls && wanted->follows_pause)) {
+		err_set(err, ERR_REFUSED, "cannot change %s of statefulset.apps/%s while its change of %s is paused",
+		        recreates ? "the volumes" : "other settings", request->name, paused_change_subject(&change));
 		err_hint(err, "when the clients are updated, finish that change first: %s", command);
+		if (!changes_tls)
+			return -1;
 		return printed_hint_command(err, deploy_target(request), "to reverse it instead",
 		                            change.enables_tls ? "deploy --no-tls --pause" : "deploy --tls --pause");
 	}

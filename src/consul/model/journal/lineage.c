@@ -6,6 +6,9 @@
 /* The PVCs of a new StatefulSet can be created in any order within this time. */
 #define CREATION_ORDER_S ((int64_t)2)
 
+/* The term of the first leader of a new cluster, unless the first election fails. */
+#define FIRST_TERM 2
+
 static void clear_loss(struct lineage *lineage)
 {
 	free(lineage->loss.evidence);
@@ -105,6 +108,11 @@ static int64_t oldest_data_at(const struct cluster_state *state)
 
 static enum volume_origin origin_by_age(const struct cluster_state *state, const struct kube_claim *claim)
 {
+	const char *pod = cluster_state_claim_pod(state, claim->name);
+
+	/* The StatefulSets of one cluster can have any age, so a stopped one is not compared with the others. */
+	if (pod && state->other_count > 0 && cluster_state_set_of_name(state, pod)->replicas == 0)
+		return ORIGIN_OWN;
 	return claim->created_at + CREATION_ORDER_S < oldest_data_at(state) ? ORIGIN_UNKNOWN : ORIGIN_OWN;
 }
 
@@ -148,8 +156,12 @@ static bool is_stranger(const struct server *server, const struct server *leader
 
 	if (!view->self_known || view->peer_count == 0 || agent_view_shares_peer(view, &leader->view))
 		return false;
-	return view->self.role == RAFT_LEADER ||
-	       (known && (known->origin != ORIGIN_OWN || !known->node_id) && !view->self.leader_address);
+	return view->self.role == RAFT_LEADER || (known && known->origin != ORIGIN_OWN && !view->self.leader_address);
+}
+
+static bool predates_loss(const struct lineage *lineage, const struct kube_claim *claim)
+{
+	return lineage->loss.is_proven && claim->created_at < lineage->loss.before;
 }
 
 /* Rebuilds the list of volumes from the PVCs that exist now. */
@@ -179,7 +191,8 @@ static void follow_volumes(struct lineage *lineage, const struct cluster_state *
 			add_volume(&next, claim->uid, known->node_id, known->origin);
 		else if (claim->volume && oldest_data_at(state) > 0 &&
 		         !cluster_state_wants_name(state, cluster_state_claim_pod(state, claim->name)))
-			add_volume(&next, claim->uid, NULL, origin_by_age(state, claim));
+			add_volume(&next, claim->uid, NULL,
+			           predates_loss(lineage, claim) ? ORIGIN_FOREIGN : origin_by_age(state, claim));
 	}
 	clear_volumes(lineage);
 	lineage->volumes = next.volumes;
@@ -224,19 +237,22 @@ static const struct server *find_leader(const struct lineage *lineage, const str
 	return leader;
 }
 
-static bool has_hidden_leader(const struct cluster_state *state)
-{
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (server->view.status.leader_address)
-			return !cluster_state_claimed_leader(state);
-	return false;
-}
-
-/* Node IDs do not show continuity if they are fixed in the configuration, or if the PVCs are older copies. */
+/*
+ * Returns whether the leader's log continues the recorded one. A common voter normally shows that. However, a node ID
+ * also survives if only the Raft directory is erased, if the PVCs are older copies, or if a removed server returns.
+ */
 static bool continues(const struct lineage *lineage, const struct cluster_state *state, const struct server *leader)
 {
-	return shares_voter(lineage, leader) && (leader->view.self.last_log_index >= (uint64_t)lineage->index ||
-	                                         claim_times_of(state, INT64_MAX).first < lineage->at);
+	const struct self *self = &leader->view.self;
+	const bool has_fallen = self->last_log_index < (uint64_t)lineage->index;
+	/* A later election in the same log has a higher term. A recovery can lower the term, but not to FIRST_TERM. */
+	const bool repeats_term = self->term == FIRST_TERM && lineage->term >= FIRST_TERM && leader->container &&
+	                          leader->container->started_at >= lineage->at;
+	const char *id = node_id_of(leader);
+
+	if (repeats_term && (has_fallen || (id && !strv_contains(&lineage->voters, id))))
+		return false;
+	return shares_voter(lineage, leader) && !(has_fallen && claim_times_of(state, INT64_MAX).first >= lineage->at);
 }
 
 static void record_voters(struct lineage *lineage, const struct cluster_state *state, const struct server *leader)
@@ -268,6 +284,12 @@ static void disown_volumes(struct lineage *lineage, bool is_proven)
 			volume->origin = is_proven ? ORIGIN_FOREIGN : ORIGIN_UNKNOWN;
 }
 
+static void forget_origins(struct lineage *lineage)
+{
+	ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count)
+		volume->origin = ORIGIN_UNKNOWN;
+}
+
 /* Takes ownership of the loss. An earlier loss takes precedence, because its time leads to the right snapshot. */
 static void note_loss(struct lineage *lineage, struct data_loss loss)
 {
@@ -286,12 +308,14 @@ static void follow_break(struct lineage *lineage, const struct cluster_state *st
 	/* The user has rebuilt the cluster from a PVC that has the former data. */
 	if (is_foreign(volume_of(lineage, state, leader))) {
 		clear_loss(lineage);
-		ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count)
-			volume->origin = ORIGIN_UNKNOWN;
+		forget_origins(lineage);
 		return;
 	}
 	loss = loss_judge(lineage, state, leader);
-	disown_volumes(lineage, loss.is_proven);
+	disown_volumes(lineage, loss.is_proven || loss.is_reinstalled);
+	/* The servers have kept their node IDs, so an erased volume cannot be told from an old one. */
+	if (is_foreign(volume_of(lineage, state, leader)))
+		forget_origins(lineage);
 	note_loss(lineage, loss);
 }
 
@@ -301,7 +325,7 @@ bool lineage_follow(struct lineage *lineage, const struct cluster_state *state)
 	const bool is_continued = leader && continues(lineage, state, leader);
 
 	/* The PVCs are evidence for a break, so wait for a list that has failed only this time. */
-	if (leader ? !is_continued && err_is_transient(&state->claims_err) : !has_hidden_leader(state))
+	if (leader ? !is_continued && err_is_transient(&state->claims_err) : !loss_can_judge_without_leader(state))
 		return false;
 	if (lineage->loss.is_provisional)
 		clear_loss(lineage);

@@ -8,21 +8,30 @@
 #include "consul/model/settings/data_volume.h"
 #include "util/clock.h"
 
+static int64_t volume_created_at(const struct cluster_state *state, const struct server *server)
+{
+	const struct kube_claim *claim = data_volume_claim(state, server);
+
+	if (claim)
+		return claim->created_at;
+	return server->has_pod && data_volume_of(state, server).kind == DATA_VOLUME_POD ? server->pod.created_at : 0;
+}
+
 struct claim_times claim_times_of(const struct cluster_state *state, int64_t count)
 {
 	struct claim_times times = { 0 };
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		const struct kube_claim *claim = data_volume_claim(state, server);
+		const int64_t created_at = volume_created_at(state, server);
 
 		if (times.count == count || !cluster_state_wants(state, server))
 			continue;
-		if (!claim || claim->created_at <= 0)
+		if (created_at <= 0)
 			return (struct claim_times){ 0 };
-		if (times.count++ == 0 || claim->created_at < times.first)
-			times.first = claim->created_at;
-		if (claim->created_at > times.last)
-			times.last = claim->created_at;
+		if (times.count++ == 0 || created_at < times.first)
+			times.first = created_at;
+		if (created_at > times.last)
+			times.last = created_at;
 	}
 	return times;
 }
@@ -36,7 +45,29 @@ static bool has_lost_token(const struct cluster_state *state)
 		if (!err || !access_is_unknown_token(err->message))
 			return false;
 	}
-	return state->token.source == TOKEN_FOUND;
+	return state->server_count > 0 && state->token.source == TOKEN_FOUND;
+}
+
+static bool has_hidden_leader(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.status.leader_address)
+			return true;
+	return false;
+}
+
+static bool are_all_empty(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!agent_view_is_empty(&server->view))
+			return false;
+	return state->server_count > 0;
+}
+
+bool loss_can_judge_without_leader(const struct cluster_state *state)
+{
+	return !cluster_state_claimed_leader(state) &&
+	       (has_hidden_leader(state) || has_lost_token(state) || are_all_empty(state));
 }
 
 /*
@@ -73,8 +104,7 @@ static char *find_raft_proof(const struct lineage *lineage, const struct self *l
 		return xasprintf("the Raft index fell from %" PRId64 " to %" PRIu64, lineage->index,
 		                 leader->last_log_index);
 	if (leader->term > 0 && leader->term <= (uint64_t)lineage->term)
-		return xasprintf("all voters are new, and they started a new Raft log (term %" PRIu64
-		                 ", previously %" PRId64 ")",
+		return xasprintf("the leader has started a new Raft log (term %" PRIu64 ", previously %" PRId64 ")",
 		                 leader->term, lineage->term);
 	return NULL;
 }
@@ -89,7 +119,7 @@ static struct data_loss judge_by_age(const struct cluster_state *state, int64_t 
 		                  .has_new_claims = true };
 
 	if (has_backup || (loss.after > 0 && claim_age_is_newer(created_at, loss.after)))
-		loss.evidence = xasprintf("every server's PVC was created at that time, and is newer than the %s",
+		loss.evidence = xasprintf("every server's volume is newer than the %s",
 		                          has_backup ? "last scheduled snapshot" : "StatefulSet");
 	return loss;
 }
@@ -109,32 +139,77 @@ static bool may_be_reinstalled(const struct lineage *lineage, const struct clust
 	return created_at >= lineage->at;
 }
 
+/* What the creation times of the servers' volumes show. */
+enum volume_ages {
+	VOLUMES_OLD,      /* At least one volume predates the lineage, or its age is unknown. */
+	VOLUMES_NEW,      /* The servers may have been replaced one after another. */
+	VOLUMES_HASTY,    /* There was time for one promotion to voter, but three servers need two. */
+	VOLUMES_TOGETHER, /* No server could have passed its data on. */
+};
+
+static enum volume_ages compare_ages(const struct lineage *lineage, const struct cluster_state *state,
+                                     struct claim_times claims)
+{
+	const int64_t span_s = claims.last - claims.first;
+
+	if (claims.count == 0 || claims.first < lineage->at)
+		return VOLUMES_OLD;
+	if (may_have_moved(lineage, state) || has_survivor(lineage, state, claims.first))
+		return VOLUMES_NEW;
+	if (span_s < CREATED_TOGETHER_S)
+		return VOLUMES_TOGETHER;
+	return claims.count >= 3 && span_s < 2 * CREATED_TOGETHER_S ? VOLUMES_HASTY : VOLUMES_NEW;
+}
+
+static void judge_leader(const struct lineage *lineage, const struct cluster_state *state, const struct server *leader,
+                         enum volume_ages ages, struct data_loss *loss)
+{
+	const bool is_alone = lineage->size == 1 && lineage->voters.count == 1 && cluster_state_size(state) == 1 &&
+	                      !may_have_moved(lineage, state);
+
+	loss->evidence = find_raft_proof(lineage, &leader->view.self);
+	if (!loss->evidence && is_alone)
+		loss->evidence = xstrdup("the only server has a new node ID");
+	loss->is_proven = loss->evidence || ages == VOLUMES_TOGETHER;
+	if (!loss->evidence && ages >= VOLUMES_HASTY)
+		loss->evidence = xstrdup("all voters are new, and their volumes were created within seconds");
+}
+
+/* Without a leader, Consul knows no token even if it has the data. */
+static void judge_without_leader(const struct lineage *lineage, const struct cluster_state *state,
+                                 enum volume_ages ages, struct data_loss *loss)
+{
+	if (are_all_empty(state)) {
+		/* After a scale-down, the PVCs of the other voters may still have the data. */
+		loss->is_proven = lineage->voters.count > 0 && cluster_state_size(state) >= lineage->size;
+		loss->evidence = loss->is_proven ? xstrdup("no server has a Raft log") : NULL;
+	} else if (ages >= VOLUMES_NEW && has_hidden_leader(state) && has_lost_token(state)) {
+		loss->evidence =
+		    xstrdup("every server has a new volume, and Consul no longer knows the management token");
+		loss->is_proven = ages == VOLUMES_TOGETHER;
+	} else if (ages >= VOLUMES_HASTY) {
+		loss->evidence = xstrdup("the volumes were created within seconds, and ACLs prevented further checks");
+	}
+}
+
 struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_state *state,
                             const struct server *leader)
 {
 	const struct claim_times claims = claim_times_of(state, lineage->size > 0 ? lineage->size : INT64_MAX);
-	const bool are_new = claims.count > 0 && claims.first >= lineage->at;
-	const bool began_together = are_new && claims.last - claims.first < CREATED_TOGETHER_S &&
-	                            !may_have_moved(lineage, state) && !has_survivor(lineage, state, claims.first);
+	const enum volume_ages ages = compare_ages(lineage, state, claims);
 	struct data_loss loss = { .after = lineage->at,
-		                  .before = are_new ? claims.first : state->taken_at,
-		                  .has_new_claims = are_new };
+		                  .before = ages == VOLUMES_OLD ? state->taken_at : claims.first,
+		                  .has_new_claims = ages != VOLUMES_OLD };
 
 	if (lineage->at == 0)
-		return began_together ? judge_by_age(state, claims.first) : loss;
-	if (leader) {
-		loss.evidence = find_raft_proof(lineage, &leader->view.self);
-		if (!loss.evidence && began_together)
-			loss.evidence = xstrdup("all voters are new, and every server's PVC was created at that time");
-		loss.is_proven = loss.evidence != NULL;
-	} else if (are_new && has_lost_token(state)) {
-		loss.evidence = xstrdup("every server has a new PVC, and Consul no longer knows the management token");
-		loss.is_proven = began_together;
-	} else if (began_together) {
-		loss.evidence = xstrdup("every server's PVC was created at that time; ACLs prevented further checks");
-	}
+		return ages >= VOLUMES_HASTY ? judge_by_age(state, claims.first) : loss;
+	if (leader)
+		judge_leader(lineage, state, leader, ages, &loss);
+	else
+		judge_without_leader(lineage, state, ages, &loss);
 	if (loss.evidence && may_be_reinstalled(lineage, state, claims)) {
 		replace_string(&loss.evidence, xasprintf("the StatefulSet was created again, and %s", loss.evidence));
+		loss.is_reinstalled = loss.is_proven;
 		loss.is_proven = false;
 	}
 	return loss;

@@ -139,6 +139,7 @@ Test(journal, a_loss_outlasts_other_runs_and_ends_with_a_restore)
 	observe();
 	sample_check(&state, "CRITICAL data-lost foreign-claims");
 	plan_check(&state, SCALE(5), "refuse -: PVC data-consul-3 belongs to a lost*last copy*");
+	plan_check(&state, SCALE(5, .delete_claims = true), "refuse -: *last copy*");
 	restore();
 	sample_check(&state, "HEALTHY foreign-claims");
 	plan_check(&state, SCALE(5, .force = true, .unchecked = true), "refuse -: PVC data-consul-3*--delete-claims*");
@@ -155,6 +156,33 @@ Test(journal, the_raft_position_proves_that_volumes_were_erased_in_place)
 	set_raft(2, 5000);
 	observe();
 	sample_check(&state, "CRITICAL data-lost foreign-claims");
+}
+
+Test(journal, a_repeated_first_term_shows_that_only_the_raft_directories_were_erased)
+{
+	set_raft(2, 20);
+	state.servers[0].pod.containers[0].started_at = state.taken_at - 60;
+	observe();
+	sample_check(&state, "CRITICAL data-lost foreign-claims");
+}
+
+Test(journal, a_deposed_leader_with_an_older_log_is_no_loss)
+{
+	set_raft(2, 900);
+	observe();
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
+Test(journal, pods_date_the_data_of_servers_without_claims)
+{
+	set_raft(9, 5000);
+	for (size_t i = 0; i < 3; i++) {
+		erase(i);
+		sample_keep_data(&state, i, DATA_VOLUME_POD);
+		state.servers[i].pod.created_at = state.taken_at;
+	}
+	observe();
+	cr_assert(state.lineage.loss.is_proven);
 }
 
 Test(journal, recorded_replacements_keep_old_claims_usable)
