@@ -103,5 +103,36 @@ machines() {
 	check 'CON650: the machine is removed' eval 'page_cures CON650 . NAME=vm1 && is_healthy_without CON322'
 }
 
-[ $# -gt 0 ] || set -- agents tokens machines
+# ---------------------------------------------------------------------------------------------------- rebuilds
+
+rebuild() { succeeds uninstall --delete-data --delete-keys --yes && succeeds deploy --image "$E2E_IMAGE" --replicas 1 "$@"; } # [OPTION…]
+agents_work() {
+	local pod
+	kube rollout status daemonset/consul-agent --timeout 8m || return
+	read_token
+	for pod in $(agent_pod); do eventually consul_in "$pod" kv put key value || return; done
+}
+
+rebuilds() {
+	local pods
+	given deploy_ours --replicas 1
+	given eval 'succeeds client agent --keep-registrations=false && kube apply -f - <<<"$out" && agents_work'
+	given rebuild
+	check 'after a rebuild, the warning of deploy repairs the agents' eval 'has_hint "consul client agent" && follow && agents_work'
+	given rebuild --acls
+	check 'CON606: the agents of an earlier installation join' eval 'finding_cures CON606 "client agent" && agents_work'
+
+	pods=$(agent_pod)
+	given kube delete secret consul-agent
+	ours restart --agents --yes
+	expect 'agents without their Secret are not restarted' 4 secret/consul-agent
+	check 'they keep running' test "$(agent_pod)" = "$pods"
+	check 'the hint recreates the Secret' eval 'has_hint "consul client agent" && follow && agents_work'
+
+	given kube delete secret consul-agent
+	given kube delete pod -l app.kubernetes.io/name=consul-agent
+	check 'CON606: agents that wait for their Secret start' eval 'finding_cures CON606 "client agent" && agents_work'
+}
+
+[ $# -gt 0 ] || set -- agents tokens machines rebuilds
 run_parts "$@"

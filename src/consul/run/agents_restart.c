@@ -1,9 +1,11 @@
 #include "consul/run/agents_restart.h"
 
+#include "consul/model/inventory/client_modes.h"
 #include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/inventory.h"
+#include "consul/observe/pod_references.h"
 #include "consul/plan/applications.h"
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"
@@ -131,6 +133,30 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	return 0;
 }
 
+/* Refuses if a new pod would wait for a Secret or ConfigMap, or for one of its keys. */
+static int check_references(struct agents_restart *restart, const struct inventory_workload *workload,
+                            const cJSON *daemon_set, struct err *err)
+{
+	_cleanup_(pod_references_release) struct pod_references reading = { .client = restart->cluster->client,
+		                                                            .with_keys = true };
+	_cleanup_(cluster_state_release) struct cluster_state found = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *command = client_agents_reset_command(cluster_target(restart->cluster));
+
+	found.namespace_name = xstrdup(workload->namespace_name);
+	pod_references_start(&reading, found.namespace_name, json_at(daemon_set, "spec.template"),
+	                     cluster_deadline(restart->cluster, READ_MS));
+	if (pod_references_finish(&reading, &found, err) < 0)
+		return -1;
+	if (found.blockers.not_allowed.count + found.blockers.failed.count > 0)
+		strv_addf(&restart->notes, "could not check all objects that new pods of %s need", workload->name);
+	if (found.blockers.count == 0)
+		return 0;
+	refuse(workload, found.blockers.items[0].text, err);
+	if (workload->is_ours)
+		replace_string(&err->hint, xasprintf("to recreate the agents' objects first: %s", command));
+	return -1;
+}
+
 /*
  * Sets `storage` in each of the workload's steps, from the volumes in the DaemonSet's pod template. If some pods have
  * an older template, their volumes are unknown, so their data is not assumed to survive a restart.
@@ -180,7 +206,9 @@ static int read_daemon_set(struct agents_restart *restart, const struct inventor
 	take_template(restart, workload, call->json);
 	if (!checks_new_pods || restart->plan.count == 0)
 		return 0;
-	return check_new_pod(&batch, workload, call->json, &restart->notes, err);
+	if (check_new_pod(&batch, workload, call->json, &restart->notes, err) < 0)
+		return -1;
+	return check_references(restart, workload, call->json, err);
 }
 
 static int read_nodes(const struct agents_restart *restart, const struct node_query *query, struct err *err)

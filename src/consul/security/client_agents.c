@@ -1,6 +1,7 @@
 #include "consul/security/client_agents.h"
 
 #include "consul/agent/operation.h"
+#include "consul/model/inventory/client_modes.h"
 #include "consul/model/node_addresses.h"
 #include "consul/model/ports.h"
 #include "consul/model/tls/client_copy.h"
@@ -34,9 +35,10 @@ static bool is_running(const cJSON *pod)
 	       json_string_at(pod, "status.podIP");
 }
 
-static void advise_restart(struct command_target target, const struct progress *progress)
+static void advise_restart(struct command_target target, bool updates, const struct progress *progress)
 {
-	_cleanup_free_ char *command = printed_command(target, "restart --agents");
+	_cleanup_free_ char *command =
+	    updates ? client_agents_reset_command(target) : printed_command(target, "restart --agents");
 
 	progress_notify(progress,
 	                "To restart the agents (this invalidates sessions, and erases services that are not stored on "
@@ -136,7 +138,7 @@ int client_agents_join(struct consul_cluster *cluster, const struct progress *pr
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	progress_notify(progress, "Warning: client agents may be disconnected from the servers: %s", failure.message);
-	advise_restart(cluster_target(cluster), progress);
+	advise_restart(cluster_target(cluster), true, progress);
 	return 0;
 }
 
@@ -280,7 +282,7 @@ static void report(const struct reload *reload, const struct progress *progress)
 	if (!err_is_set(&reload->reason))
 		return;
 	progress_notify(progress, "Warning: %s may still use old certificates: %s", names, reload->reason.message);
-	advise_restart(cluster_state_target(state), progress);
+	advise_restart(cluster_state_target(state), false, progress);
 }
 
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,

@@ -46,6 +46,9 @@ struct client_modes {
 struct client_modes client_modes_of(const struct cluster_state *state) __attribute__((warn_unused_result));
 void client_modes_release(struct client_modes *clients);
 
+/* Returns the command that renews the Secret and manifest of `client agent` and restarts the agents, as a new string. */
+char *client_agents_reset_command(struct command_target target) __attribute__((warn_unused_result));
+
 /* Returns a static phrase such as "does not use TLS" if the client is known to miss a requirement, or else NULL. */
 const char *client_mode_fault(const struct client_mode *client, const struct client_requirements *required);
 

@@ -8,6 +8,7 @@
 
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
+#include "consul/model/inventory/client_modes.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/redact.h"
 #include "util/format.h"
@@ -303,6 +304,7 @@ struct agents {
 	 */
 	struct strv outside;
 	int64_t newest_start; /* The latest start time among the pods in `outside`. */
+	bool are_left_over;   /* A pod in `outside` is from `client agent`, and older than the StatefulSet. */
 };
 
 static void agents_release(struct agents *agents)
@@ -344,10 +346,13 @@ static bool is_listed(const struct agent_view *view, const struct inventory_pod 
 static void find_outsiders(const struct diagnosis *diagnosis, struct agents *agents)
 {
 	ARRAY_FOR_EACH (pod, agents->workload->pods, agents->workload->pod_count) {
-		if (pod->started_at == 0 || diagnosis->state->taken_at - pod->started_at < JOIN_S || pod->deleting ||
-		    pod->node_lost || is_listed(&diagnosis->members_of->view, pod))
+		const bool is_older = agents->workload->is_ours && pod->created_at < diagnosis->state->set.created_at;
+
+		if (pod->started_at == 0 || (!is_older && diagnosis->state->taken_at - pod->started_at < JOIN_S) ||
+		    pod->deleting || pod->node_lost || is_listed(&diagnosis->members_of->view, pod))
 			continue;
 		strv_add(&agents->outside, pod->name);
+		agents->are_left_over |= is_older;
 		if (pod->started_at > agents->newest_start)
 			agents->newest_start = pod->started_at;
 	}
@@ -435,6 +440,20 @@ static void explain_stranded(const struct diagnosis *diagnosis, const struct age
 	}
 }
 
+/* A restart alone cannot repair agents whose Secret `uninstall` has deleted, or whose manifest is for other servers. */
+static void explain_left_over(const struct diagnosis *diagnosis, const struct agents *agents, struct finding *finding)
+{
+	_cleanup_free_ char *command = client_agents_reset_command(cluster_state_target(diagnosis->state));
+
+	if (agents->are_left_over && should_be_members(diagnosis, agents))
+		finding_guess(finding, "the agents are older than the servers' StatefulSet, and still use the keys of "
+		                       "an earlier installation");
+	else if (!agents->workload || !agents->workload->is_ours ||
+	         !str_equal(agents->workload->event.reason, "FailedMount"))
+		return;
+	finding_set_command(finding, "%s", command);
+}
+
 static void explain_wrong_address(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
                                   struct finding *finding)
 {
@@ -489,6 +508,7 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 	quote_logs(diagnosis, &agents.quotes, finding);
 	if (agents.example && !finding_has_cure(finding))
 		remedy_inspect_client(agents.example, finding);
+	explain_left_over(diagnosis, &agents, finding);
 	if (agents.outside.count == 0)
 		return;
 	outside = list_names(&agents.outside);

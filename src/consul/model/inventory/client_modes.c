@@ -84,6 +84,12 @@ static void read_agents(const struct cluster_state *state, struct client_mode *c
 	client->has_token = fact_of(mounts_token(volumes));
 }
 
+char *client_agents_reset_command(struct command_target target)
+{
+	return printed_text(target, "kubectl consul client agent {set} | kubectl apply -f - {context} && "
+	                            "kubectl consul restart --agents {set}");
+}
+
 static void add_workloads(const struct cluster_state *state, struct client_modes *clients)
 {
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
