@@ -23,8 +23,8 @@
 
 /*
  * Checks for both causes. Sets state->hides_unready if the Service has no DNS names for unready pods. Sets other_key
- * for each server that has none of the cluster's gossip keys. Blocks until deadline_ms at the latest, and fails only
- * when interrupted.
+ * for each server that lacks the cluster's primary gossip key, or whose own primary key the cluster lacks. Blocks until
+ * deadline_ms at the latest, and fails only when interrupted.
  */
 int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -89,11 +89,12 @@ int join_failure_read_ring(struct kube_client *client, const struct access *acce
 	return status < 0 && failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
-static bool share_no_key(const struct keyring *a, const struct keyring *b)
+/* Returns whether b has none of the keys with which a may encrypt. */
+static bool is_unreadable(const struct keyring *a, const struct keyring *b)
 {
 	for (size_t i = 0; i < a->entry_count; i++)
 		for (size_t k = 0; k < b->entry_count; k++)
-			if (str_equal(a->entries[i].key, b->entries[k].key))
+			if (a->entries[i].users != 0 && str_equal(a->entries[i].key, b->entries[k].key))
 				return false;
 	return a->entry_count > 0 && b->entry_count > 0;
 }
@@ -116,7 +117,7 @@ static int check_keys(struct kube_client *client, const struct access *access, s
 			status = join_failure_read_ring(client, access, cluster, deadline_ms, &ring, err);
 		if (status == 0 && ring.entry_count > 0)
 			status = join_failure_read_ring(client, access, server, deadline_ms, &own, err);
-		server->other_key = share_no_key(&ring, &own);
+		server->other_key = is_unreadable(&ring, &own) || is_unreadable(&own, &ring);
 	}
 	return status;
 }

@@ -64,8 +64,8 @@ static bool check_gossip_key(struct diagnosis *diagnosis, struct server_info *in
 	finding =
 	    diagnosis_add(diagnosis, FINDING_GOSSIP_KEY, info, "%s has a different gossip key than %s, and cannot join",
 	                  server_name(info), diagnosis->members_of->name);
-	finding_guess(finding, "the server started with the gossip key from its configuration, but the other servers "
-	                       "no longer have that key");
+	finding_guess(finding, "the server uses a gossip key from its configuration or from an earlier rotation, but "
+	                       "the other servers no longer have that key");
 	remedy_keyring(diagnosis, info, finding);
 	return true;
 }
