@@ -147,5 +147,51 @@ recovery() {
 		eval 'follow && follow_hint "consul recover.* --yes" recover && has_key && eventually exactly 3'
 }
 
-[ $# -gt 0 ] || set -- growth repairs interruptions rejoining recovery
+# ------------------------------------------------------------------- gossip rotations that a single server replays
+
+gossip_key() { secret_of consul-gossip 'gossip\.json' | jq -er .encrypt; }
+all_have_one_key() { # in both pools
+	succeeds exec -- keyring -list && show_last && [ "$(grep -oE '[^ ]{43}=' <<<"$out" | sort -u)" = "$(gossip_key)" ]
+}
+
+# Leaves the requests in the server's queue, as earlier releases did.
+rotate_twice_by_hand() {
+	local old new
+	for _ in 1 2; do
+		old=$(gossip_key) && new=$(openssl rand -base64 32) && consul_in consul-0 keyring -install "$new" &&
+			consul_in consul-0 keyring -use "$new" && consul_in consul-0 keyring -remove "$old" &&
+			put_secret consul-gossip gossip.json "{\"encrypt\":\"$new\"}" || return
+	done
+}
+
+replay_after_rotate() {
+	given deploy_ours --replicas 1 --no-tls
+	given succeeds client agent --keep-registrations=false
+	echo "$out" >"$scratch/agents.yaml"
+	for _ in 1 2 3; do given succeeds rotate gossip-key; done
+	given kube apply -f "$scratch/agents.yaml"
+	given kube rollout status daemonset/consul-agent --timeout 8m
+	check 'agents that join without the plugin keep the current key' eventually all_have_one_key
+	check 'health ignores their log lines about old requests' lacks 'serf: .*query' "$KUBECTL_CONSUL" health -n "$namespace"
+}
+
+replay_to_agent() {
+	given deploy_ours --replicas 1 --no-tls
+	given rotate_twice_by_hand
+	check 'client agent protects the first agent' eval 'apply_agent && eventually all_have_one_key'
+}
+
+replay_to_server() {
+	given deploy_ours --replicas 1 --no-tls
+	given apply_agent
+	given rotate_twice_by_hand
+	check 'scale protects the WAN pool' eval 'succeeds scale 3 --yes --timeout 9m && eventually all_have_one_key'
+
+	# The result of a replay: the server has the cluster's key, but encrypts with another key.
+	given in_pod consul-2 sh -c 'echo "$0" | tee /consul/data/serf/*.keyring' "[\"$(openssl rand -base64 32)\",\"$(gossip_key)\"]"
+	given delete_pods consul-2
+	check 'CON312: a server with another primary key joins' eval 'finding_cures CON312 keyring && eventually all_have_one_key'
+}
+
+[ $# -gt 0 ] || set -- growth repairs interruptions rejoining recovery replay_after_rotate replay_to_agent replay_to_server
 run_parts "$@"

@@ -77,6 +77,7 @@ struct self {
 	uint64_t commit_index;
 	uint64_t applied_index;
 	int64_t last_contact_ms; /* The time since contact with the leader. 0 on the leader, and -1 if never or unknown. */
+	uint64_t queued_queries; /* Unsent gossip queries (consul/agent/gossip_backlog.h), or 0 if unknown. */
 	bool gossip_encrypted;
 	bool gossip_known;     /* True if gossip_encrypted is valid. */
 	int64_t leave_on_terminate; /* This and the next five fields are 1 (yes), 0 (no) or -1 (unknown). */

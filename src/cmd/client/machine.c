@@ -2,6 +2,7 @@
  * Implements `kubectl consul client machine`, which writes a configuration directory for a client agent outside
  * Kubernetes.
  */
+#include "consul/agent/gossip_backlog.h"
 #include "consul/clients/machine_record.h"
 #include "consul/model/owners/chart_secrets.h"
 #include "consul/observe/helm_release.h"
@@ -298,7 +299,8 @@ static int write_all(struct machine_run *run, struct err *err)
 	    machine_directory_commit(&run->directory, err) < 0)
 		return -1;
 	if (machine_record_save(&record, &run->files.machine, err) == 0)
-		return 0;
+		return gossip_backlog_expire(client->caller.client, client->caller.access, &client->state,
+		                             BACKLOG_BEFORE_CLIENT, client->caller.deadline_ms, err);
 	return err_hint(err, "the files were written, but the machine was not added to the cluster's list of machines; "
 	                     "to add it, run this command again with --overwrite");
 }

@@ -334,6 +334,10 @@ static void fill_self(const cJSON *json, struct self *self)
 	self->last_contact_ms = parse_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
 	self->gossip_known = json_string_at(json, "Stats.serf_lan.encrypted") != NULL;
 	self->gossip_encrypted = str_equal(json_string_at(json, "Stats.serf_lan.encrypted"), "true");
+	/* Keyring changes go to both pools, but client agents empty only the queue of the LAN pool. */
+	self->queued_queries = counter_at(json, "Stats.serf_wan.query_queue");
+	if (counter_at(json, "Stats.serf_wan.members") != 1 && self->queued_queries == 0)
+		self->queued_queries = counter_at(json, "Stats.serf_lan.query_queue");
 	/* The settings are in Config up to Consul 0.9, and in DebugConfig in later versions. */
 	self->leave_on_terminate =
 	    flag_at(json, "DebugConfig.LeaveOnTerm", "Config.LeaveOnTerm", "Config.LeaveOnTerminate");

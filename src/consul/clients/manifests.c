@@ -1,5 +1,6 @@
 #include "consul/clients/manifests.h"
 
+#include "consul/agent/gossip_backlog.h"
 #include "consul/deploy/read/agents_ca.h"
 #include "consul/manifest/clients.h"
 #include "consul/model/owners/chart_secrets.h"
@@ -128,7 +129,8 @@ int clients_text(struct kube_client *client, const struct clients_request *reque
 	if (progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;
 	else if (client_credentials_make(client, state, access, &keys, progress, deadline_ms, err) < 0 ||
-	         (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0))
+	         (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0) ||
+	         gossip_backlog_expire(client, access, state, BACKLOG_BEFORE_CLIENT, deadline_ms, err) < 0)
 		return -1;
 	*ret_text = TAKE(text);
 	return 0;

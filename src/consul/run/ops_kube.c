@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/agent/gossip_backlog.h"
 #include "consul/agent/operation.h"
 #include "consul/health/conditions.h"
 #include "consul/model/settings/bootstrap_expect.h"
@@ -22,6 +23,7 @@
 
 #define OBSERVE_MS ((int64_t)8000)
 #define CHANGE_MS  ((int64_t)10000)
+#define BACKLOG_MS ((int64_t)120000)
 /*
  * An agent responds to a leave request only after it has left, about ten seconds later. This timeout only needs to be
  * long enough for the request to arrive.
@@ -121,7 +123,7 @@ static int explain_scale(const struct cluster_state *seen, int64_t replicas, str
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
-static int ops_set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
+static int patch_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	const struct kube_statefulset *set = &seen->set;
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, seen->namespace_name, set->name);
@@ -139,6 +141,17 @@ static int ops_set_replicas(void *context, const struct cluster_state *seen, int
 	if (kube_patch(begin_change(context)->client, &patch, body, NULL, err) < 0)
 		return explain_scale(seen, replicas, err);
 	return 0;
+}
+
+static int ops_set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
+{
+	struct consul_cluster *cluster = context;
+
+	if (gossip_backlog_expire(cluster->client, &cluster->access, seen, BACKLOG_BEFORE_SERVER,
+	                          cluster_deadline(cluster, BACKLOG_MS), err) < 0 ||
+	    cluster_check_lease(cluster, err) < 0)
+		return -1;
+	return patch_replicas(context, seen, replicas, err);
 }
 
 static int explain_expect(const struct cluster_state *seen, int64_t expect, struct err *err)

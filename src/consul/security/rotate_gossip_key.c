@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/agent/gossip_backlog.h"
 #include "consul/agent/gossip_keys.h"
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
@@ -694,5 +695,5 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 		    "if you keep copies of secret/%s, for example for agents of another release, update them now",
 		    rotation.name);
 	notify_leftovers(&rotation);
-	return 0;
+	return gossip_backlog_expire(client, access, state, BACKLOG_AFTER_ROTATION, deadline_ms, err);
 }

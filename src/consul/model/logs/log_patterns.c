@@ -117,6 +117,9 @@ static const struct log_pattern signs[] = {
 	ROUTINE("Rejecting lock of key due to lock-delay", ""),
 	ROUTINE("agent.http: Request ", "context canceled"),
 	ROUTINE("Retrying RPC to server", ""),
+	ROUTINE("serf: received old query _serf_", ""), /* For these three, see consul/agent/gossip_backlog.h. */
+	ROUTINE("serf: reply for non-running query", ""),
+	ROUTINE("serf: query reply ID mismatch", ""),
 	/*
 	 * A server returned an error to a client agent. This line is ignored, because the part of the agent that made
 	 * the RPC logs the same error in its own line.
