@@ -239,6 +239,26 @@ Test(client, dns_adds_to_what_the_anonymous_token_has)
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/policy"), "write"));
 }
 
+static const char *format_after(struct scene *scene, const char *format)
+{
+	free(cli_output_on(scene->cluster,
+	                   RUN_ARGV("client", "prometheus", "--to-namespace", "shop", "--format", format), 0,
+	                   "consul-prometheus"));
+	return json_string_at(json_get(scene->kept.objects, "/api/v1/namespaces/shop/secrets/consul-prometheus"),
+	                      "metadata.annotations|kubectl-consul/client-format");
+}
+
+Test(client, prometheus_records_its_format_unless_it_is_in_doubt)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+
+	begin(&scene, METRICS "true");
+	cr_expect_str_eq(format_after(&scene, "operator"), "operator");
+	cr_expect_str_eq(format_after(&scene, "operator"), "operator");
+	cr_expect_str_eq(format_after(&scene, "scrape-config"), "scrape-config");
+	cr_expect_null(format_after(&scene, "operator"));
+}
+
 Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
 {
 	_cleanup_free_ char *objects = NULL, *rules = NULL;

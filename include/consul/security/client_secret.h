@@ -21,6 +21,7 @@ struct client_secret {
 	const char *namespace_name;
 	const char *name;
 	const char *token_key;
+	const char *format;     /* for CLIENT_ANNOTATION_FORMAT, or NULL */
 	struct acl_grant grant; /* the token's permissions; grant.service, if set, is the client's name */
 	const struct acl_grant *policies; /* additional policies for the token; a policy without rules must already exist */
 	size_t policy_count;

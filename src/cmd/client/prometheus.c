@@ -157,6 +157,7 @@ static int run_prometheus(const struct cmd_context *context, int *ret_exit_code,
 	           : xasprintf("%s-%s-prometheus", run.state.namespace_name, run.state.set.name);
 	run.secret.kind = "prometheus";
 	run.secret.name = name;
+	run.secret.format = format_choices[run.options->format];
 	run.secret.token_key = MANIFEST_KEY_TOKEN;
 	run.secret.grant.policy = "kubectl-consul-prometheus";
 	run.secret.grant.rules = "agent_prefix \"\" { policy = \"read\" }";

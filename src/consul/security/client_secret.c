@@ -153,6 +153,11 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	if (secret->uses_agent)
 		json_set(json_member(json_member(object->json, "metadata"), "annotations"), CLIENT_ANNOTATION_THROUGH,
 		         json_string(CLIENT_THROUGH_AGENT));
+	/* Renewing a Secret with the default format does not show that Prometheus uses that format. */
+	if (secret->format && (!object->live || str_equal(secret->format, CLIENT_FORMAT_SCRAPE) ||
+	                       client_secret_has_format(object->live, secret->format)))
+		json_set(json_member(object->json, "metadata"), "annotations",
+		         json_object(CLIENT_ANNOTATION_FORMAT, json_string(secret->format), NULL));
 	JSON_FOR_EACH (text, texts)
 		if (str_equal(text->string, MANIFEST_KEY_AUTHORITY) ||
 		    !client_secret_is_edited(object->live, text->string))

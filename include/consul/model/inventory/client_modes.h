@@ -20,8 +20,9 @@ struct client_requirements {
 /* Clients are updated in this order. */
 enum client_kind {
 	CLIENT_AGENTS,      /* The DaemonSet of `client agent`. */
-	CLIENT_SECRET,      /* A Secret of `client app` or `client prometheus`. */
+	CLIENT_SECRET,      /* A Secret of `client app`. */
 	CLIENT_APPLICATION, /* A workload that uses such a Secret. */
+	CLIENT_PROMETHEUS,  /* A Secret of `client prometheus`, or a workload that uses it. */
 	CLIENT_SCHEDULE,
 	CLIENT_MACHINE,
 	CLIENT_OTHER,
@@ -32,6 +33,7 @@ struct client_mode {
 	enum client_kind kind;
 	char *name;    /* "daemonset/consul-agent" */
 	char *command; /* The command that updates the client, or NULL if it has no single command. */
+	const char *note; /* What the user must do besides running the command. Static, or NULL. */
 	const struct inventory_workload *workload; /* Borrowed from the state, or NULL. */
 	struct fact uses_tls, has_token;
 	bool uses_agent;                           /* The servers' TLS mode does not matter to this client. */

@@ -43,6 +43,9 @@ bool client_secret_is_well_formed(const cJSON *secret);
 /* Returns a new string such as "secret/consul-app-web in namespace shop". This function accepts any Secret. */
 char *client_secret_text(const cJSON *secret) __attribute__((warn_unused_result));
 
+/* Returns whether CLIENT_ANNOTATION_FORMAT has this value. secret may be NULL. */
+bool client_secret_has_format(const cJSON *secret, const char *format);
+
 /* Returns the command that renews the Secret, as a new string. */
 char *client_secret_command(struct command_target target, const cJSON *secret) __attribute__((warn_unused_result));
 

@@ -31,6 +31,11 @@
 #define CLIENT_ANNOTATION_THROUGH "kubectl-consul/client-through"
 #define CLIENT_THROUGH_AGENT      "agent"
 
+/* This annotation records the --format of `client prometheus`. Without it, the format is unknown. */
+#define CLIENT_ANNOTATION_FORMAT "kubectl-consul/client-format"
+#define CLIENT_FORMAT_OPERATOR   "operator"
+#define CLIENT_FORMAT_SCRAPE     "scrape-config"
+
 /*
  * The pods created by `client agent` have this value in the label app.kubernetes.io/name, and the cluster's name in
  * app.kubernetes.io/instance.

@@ -41,6 +41,8 @@ static void report(struct diagnosis *diagnosis, const struct client_mode *client
 		finding_set_cause(finding, "%s", text);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_CLIENT_OUTDATED, NULL, "%s", text);
+	if (client->note)
+		finding_set_cause(finding, "its scrape settings are outdated too; %s", client->note);
 	finding_set_command(finding, "%s", client->command);
 }
 

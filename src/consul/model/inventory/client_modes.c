@@ -29,6 +29,8 @@ static struct client_mode *add_client(struct client_modes *clients, enum client_
 
 static void read_secret(const cJSON *secret, struct client_mode *client)
 {
+	if (str_equal(json_string_at(secret, "metadata.labels|" CLIENT_LABEL_KIND), "prometheus"))
+		client->kind = CLIENT_PROMETHEUS;
 	client->has_token =
 	    fact_of(json_at(secret, "data|CONSUL_HTTP_TOKEN") || json_at(secret, "data|" MANIFEST_KEY_TOKEN));
 	if (client_secret_is_edited(secret, "CONSUL_HTTP_ADDR"))
@@ -106,6 +108,21 @@ static void add_workloads(const struct cluster_state *state, struct client_modes
 	}
 }
 
+/* The port, the scheme and the use of the token are in the output of `client prometheus`, not in its Secret. */
+static void complete_prometheus(struct command_target target, const cJSON *secret, struct client_mode *client)
+{
+	if (client_secret_has_format(secret, CLIENT_FORMAT_SCRAPE)) {
+		client->note = "replace the scrape job in prometheus.yml with the output, and reload Prometheus";
+		return;
+	}
+	replace_string(&client->command, printed_text(target, "%s | kubectl apply -f - {context}", client->command));
+	if (client_secret_has_format(secret, CLIENT_FORMAT_OPERATOR))
+		client->note = "if you added labels to the PodMonitor and the PrometheusRule, check that they remain";
+	else
+		client->note = "if Prometheus uses no PodMonitor, add --format scrape-config instead of the pipe, "
+		               "replace the scrape job in prometheus.yml with the output, and reload Prometheus";
+}
+
 static void add_secrets(const struct cluster_state *state, struct client_modes *clients)
 {
 	JSON_FOR_EACH (secret, state->inventory.secrets) {
@@ -116,6 +133,8 @@ static void add_secrets(const struct cluster_state *state, struct client_modes *
 		client = add_client(clients, CLIENT_SECRET, client_secret_text(secret));
 		client->command = client_secret_command(cluster_state_target(state), secret);
 		read_secret(secret, client);
+		if (client->kind == CLIENT_PROMETHEUS)
+			complete_prometheus(cluster_state_target(state), secret, client);
 	}
 }
 

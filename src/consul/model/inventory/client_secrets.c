@@ -51,6 +51,11 @@ char *client_secret_text(const cJSON *secret)
 	                 json_string_at(secret, "metadata.namespace"));
 }
 
+bool client_secret_has_format(const cJSON *secret, const char *format)
+{
+	return str_equal(json_string_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_FORMAT), format);
+}
+
 char *client_secret_command(struct command_target target, const cJSON *secret)
 {
 	const char *name = json_string_at(secret, NAME_PATH);
@@ -58,6 +63,8 @@ char *client_secret_command(struct command_target target, const cJSON *secret)
 
 	if (str_equal(json_string_at(secret, KIND_PATH), CLIENT_KIND_UI))
 		return printed_command(target, "ui --create-token");
+	if (!name && client_secret_has_format(secret, CLIENT_FORMAT_SCRAPE))
+		word = xstrdup("--format " CLIENT_FORMAT_SCRAPE);
 	return printed_text(target, "kubectl consul client %s%s%s --to-namespace %s {set}",
 	                    json_string_at(secret, KIND_PATH), word ? " " : "", word ? word : "",
 	                    json_string_at(secret, "metadata.namespace"));

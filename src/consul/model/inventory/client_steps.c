@@ -12,7 +12,8 @@ static const char *title_of(enum client_kind kind, const struct client_requireme
 		[CLIENT_AGENTS] = "update the client agents, which restarts them",
 		[CLIENT_SECRET] = "update the Secrets of applications",
 		[CLIENT_APPLICATION] = "restart the applications; a patch below already includes the pod settings that "
-		                       "the previous step prints",
+		                       "`client app` prints",
+		[CLIENT_PROMETHEUS] = "update the Secret and the scrape settings of Prometheus",
 		[CLIENT_SCHEDULE] = "update the snapshot jobs",
 		[CLIENT_MACHINE] = "regenerate each machine's configuration directory, copy the files to the machine, "
 		                   "and restart its Consul agent",
@@ -62,7 +63,7 @@ static void add_application(const struct client_mode *client, bool has_tls, stru
 	_cleanup_free_ char *word = shell_quote(client->workload->name), *patch = mount_patch(use);
 
 	if (!inventory_can_restart(client->workload) || use->containers.count == 0 || (changes_volumes && !has_tls)) {
-		strv_addf(&step->notes, "restart %s with the settings that the previous step prints", client->name);
+		strv_addf(&step->notes, "restart %s with the pod settings that `client app` prints", client->name);
 		return;
 	}
 	if (changes_volumes)
@@ -79,8 +80,14 @@ static void add_client(const struct client_mode *client, bool has_tls, struct co
 
 	if (client->command)
 		strv_add(&step->commands, client->command);
+	if (client->note) /* It follows its own command, because a step can have several. */
+		strv_add(&step->commands, client->note);
+	if (has_tls && (client->kind == CLIENT_AGENTS || client->kind == CLIENT_MACHINE))
+		strv_add_once(&step->notes, "if you keep the CA's key yourself, add --tls-ca-cert and --tls-ca-key");
 	if (client->kind == CLIENT_SECRET && !client->uses_agent && fact_is_unknown(client->uses_tls)) {
 		strv_addf(&step->notes, "the edited address in %s is kept, so check it yourself", client->name);
+	} else if (client->kind == CLIENT_PROMETHEUS && client->workload) {
+		strv_addf(&step->notes, "check that %s mounts all keys of the Secret", client->name);
 	} else if (client->kind == CLIENT_OTHER) {
 		strv_add(&step->notes, client->name);
 	} else if (client->kind == CLIENT_APPLICATION) {

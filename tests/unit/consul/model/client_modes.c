@@ -83,3 +83,37 @@ Test(client_modes, a_pod_that_cannot_start_without_the_ca_gets_no_restart_comman
 
 	cr_expect(strstr(steps, "statefulset/web") && !strstr(steps, "rollout"), "%s", steps);
 }
+
+Test(client_modes, the_step_for_prometheus_updates_the_scrape_settings_in_their_format)
+{
+	static const struct {
+		const char *format;
+		bool applies, replaces_job;
+	} rows[] = {
+		{ "operator", true, false },
+		{ "scrape-config", false, true },
+		{ NULL, true, true },
+		{ "$(x)", true, true },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_(client_modes_release) struct client_modes clients = { 0 };
+		_cleanup_strv_ struct strv lines = STRV_INIT;
+		_cleanup_free_ char *steps = NULL;
+		cJSON *metadata = json_object("name", json_string("s"), "namespace", json_string("shop"), NULL);
+
+		json_set(metadata, "labels", json_object(CLIENT_LABEL_KIND, json_string("prometheus"), NULL));
+		json_set(metadata, "annotations",
+		         json_object(CLIENT_ANNOTATION_FORMAT, json_string(row->format), NULL));
+		state.namespace_name = xstrdup("ns");
+		state.set.name = xstrdup("consul");
+		state.inventory.secrets = json_array(json_object("metadata", metadata, NULL));
+		clients = client_modes_of(&state);
+		client_steps_lines(&clients, &with_tls, true, cluster_state_target(&state), &lines);
+		steps = strv_join(&lines, "\n", "\n");
+		cr_expect_eq(strstr(steps, "-n ns | kubectl apply -f -") != NULL, row->applies, "%s", steps);
+		cr_expect_eq(strstr(steps, "--format scrape-config") && strstr(steps, "prometheus.yml"),
+		             row->replaces_job, "%s", steps);
+	}
+}
