@@ -1,89 +1,84 @@
 #!/usr/bin/env bash
-# A cluster of the newest released format, 6, which commit 998cf7e5 creates: node addresses, machines, the UI's Ingress, and the
-# field manager of the plugin's state. formats_N.sh has format N.
+# A cluster of the newest released format, 7, which commit fe68de94 creates: the values for a rollback, and paused changes.
+# formats_N.sh has format N.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/formats/lib.sh
 source "$(dirname "$0")/formats/lib.sh"
 
-use_release 998cf7e5 || exit 0
+use_release fe68de94 || exit 0
 
-ingress() { kube get ingress consul-ui -o json | jq -S '[.metadata.annotations, .spec]'; }
-machines() { kube get configmap consul-machines -o json | jq -eS .data; }
-voters_are_at_nodes() {
-	is_still "$(kube get pods consul-{0,1,2} -o 'jsonpath={range .items[*]}{.status.hostIP}:17300{"\n"}{end}' | sort)" voter_addresses
-}
-voter_addresses() { consul_in consul-0 operator raft list-peers | awk '$5 == "true" { print $3 }' | sort; }
-keeps_its_additions() { # WHEN
-	check "$form: the voters are at their nodes $1" until_true 120 voters_are_at_nodes
-	check "$form: the Ingress is the same $1" is_still "$ingress" ingress
-	check "$form: the machine's record is the same $1" is_still "$machines" machines
-}
+all_values() { "$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all; }
+release_changes() { KUBECTL_CONSUL=$released deploy_again "$@"; }
+roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m "$@" </dev/null; }
 
-# Host ports are exclusive on a node, so no other test may use these. No agent runs for the machine.
-cat >"$file" <<END
-image: $E2E_IMAGE
-storageSize: 1Gi
-acls: true
-nodeAddresses: true
-hostPorts: {rpc: 17300, gossip: 17301, wanGossip: 17302, agentGossip: 17311}
-ui: {ingress: {host: consul.example.com, className: none, tls: {secretName: missing}}}
-END
-release_creates nodes --values "$file"
-check "$form: a machine is added" "$released" client machine vm1 "$scratch/vm1" -n "$namespace"
+printf '%s\n' "image: $E2E_IMAGE" 'storageSize: 1Gi' 'acls: true' >"$file"
+release_creates values --values "$file"
+values=$(all_values)
+cat "$file" - >"$scratch/more.yaml" <<<'service: {type: NodePort}'
+release_changes --values "$scratch/more.yaml" --yes
+expect "$form: the release changes a value" 0
 remember
-ingress=$(ingress) machines=$(machines)
 
 renders_same_template
-stays_unchanged --values "$file"
-keeps_its_additions 'after deploy'
+stays_unchanged
+roll_back --yes
+expect "$form: the release's run is rolled back" 0
+check "$form: the earlier values are back" is_still "$values" all_values
+check "$form: the Service has its earlier type" is_still ClusterIP kube get service consul-client -o 'jsonpath={.spec.type}'
+check "$form: no server has restarted for the rollback" no_restart
 
-the_rest_is_long 'changes and an upgrade of format 6'
+the_rest_is_long 'changes, a paused change and an upgrade of format 7'
 
+remember
 comes_back_with_record
-keeps_its_additions 'after its return'
 remember
 takes_values
+is_upgraded
+drop_namespace
 
-# ------------------------------------------------------------------------------------------------- the machine
+# -------------------------------------------------------------------------------------- a change that is paused
 
-machine_token() { token=$(jq -er .acl.tokens.agent "$scratch/vm1/agent-secrets.json") consul_in consul-0 acl token read -self; }
+server() { kube get pod consul-0 -o 'jsonpath={.metadata.uid} {.status.containerStatuses[0].restartCount}'; }
+pause_mark() { kube get statefulset consul -o 'jsonpath={.metadata.annotations.kubectl-consul/paused-for-clients}'; }
+agent_writes() { in_pod daemonset/consul-agent consul kv put agent yes; }
+uses_http() { in_pod consul-0 consul members -http-addr "consul-0.consul.$namespace.svc:8500"; }
+is_still_paused() { is_still "$server" server && pause_mark | grep . && until_true 120 uses_http && until_true 120 agent_writes; }
 
-plugin client machine vm1 "$scratch/renewed" -n "$namespace"
-expect "$form: the machine's files are written again" 0
-check "$form: the machine keeps its token and its gossip key" cmp "$scratch"/{vm1,renewed}/agent-secrets.json
-check "$form: that token is valid" until_true 120 machine_token
-plugin client machine vm1 --remove -n "$namespace"
-expect "$form: the machine is removed" 0
-check "$form: its token is revoked" until_true 120 fails_with 'ACL not found' machine_token
-check "$form: its record is deleted" prints_nothing kube get configmap consul-machines --ignore-not-found -o name
-
-# ------------------------------------------------------------------------------------ a rotation that is paused
-
-state_has_rotation() { # true|false
-	kube get statefulset consul --show-managed-fields -o json | jq -e --argjson wanted "$1" '$wanted ==
-		any(.metadata.managedFields[]; .manager == "consul-plugin-state" and
-			.fieldsV1["f:metadata"]["f:annotations"]["f:kubectl-consul/rotating-certs"] != null)'
-}
-
-check "$form: a rotation of the CA is paused" "$released" rotate ca --pause -n "$namespace" --timeout 10m
-secret_of consul-tls 'ca\.crt' >"$scratch/both.crt"
-deploy_again
-expect "$form: deploy succeeds during the pause" 0
-check "$form: the state's field manager still records the rotation" state_has_rotation true
-plugin rotate ca -n "$namespace" --timeout 10m
-expect "$form: the rotation is finished" 0
-check "$form: the state no longer records it" state_has_rotation false
-check "$form: the servers have the CA that the release created" openssl verify -CAfile "$scratch/both.crt" <(secret_of consul-tls 'tls\.crt')
-check "$form: no server has restarted for the rotation" no_restart
-
-# ------------------------------------------------------------------------------------------ agents, and an upgrade
-
+release_creates paused --no-tls --replicas 1
 check "$form: agents run" apply_agents "$released" --keep-registrations=false
-agents=$(agents)
+agents=$(agents) values=$(all_values)
 check "$form: the agents' manifest is applied again" apply_agents "$KUBECTL_CONSUL" --keep-registrations=false
 check "$form: the agents do not restart" is_still "$agents" agents
-remember
-is_upgraded
-check "$form: the voters are at their nodes after the upgrade" until_true 120 voters_are_at_nodes
-check "$form: the Ingress is the same after the upgrade" is_still "$ingress" ingress
+
+release_changes --tls --pause
+expect "$form: the release pauses" 0 '^paused'
+roll_back --yes
+expect "$form: the paused change is rolled back" 0
+check "$form: the earlier values are back" is_still "$values" all_values
+check "$form: the rollback ends the pause" prints_nothing pause_mark
+
+release_changes --tls --pause
+expect "$form: the release pauses again" 0 '^paused'
+server=$(server)
+deploy_again
+expect "$form: deploy succeeds during the pause" 0
+check "$form: deploy keeps the pause" is_still_paused
+plugin_until 0 health -n "$namespace"
+expect "$form: health mentions the pause" 0 pause
+deploy_again --metrics
+expect "$form: another change is refused" 4
+check "$form: the refusal keeps the pause" is_still_paused
+
+check "$form: the agents get TLS" apply_agents "$KUBECTL_CONSUL"
+deploy_again --tls
+expect "$form: deploy --tls continues" 0 HEALTHY
+check "$form: the pause has ended" prints_nothing pause_mark
+check "$form: plain HTTP is refused" until_true 120 fails_with refused uses_http
+check "$form: the agents work with TLS" until_true 120 agent_writes
+check "$form: the keys are there" until_true 120 has_keys consul-0
+
+server=$(server)
+roll_back
+expect "$form: a rollback that disables TLS needs confirmation" 1 --yes
+check "$form: the server has not restarted" is_still "$server" server
