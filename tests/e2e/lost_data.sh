@@ -98,8 +98,8 @@ without_journal() {
 	given eventually has_no pods -l app.kubernetes.io/component=server
 	given kube delete statefulset/consul configmap/consul-record
 	given eventually has_no controllerrevisions
-	check 'a new StatefulSet does not start on that PVC' fails_with 'lost cluster' deploy_ours --replicas 5 --yes
-	given deploy_ours --replicas 3 --yes
+	check 'a new StatefulSet does not start on that PVC' fails_with 'lost cluster' deploy_ours --datacenter dc1 --replicas 5 --yes
+	given deploy_ours --datacenter dc1 --replicas 3 --yes
 	check 'CON127: the PVC is deleted' eval 'page_cures CON127 delete-claims N=3 && has_no pvc/data-consul-3'
 }
 

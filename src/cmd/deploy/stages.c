@@ -96,6 +96,8 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 	strv_add_all(&questions, &round->plan.questions);
 	if (confirm_is_possible(run->context))
 		add_terminal_questions(run, round, &questions);
+	if (round->wanted.keeps_pause)
+		deploy_warn(run, &round->wanted.warnings);
 	deploy_warn(run, &round->plan.warnings);
 	deploy_print_losses(run, &round->wanted.losses);
 	if (run->request.rollback && deploy_is_news(run, "rollback"))

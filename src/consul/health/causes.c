@@ -59,6 +59,7 @@ static const struct {
 	/* An additional condition, or NULL if the row always applies. */
 	bool (*holds)(const struct diagnosis *diagnosis);
 } rows[] = {
+	{ { CLASS_APART, { FINDING_PEERS_DISAGREE, FINDING_LAG } }, { .ids = { FINDING_FOREIGN_DATA } }, NULL },
 	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_AGENT_SILENT, FINDING_NODE_ID_SHARED } },
 	  { .ids = { FINDING_DATA_SHARED } },
 	  NULL },

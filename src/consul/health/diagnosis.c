@@ -223,11 +223,18 @@ static bool follows_leader(const struct diagnosis *diagnosis, const struct self 
 
 bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	return diagnosis->peers_of && !follows_leader(diagnosis, &info->server->view.self) &&
-	       info->server->view.peer_count > 0 &&
-	       !agent_view_shares_peer(&info->server->view, &diagnosis->peers_of->view) &&
-	       !(lineage_was_voter(diagnosis->state, info->server) &&
-	         lineage_was_voter(diagnosis->state, diagnosis->peers_of));
+	const struct server *server = info->server;
+
+	if (!diagnosis->peers_of || follows_leader(diagnosis, &server->view.self) || server->view.peer_count == 0 ||
+	    agent_view_shares_peer(&server->view, &diagnosis->peers_of->view))
+		return false;
+	if (!lineage_was_voter(diagnosis->state, diagnosis->peers_of))
+		return true;
+	/* A server that is known to be foreign has its own finding and rule, unless its cluster has a leader. */
+	if (lineage_is_foreign(diagnosis->state, server))
+		return server->view.self.leader_address &&
+		       !str_equal(server->view.self.leader_address, diagnosis->leader_address);
+	return !lineage_was_voter(diagnosis->state, server);
 }
 
 const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagnosis)

@@ -63,6 +63,9 @@ static const struct server_info *find_dissenter(const struct planner *planner)
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct agent_view *view = &info->server->view;
 
+		/* Such a server may never agree, and plan_check_foreign_data allows only its removal. */
+		if (lineage_is_foreign(planner->state, info->server))
+			continue;
 		if (info->live && info->peer && info->peer->voter && view->peers_known &&
 		    !same_peers(view, &diagnosis->peers_of->view))
 			return info;

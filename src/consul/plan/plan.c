@@ -338,7 +338,7 @@ bool plan_check_foreign_data(struct planner *planner)
 		                          cluster_state_would_want(state, server->ordinal, goal->replicas)))
 			foreign = info;
 	}
-	/* plan_check_agreement refuses a server that has not joined. */
+	/* plan_check_agreement refuses a server that follows another leader. */
 	if (!foreign || (goal->old_claims && !replaces_own) || diagnosis_is_stranger(&planner->diagnosis, foreign))
 		return false;
 	plan_refuse(planner, RULE_FOREIGN_DATA, false, foreign, "%s uses the data of a lost or separate cluster",

@@ -31,7 +31,7 @@ static void check_foreign_servers(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	/* A server that has not joined has its own finding. */
+	/* A server that follows another leader has its own finding. */
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && lineage_is_foreign(diagnosis->state, info->server) &&
 		    !diagnosis_is_stranger(diagnosis, info))

@@ -293,6 +293,12 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 	create(4);
 	state.taken_at += HOUR_S;
 	replace_all(0, false);
+	/* With a longer log of the same term, the server follows the leader but keeps its former peers. */
+	state.servers[3].view.self.last_log_index++;
+	ARRAY_FOR_EACH (peer, state.servers[3].view.peers, state.servers[3].view.peer_count) {
+		replace_string(&peer->id, xasprintf("lost-%s", peer->id));
+		replace_string(&peer->address, xasprintf("1%s", peer->address));
+	}
 	sample_check_finding(&state, "foreign-data", NULL, NULL, "kubectl consul replace consul-3 -n ns");
 	plan_check(&state, SCALE(5, .delete_claims = true), "refuse consul-3: *uses the data of a lost*");
 	plan_check(&state, ROLLOUT, "refuse consul-3: *");
