@@ -167,6 +167,9 @@ static bool others_have_it(const struct cluster_state *state, const struct step 
 
 	if (!after->known || after->live_voters <= 0 || after->live_voters < after->quorum)
 		return false;
+	/* A foreign server has none of the cluster's data. Its own data matters only until a loss is resolved. */
+	if (lineage_is_foreign(state, server) && !state->lineage.loss.evidence)
+		return true;
 	ARRAY_FOR_EACH (other, state->servers, state->server_count)
 		if (other != server && other->view.peers_known && other->view.peer_count > 0 &&
 		    is_of_one_cluster(state, server, other))
