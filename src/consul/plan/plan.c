@@ -322,6 +322,16 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 	step_release(&step);
 }
 
+/* Returns whether a server may have foreign data, which only the missing list of PVCs would show. */
+static bool may_hide_foreign_data(const struct cluster_state *state)
+{
+	const struct lineage *lineage = &state->lineage;
+	const bool is_outdated =
+	    lineage->at > 0 && lineage->at < state->taken_at && cluster_state_claimed_leader(state);
+
+	return err_is_transient(&state->claims_err) && (is_outdated || lineage_has_suspects(lineage));
+}
+
 bool plan_check_foreign_data(struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -329,6 +339,8 @@ bool plan_check_foreign_data(struct planner *planner)
 	const struct server_info *foreign = NULL;
 	bool replaces_own = false;
 
+	if (may_hide_foreign_data(state))
+		return plan_lacks_claims(planner);
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct server *server = info->server;
 

@@ -311,6 +311,16 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 	plan_check(&state, &replace, "refuse consul-3: *");
 }
 
+Test(journal, no_change_follows_a_loss_while_the_claims_cannot_be_listed)
+{
+	state.claims_known = false;
+	err_set(&state.claims_err, ERR_UNAVAILABLE, "internal error");
+	observe();
+	plan_check(&state, ROLLOUT, "done*");
+	replace_all(0, false);
+	plan_check(&state, ROLLOUT, "*cannot list PVCs*");
+}
+
 Test(journal, advice_adds_no_server_on_a_foreign_claim)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
