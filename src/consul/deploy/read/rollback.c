@@ -119,14 +119,18 @@ static cJSON *template_without_restart(const cJSON *set)
 	return template;
 }
 
+static bool templates_differ(const cJSON *earlier_set, const cJSON *set)
+{
+	_cleanup_json_ cJSON *then = template_without_restart(earlier_set), *now = template_without_restart(set);
+
+	return !json_equal(then, now);
+}
+
 /* Returns whether the last change was an edit of the pod template that no values express, such as `kubectl set env`. */
 static bool was_edited(const struct deploy_existing *existing, const struct revision *previous, const cJSON *present)
 {
-	_cleanup_json_ cJSON *then = template_without_restart(previous->set),
-	                     *now = template_without_restart(existing->set);
-
 	return !last_run_is_unfinished(existing->set) && has_values(existing, previous, present) &&
-	       !json_equal(then, now);
+	       templates_differ(previous->set, existing->set);
 }
 
 /* Returns whether the newest revision is an edit of the template that a failed run has applied. */
@@ -137,10 +141,9 @@ static bool was_edited_during_rollout(const struct deploy_existing *existing, co
 	_cleanup_(revision_release) struct revision newest = revision_of(existing, json);
 	_cleanup_(revision_release) struct revision applied =
 	    revision_of(existing, json ? kube_revision_before(list, existing->set, json) : NULL);
-	_cleanup_json_ cJSON *then = template_without_restart(applied.set), *now = template_without_restart(newest.set);
 
 	return applied.values && applied.tls == newest.tls && json_equal(applied.values, newest.values) &&
-	       !json_equal(then, now);
+	       templates_differ(applied.set, newest.set);
 }
 
 /*
@@ -166,8 +169,10 @@ static bool resume(struct deploy_existing *existing, const cJSON *list)
 
 	existing->earlier.values =
 	    name ? run_values_of(existing->set, existing->config) : last_run_rollback_goal(existing);
-	if (name)
+	if (name) {
+		existing->earlier.drops_edit = templates_differ(revision.set, existing->set);
 		restore_exactly(existing, &revision);
+	}
 	return existing->earlier.values != NULL;
 }
 
