@@ -34,6 +34,7 @@ void agent_start(struct model *model, int ordinal)
 		kubernetes_exited(model, ordinal, 1);
 		return;
 	}
+	server->claim.minor = minor_of(model, ordinal);
 	agent->up = true;
 	agent->ip = server->pod.ip;
 	agent->started_at = model->now;
@@ -42,7 +43,7 @@ void agent_start(struct model *model, int ordinal)
 	agent->members[ordinal].known =
 	    (struct news){ ++model->news, STATUS_ALIVE, agent->ip, server->claim.data.id, minor_of(model, ordinal) };
 	raft_reset(model, ordinal);
-	if (model->set.expect == 1 && server->claim.data.config.count == 0)
+	if (model->set.expect == 1 && server->claim.data.config.count == 0 && !model->awaits_bootstrap)
 		raft_bootstrap(model, ordinal);
 	trace(model, "server %d starts as id %d at address %d", ordinal, server->claim.data.id, agent->ip);
 }

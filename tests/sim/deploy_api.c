@@ -156,9 +156,12 @@ static void add_revisions(const struct api *api, cJSON *items)
 {
 	for (int i = 1; i <= api->known_revisions; i++) {
 		const struct api_revision *revision = &api->revisions[i];
-		cJSON *metadata = metadata_of(view_revision(i), false);
-		cJSON *spec = json_object("template", cJSON_Duplicate(revision->template, true), NULL);
+		cJSON *metadata, *spec;
 
+		if (revision->number == 0)
+			continue;
+		metadata = metadata_of(view_revision(i), false);
+		spec = json_object("template", cJSON_Duplicate(revision->template, true), NULL);
 		json_set(metadata, "annotations", cJSON_Duplicate(revision->annotations, true));
 		json_set(metadata, "ownerReferences", json_array(json_object("uid", json_string(API_SET_PATH), NULL)));
 		cJSON_AddItemToArray(items, json_object("metadata", metadata, "revision", json_int(revision->number),
@@ -236,8 +239,10 @@ static void take_set(struct api *api, const cJSON *set)
 {
 	struct model *model = api->model;
 	const struct volume_kind volume = volume_of(set);
+	const bool is_new = model->set.is_deleted;
+	struct api_revision *revision;
 
-	if (model->set.is_deleted) {
+	if (is_new) {
 		model->set.is_deleted = false;
 		model->set.volume = volume;
 		kubernetes_set_replicas(model, (int)json_int_at(set, "spec.replicas", 1));
@@ -246,7 +251,44 @@ static void take_set(struct api *api, const cJSON *set)
 	}
 	kubernetes_set_template(model, find_revision(api, set),
 	                        str_equal(json_string_at(set, "spec.updateStrategy.type"), "OnDelete"));
-	api->revisions[model->set.template].number = ++api->last_number;
+	revision = &api->revisions[model->set.template];
+	if (revision->number == 0) {
+		cJSON_Delete(revision->annotations);
+		revision->annotations = cJSON_Duplicate(json_at(set, "metadata.annotations"), true);
+	}
+	revision->number = ++api->last_number;
+	if (!is_new)
+		return;
+	model->set.created_at = model->now;
+	model->set.generation = 1;
+	model->set.observed = 0;
+}
+
+/* This annotation has its own field manager, so an apply keeps it. */
+static void set_paused(cJSON *set, const char *value)
+{
+	static const char manager[] =
+	    "{\"manager\":\"" MANIFEST_STATE_MANAGER "\",\"operation\":\"Update\",\"fieldsV1\":"
+	    "{\"f:metadata\":{\"f:annotations\":{\"f:" MANIFEST_ANNOTATION_PAUSED "\":{}}}}}";
+	cJSON *metadata = json_member(set, "metadata"), *managers = json_member(metadata, "managedFields");
+
+	json_set(json_member(metadata, "annotations"), MANIFEST_ANNOTATION_PAUSED, json_string(value));
+	cJSON_DeleteItemFromArray(managers, 1);
+	if (value)
+		cJSON_AddItemToArray(managers, cJSON_Parse(manager));
+}
+
+void api_mark_pause(struct api *api, const char *value)
+{
+	set_paused(json_member(api->objects, API_SET_PATH), value);
+}
+
+/* The API server returns fields in a fixed order. Of the plugin's objects, only this one has several orders. */
+static void order_fields(cJSON *set)
+{
+	cJSON *spec = json_member(set, "spec");
+
+	json_set(spec, "template", cJSON_DetachItemFromObject(spec, "template"));
 }
 
 /* Returns the object as it would be stored. */
@@ -267,12 +309,15 @@ static cJSON *stored_form(struct api *api, const char *path, const cJSON *object
 	json_set(stored, "stringData", NULL);
 	json_set(json_member(stored, "metadata"), "managedFields", cJSON_Parse(managers));
 	json_set(json_member(stored, "metadata"), "uid", json_string(path));
+	if (str_equal(path, API_SET_PATH))
+		order_fields(stored);
 	if (!live || !str_equal(path, API_SET_PATH))
 		return stored;
 	/* An apply keeps the number of replicas, and the other user's annotation. */
 	json_set(json_member(stored, "spec"), "replicas", json_int(api->model->set.replicas));
 	json_set(json_member(stored, "metadata"), "generation", json_int(api->model->set.generation));
 	json_set(stored, "status", cJSON_Duplicate(json_get(live, "status"), true));
+	set_paused(stored, json_string_at(live, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED));
 	/* This stands for the patch with which a rollback restores a template exactly. */
 	if (json_at(stored, "metadata.annotations|" MANIFEST_ANNOTATION_BACK))
 		return stored;

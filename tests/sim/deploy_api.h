@@ -1,6 +1,6 @@
 /*
  * A stand-in for the API server in the simulation of `deploy`. It stores the objects as JSON, and connects the StatefulSet
- * to the model. All fields have one manager, and nothing gets a default value.
+ * to the model. All fields but the mark of a pause have one manager, and nothing gets a default value.
  */
 #ifndef SIM_DEPLOY_API_H
 #define SIM_DEPLOY_API_H
@@ -19,7 +19,7 @@ struct api_revision {
 	cJSON *template, *annotations;
 	enum manifest_tls tls;
 	enum manifest_acls acls;
-	int number; /* a template that is applied again gets the highest number */
+	int number; /* a template that is applied again gets the highest number; 0: the revision was deleted */
 };
 
 /* Starts as zeros, except for model. */
@@ -42,6 +42,9 @@ const cJSON *api_get(struct api *api, const char *path);
 bool api_would_change(struct api *api, const char *path, const cJSON *object);
 
 void api_apply(struct api *api, const char *path, const cJSON *object);
+
+/* Sets MANIFEST_ANNOTATION_PAUSED on the StatefulSet, or removes it if value is NULL. */
+void api_mark_pause(struct api *api, const char *value);
 
 /* A StatefulSet leaves its pods and its revisions behind. */
 void api_delete(struct api *api, const char *path);

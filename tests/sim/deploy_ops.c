@@ -238,11 +238,11 @@ static int apply_set(void *context, struct deploy_objects *objects, struct err *
 static int mark_pause(void *context, const char *value, struct err *err)
 {
 	struct deploy_story *deploy = context;
-	cJSON *metadata = json_member(json_member(deploy->api.objects, API_SET_PATH), "metadata");
 
 	if (begin_write(deploy, NULL, 0, err) < 0)
 		return -1;
-	json_set(json_member(metadata, "annotations"), MANIFEST_ANNOTATION_PAUSED, json_string(value));
+	api_mark_pause(&deploy->api, value);
+	deploy->trail.has_marked_pause = value && !deploy->trail.stage;
 	return world_answer(&deploy->story->sim, err);
 }
 

@@ -59,7 +59,7 @@ static void check_neighbor(struct deploy_story *deploy, int ordinal, const struc
 	if (next->acls == MANIFEST_ACLS_DENY &&
 	    (!present->acls || (!deploy->has_tokens && present->acls != next->acls)))
 		violation(deploy, "new pods deny requests before server %d has ACLs and a token", ordinal);
-	if (present->acls && !deploy->has_tokens && present->tls != next->tls)
+	if (present->acls && next->acls && !deploy->has_tokens && present->tls != next->tls)
 		violation(deploy, "the next rollout starts while Consul does not know the token of server %d", ordinal);
 	if (next->acls && !present->acls && minor_of(model, ordinal) < ACLS_FIRST_MINOR)
 		violation(deploy, "ACLs are enabled while server %d runs 1.%d", ordinal, minor_of(model, ordinal));
@@ -86,12 +86,15 @@ static int strength_of(enum manifest_acls acls)
 	return strengths[acls];
 }
 
-/* A rollback asks for the values from before the last run. Nothing can ask for disabled ACLs. */
+/* A rollback asks for the values from before the last run. It can disable ACLs only before their first tokens exist. */
 static void check_security(struct deploy_story *deploy, const struct api_revision *from, const struct api_revision *to)
 {
+	const bool may_disable = deploy->request.rollback && !deploy->has_tokens;
+
 	if (to->tls < from->tls && deploy->new.tls)
 		rules_violation(&deploy->story->rules, "security", "TLS is weakened unasked");
-	if (strength_of(to->acls) < strength_of(from->acls) && (!to->acls || to->acls != deploy->new.acls))
+	if (strength_of(to->acls) < strength_of(from->acls) &&
+	    ((!to->acls && !may_disable) || to->acls != deploy->new.acls))
 		rules_violation(&deploy->story->rules, "security", "ACLs are weakened unasked");
 }
 

@@ -31,7 +31,7 @@ struct sim_client {
 struct deploy_trail {
 	bool is_locked;
 	bool has_waited; /* for the Lease or a response, since the cluster was last read */
-	bool has_snapshot;
+	bool has_snapshot, has_marked_pause;
 	int questions;         /* how often the user was asked */
 	struct strv agreed;    /* the keys of those questions */
 	const struct deploy_stage *stage; /* that is running */
@@ -65,6 +65,27 @@ struct deploy_ops deploy_sim_ops(struct deploy_story *deploy);
 
 /* story_uninstall.c. Runs `uninstall` with random options until it ends. */
 void deploy_uninstall(struct deploy_story *deploy);
+
+/* Runs `uninstall` with all permissions, and applies the result to the model, so that another deploy can follow. */
+void deploy_uninstall_servers(struct deploy_story *deploy, bool deletes_data);
+
+/* ---------------------------------------------------------------------------------------- story_deploy.c */
+
+/* What a request borrows. */
+struct request_memory {
+	char *image;
+	cJSON *values;
+};
+
+void request_memory_release(struct request_memory *memory);
+
+/* Returns a request that names all these values. */
+struct deploy_request deploy_request_for(const struct deploy_values *values, struct request_memory *ret);
+
+/* Stores the objects of a first deploy of deploy->old for the model's servers, which already run. */
+void deploy_create_cluster(struct deploy_story *deploy);
+
+void deploy_end_trail(struct deploy_story *deploy);
 
 /* -------------------------------------------------------------------------------------- deploy_clients.c */
 

@@ -2,11 +2,13 @@
  * The simulated cluster: plan, act, recoveries and drills against thousands of random faults.
  *
  *     sim [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop]   so many seeds; --stop: until the first violation
+ *     sim [--seeds COUNT] --all                                 continues after any number of violations
  *     sim --seed SEED [-v]                                      one, exactly as before; -v tells all that happens
  *     sim --catalog [--seeds COUNT] [--from SEED | --seed SEED] the same for what dead pods have left: catalog.h
  *
  * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
- * deploy (deploy_state.h). Exit code 0: no rule was violated.
+ * deploy (deploy_state.h). With --first year, it is a sequence of many commands (year.h).
+ * Exit code 0: no rule was violated.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -30,7 +32,7 @@ struct options {
 	bool catalog; /* the seeds are those of catalog.h */
 	uint64_t from, seeds, workers;
 	int first;
-	bool one, verbose, stop;
+	bool one, verbose, stop, all;
 };
 
 /* What a worker tells the others, and who comes after it if it dies. */
@@ -42,8 +44,8 @@ struct shared {
 
 static int usage(void)
 {
-	fprintf(stderr,
-	        "usage: sim [--first GOAL] [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop] | --seed SEED [-v]\n");
+	fprintf(stderr, "usage: sim [--first GOAL] [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop | --all] | "
+	                "--seed SEED [-v]\n");
 	return 2;
 }
 
@@ -59,6 +61,8 @@ static int parse(int argc, char **argv, struct options *options)
 			options->catalog = true;
 		else if (str_equal(argv[i], "--stop"))
 			options->stop = true;
+		else if (str_equal(argv[i], "--all"))
+			options->all = true;
 		else if (str_equal(argv[i], "--first") && i + 1 < argc && story_kind(argv[i + 1]) >= 0)
 			options->first = story_kind(argv[++i]);
 		else if (str_equal(argv[i], "--seeds"))
@@ -87,7 +91,7 @@ static void work(const struct options *options, uint64_t worker, struct shared *
 		shared->seed[worker] = options->from + i;
 		setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = SEED_CPU_S }, NULL);
 		if (!story_run(options->from + i, options->first, false, totals) &&
-		    (options->stop || totals->violations >= TOLD_MAX))
+		    (options->stop || (totals->violations >= TOLD_MAX && !options->all)))
 			shared->stop = true;
 	}
 }
@@ -114,6 +118,15 @@ static void print_goals(const struct totals *totals)
 	       totals->forced, totals->drills);
 	printf("sim: rollouts without faults had no leader for %" PRId64 " ms in the median, %" PRId64 " ms at most\n",
 	       totals_leaderless_ms(totals, 500), totals_leaderless_ms(totals, 1000));
+}
+
+static void print_years(const struct totals *totals)
+{
+	printf("sim: %" PRId64 " manual edits, %" PRId64 " recoveries, %" PRId64 " total losses (%" PRId64
+	       " became unprovable), %" PRId64 " restores\n",
+	       totals->edits, totals->recovered, totals->total_losses, totals->unprovable_losses, totals->restores);
+	printf("sim: %" PRId64 " health checks after a loss, %" PRId64 " requests for a server with foreign data\n",
+	       totals->reported_losses, totals->foreign_requests);
 }
 
 static int run_many(const struct options *options)
@@ -148,11 +161,13 @@ static int run_many(const struct options *options)
 	       " orders in %" PRId64 " simulated hours\n",
 	       totals.seeds, totals.violations, totals.reached, totals.refused, totals.lost, totals.runs, totals.killed,
 	       totals.orders, totals.minutes / 60);
-	if (options->first != story_kind("deploy"))
+	if (options->first != story_kind("deploy") && options->first != story_kind("year"))
 		print_goals(&totals);
 	else
 		printf("sim: %" PRId64 " rollbacks, %" PRId64 " pauses, %" PRId64 " uninstalls\n", totals.rollbacks,
 		       totals.pauses, totals.uninstalls);
+	if (options->first == story_kind("year"))
+		print_years(&totals);
 	return fine && totals.violations == 0 ? 0 : 1;
 }
 

@@ -7,7 +7,8 @@
 
 #include "rules.h"
 
-#define FIRST_ENTRIES 1000 /* a log that is not empty */
+#define RECONNECT_MS  HOURS(72) /* after this time, Consul forgets a member that has left or failed */
+#define FIRST_ENTRIES 1000      /* a log that is not empty */
 
 void trace_line(const struct model *model, const char *format, ...)
 {
@@ -122,6 +123,7 @@ static void found_cluster(struct model *model, int servers)
 	struct raft_config config = { .index = 1 };
 
 	model->set = (struct set_truth){ .replicas = servers, .generation = 1, .observed = 1, .version = 100 };
+	model->set.created_at = -HOURS(500);
 	model->set.template = model->set.revision = model->set.current_revision = model->set.revisions = 1;
 	model->set.status_replicas = model->set.ready_replicas = model->set.updated_replicas = servers;
 	model->set.expect = servers < 3 && random_chance(&model->random, 700) ? 1 : 3;
@@ -215,4 +217,22 @@ void model_advance(struct model *model, int64_t milliseconds)
 			rules_tick(model->rules);
 	}
 	model->now = until;
+}
+
+void model_skip(struct model *model, int64_t milliseconds, int entries)
+{
+	const int leader = raft_leader(model);
+
+	model->now += milliseconds;
+	if (leader >= 0)
+		model->servers[leader].claim.data.log.last += (uint64_t)entries;
+	for (int node = 0; node < ORDINALS; node++) {
+		const struct server_truth *server = &model->servers[node];
+
+		if (server->agent.up || model->now - server->claim.used_at < RECONNECT_MS)
+			continue;
+		for (int viewer = 0; viewer < ORDINALS; viewer++)
+			model->servers[viewer].agent.members[node] = (struct member_entry){ 0 };
+	}
+	model_advance(model, SECONDS(2));
 }

@@ -89,6 +89,7 @@ struct raft_log {
 struct raft_data {
 	int id; /* 0: nothing is there yet */
 	int cluster; /* 0; of a server that has bootstrapped a cluster of its own another one */
+	int origin;  /* model.origin when the first entry was stored; later entries do not repair foreign data */
 	uint64_t term;
 	int voted_for;
 	struct raft_log log;
@@ -187,6 +188,7 @@ struct claim {
 	struct volume_kind volume; /* as requested */
 	int64_t grown_at;        /* until then the volume is one size smaller */
 	int64_t created_at;      /* negative: before the story begins */
+	int minor;               /* of the Consul that last started on it during the story; 0: none has */
 	int64_t used_at;         /* last, by a process that has ended; Kubernetes does not know */
 	bool deleting;
 	struct raft_data data;
@@ -225,6 +227,7 @@ enum flaw {
 
 struct set_truth {
 	int replicas;
+	int64_t created_at;
 	int64_t generation, observed;
 	int64_t version;         /* resourceVersion */
 	int64_t sync_at;
@@ -277,6 +280,9 @@ struct model {
 	uint64_t committed_term;
 	struct raft_log acknowledged; /* all writes that were answered; after a recovery, what is left of them */
 
+	int origin;                   /* how often the servers have started again without any data */
+	bool awaits_bootstrap;        /* they have not yet formed that new cluster */
+
 	/* faults */
 	bool faults_on;
 	int64_t faults_until;
@@ -295,6 +301,9 @@ struct model {
 
 /* Everything up to the time now + milliseconds, tick by tick. */
 void model_advance(struct model *model, int64_t milliseconds);
+
+/* Lets a long time pass in one step, in which applications write so many entries. No change may be in progress. */
+void model_skip(struct model *model, int64_t milliseconds, int entries);
 
 /* A cluster of so many servers that has long been well. */
 void model_init(struct model *model, uint64_t seed, int servers, bool verbose);
@@ -337,6 +346,14 @@ static inline bool refuses_token(const struct model *model, int ordinal)
 static inline bool stores(const struct model *model, int ordinal)
 {
 	return model->now >= model->servers[ordinal].slow_until && !model->servers[ordinal].agent.sealed;
+}
+
+/* Returns whether the volume holds the data of a cluster that was lost or deleted. */
+static inline bool is_foreign(const struct model *model, int ordinal)
+{
+	const struct raft_data *data = &model->servers[ordinal].claim.data;
+
+	return data->log.last > 0 && data->origin != model->origin;
 }
 
 static inline bool wanted(const struct model *model, int ordinal)
@@ -389,6 +406,9 @@ bool gossip_force_leave(struct model *model, int viewer, int node, bool prune);
 
 void raft_tick(struct model *model);
 void raft_reset(struct model *model, int ordinal); /* the process starts */
+
+/* Gives up the cluster's data. The servers form a new cluster as soon as all of them run with empty volumes. */
+void raft_start_over(struct model *model);
 
 /* It bootstraps alone, and has a separate cluster. */
 void raft_bootstrap(struct model *model, int ordinal);

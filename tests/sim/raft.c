@@ -95,6 +95,38 @@ void raft_bootstrap(struct model *model, int ordinal)
 		rules_bootstrapped(model->rules, ordinal);
 }
 
+void raft_start_over(struct model *model)
+{
+	model->origin++;
+	model->awaits_bootstrap = true;
+	model->acknowledged = (struct raft_log){ 0 };
+	model->committed_term = 0;
+	model->min_quorum = 0;
+}
+
+/* This stands in for bootstrap_expect. As in Consul, the first leader then has term 2. */
+static void bootstrap_together(struct model *model)
+{
+	struct raft_config config = { .index = 1 };
+
+	for (int i = 0; i < model->set.replicas; i++) {
+		const struct server_truth *server = &model->servers[i];
+
+		if (!server->agent.up || !server->agent.joined || server->claim.data.log.last > 0)
+			return;
+		config.peers[config.count++] = (struct raft_peer){ server->claim.data.id, server->agent.ip, true };
+	}
+	trace(model, "%d empty servers form a new cluster", config.count);
+	for (int i = 0; i < model->set.replicas; i++) {
+		struct raft_data *data = &model->servers[i].claim.data;
+
+		*data = (struct raft_data){ .id = data->id, .origin = model->origin, .term = 1, .config = config };
+		data->log = (struct raft_log){ .last = 1, .terms = 1, .term = { { .first = 1, .term = 1 } } };
+	}
+	model->committed = config;
+	model->awaits_bootstrap = false;
+}
+
 bool raft_recover(struct model *model, int ordinal)
 {
 	struct server_truth *server = &model->servers[ordinal];
@@ -311,6 +343,8 @@ static void transfer(struct model *model)
 
 void raft_tick(struct model *model)
 {
+	if (model->awaits_bootstrap)
+		bootstrap_together(model);
 	if (model->now >= model->transfer_at)
 		transfer(model);
 	for (int ordinal = 0; ordinal < ORDINALS; ordinal++) {

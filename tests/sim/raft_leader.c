@@ -43,6 +43,8 @@ static void copy_log(struct raft_data *to, const struct raft_data *from)
 {
 	uint64_t last = raft_term_at(&from->log, to->log.last) == raft_last_term(&to->log) ? to->log.last : 0;
 
+	if (to->log.last == 0)
+		to->origin = from->origin;
 	to->log = from->log;
 	if (from->config.index > last || to->config.index > last)
 		to->config = from->config;
@@ -177,7 +179,7 @@ static void tell_removed(struct model *model, int leader, int id)
 	    (!model->traits.prompt && !random_chance(&model->random, 500)) ||
 	    model->servers[other].claim.data.term > data->term || !stores(model, other))
 		return;
-	model->servers[other].claim.data.log = data->log;
+	copy_log(&model->servers[other].claim.data, data);
 	model->servers[other].claim.data.config = data->config;
 }
 

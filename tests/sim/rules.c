@@ -51,7 +51,7 @@ void rules_look_begins(struct rules *rules)
 		seen->pod_ip = server->pod.ip;
 		seen->has_data =
 		    server->claim.exists && server->claim.data.log.last > 0 && server->trouble != TROUBLE_CORRUPT;
-		seen->other_cluster = server->claim.data.cluster != 0;
+		seen->other_cluster = server->claim.data.cluster != 0 || is_foreign(model, i);
 		seen->log = server->claim.data.log;
 		seen->peers_waiting = server->claim.peers_waiting;
 	}

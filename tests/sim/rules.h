@@ -35,7 +35,7 @@ struct seen_server {
 	/* also if it was not asked */
 	int pod_ip;
 	bool has_data;            /* raft's, on its claim; can be read */
-	bool other_cluster;       /* of the one that it has bootstrapped */
+	bool other_cluster;       /* of the one that it has bootstrapped, or of a lost one */
 	struct raft_log log;
 	bool peers_waiting;
 	enum status members[ORDINALS]; /* of those at their present addresses */
@@ -70,13 +70,14 @@ struct wish {
 	bool scale, rollout;      /* else: reap */
 	bool replace;             /* rollout: of volumes, not of a template */
 	bool sealed;              /* rollout: of servers whose write-ahead log is sealed */
+	int64_t created_before;   /* rollout: also of older pods, or only of the named ones; 0: not */
 	int old_claims[ORDINALS]; /* replace: the UIDs of the claims that shall go; 0: it stays */
 	int old_ids[ORDINALS];    /* replace: the node ids on them */
 	bool flawed;              /* rollout: what can never be reached */
 	int replicas;
 	bool force, delete_claims, prune;
 	bool strangers_stay;      /* leftovers cannot be told from servers elsewhere: other names, other runs */
-	bool named[ORDINALS];     /* reap: these */
+	bool named[ORDINALS];     /* reap, restart: these */
 	bool any_named;
 	bool recover;             /* the remaining servers shall continue without the others */
 	bool forced;              /* recover: although some of them may return */

@@ -99,7 +99,7 @@ static bool could_lead(const struct model *model, int ordinal, bool running)
 	const struct raft_data *data = &model->servers[ordinal].claim.data;
 	int votes = 0;
 
-	if (data->cluster || !could_vote(model, ordinal, ordinal))
+	if (data->cluster || is_foreign(model, ordinal) || !could_vote(model, ordinal, ordinal))
 		return false;
 	for (int i = 0; i < ORDINALS; i++)
 		votes += could_vote(model, i, ordinal) && (!running || model->servers[i].agent.up);

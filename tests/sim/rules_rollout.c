@@ -176,6 +176,10 @@ bool rules_is_outdated(const struct rules *rules, int ordinal)
 		return rules->model->servers[ordinal].agent.up && rules->model->servers[ordinal].agent.sealed;
 	if (rules->wish.replace)
 		return claim->exists && claim->uid == rules->wish.old_claims[ordinal];
+	if (rules->wish.created_before && rules->wish.any_named && !rules->wish.named[ordinal])
+		return false;
+	if (rules->wish.created_before && rules->model->servers[ordinal].pod.created_at < rules->wish.created_before)
+		return true;
 	return !kubernetes_is_newest(rules->model, ordinal);
 }
 

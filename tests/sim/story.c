@@ -22,8 +22,9 @@
 #define ROLLOUT_PERCENT 79
 #define RECOVER_PERCENT 92
 
-/* Not among the random goals, because it needs a cluster that `deploy` has created. */
+/* Not among the random goals, because they need a cluster that `deploy` has created. */
 #define DEPLOY_KIND 100
+#define YEAR_KIND   101
 
 #define UNBLOCK_PERMILLE 150 /* after the goals */
 
@@ -182,6 +183,22 @@ static bool has_old_claim(const struct story *story)
 	return false;
 }
 
+/* Without a journal, a PVC that is older than those of all servers cannot be told from the PVC of a lost cluster. */
+static bool has_claim_of_unknown_origin(const struct story *story)
+{
+	const struct model *model = &story->model;
+	int64_t oldest_used = NEVER, oldest_left = NEVER;
+
+	for (int i = model->traits.start; i < model->traits.start + story->rules.wish.replicas; i++) {
+		const struct claim *claim = &model->servers[i].claim;
+		int64_t *oldest = wanted(model, i) ? &oldest_used : &oldest_left;
+
+		if (claim->exists && claim->created_at < *oldest)
+			*oldest = claim->created_at;
+	}
+	return oldest_left < oldest_used;
+}
+
 /* Peers that cannot be told from servers elsewhere. */
 static bool has_strangers(const struct model *model)
 {
@@ -238,6 +255,8 @@ static bool is_right(const struct story *story, const struct err *err)
 	if (!wish->force && (wish->replicas % 2 == 0 || wish->replicas < 3))
 		return true;
 	if (!wish->force && !wish->delete_claims && has_old_claim(story))
+		return true;
+	if (!wish->delete_claims && has_claim_of_unknown_origin(story))
 		return true;
 	return wish->strangers_stay && has_strangers(&story->model);
 }
@@ -389,6 +408,8 @@ int story_kind(const char *name)
 {
 	if (str_equal(name, "deploy"))
 		return DEPLOY_KIND;
+	if (str_equal(name, "year"))
+		return YEAR_KIND;
 	if (str_equal(name, "replace"))
 		return REPLACE_PERCENT - 1;
 	if (str_equal(name, "sealed"))
@@ -436,14 +457,14 @@ static void run_goals(struct story *story, uint64_t seed, int first, bool verbos
 		story_unblock(story);
 }
 
-static void run_deploy(struct story *story, uint64_t seed, bool verbose)
+static void run_deployed(struct story *story, uint64_t seed, void (*tell)(struct story *), bool verbose)
 {
 	struct random first = { seed ^ 0x51ed };
 	const int servers = random_chance(&first, 750) ? 3 : random_chance(&first, 500) ? 1 : 5;
 
 	model_init_deployed(&story->model, seed, servers, verbose);
 	model_advance(&story->model, SETTLE_MS);
-	story_deploy(story);
+	tell(story);
 }
 
 bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
@@ -452,8 +473,8 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 
 	story.model.rules = &story.rules;
 	story.rules.model = &story.model;
-	if (first == DEPLOY_KIND)
-		run_deploy(&story, seed, verbose);
+	if (first == DEPLOY_KIND || first == YEAR_KIND)
+		run_deployed(&story, seed, first == YEAR_KIND ? story_year : story_deploy, verbose);
 	else
 		run_goals(&story, seed, first, verbose);
 	if (story.rules.violations)

@@ -10,13 +10,7 @@
 /* How often a setting changes, and how often a change is one that must be refused. */
 enum { CHANGE_PERMILLE = 300, MISTAKE_PERMILLE = 40 };
 
-/* What a request borrows. */
-struct request_memory {
-	char *image;
-	cJSON *values;
-};
-
-static void request_memory_release(struct request_memory *memory)
+void request_memory_release(struct request_memory *memory)
 {
 	free(memory->image);
 	cJSON_Delete(memory->values);
@@ -61,7 +55,7 @@ static struct deploy_values choose_new(struct random *random, const struct deplo
 	return new;
 }
 
-static struct deploy_request request_for(const struct deploy_values *values, struct request_memory *ret)
+struct deploy_request deploy_request_for(const struct deploy_values *values, struct request_memory *ret)
 {
 	static const enum acl_policy policies[] = {
 		[MANIFEST_ACLS_DENY] = ACL_POLICY_DENY, [MANIFEST_ACLS_ALLOW] = ACL_POLICY_ALLOW
@@ -110,13 +104,12 @@ static void omit_unchanged(struct deploy_story *deploy)
 
 /* ------------------------------------------------------------------------------------------- the old cluster */
 
-/* Stores the objects of a first deploy for the model's servers, which already run. */
-static void create_cluster(struct deploy_story *deploy)
+void deploy_create_cluster(struct deploy_story *deploy)
 {
 	struct model *model = &deploy->story->model;
 	const struct deploy_source source = api_source(&deploy->api);
 	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
-	const struct deploy_request request = request_for(&deploy->old, &memory);
+	const struct deploy_request request = deploy_request_for(&deploy->old, &memory);
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_json_ cJSON *record = NULL;
@@ -230,7 +223,7 @@ static bool is_right(const struct story *story, const struct err *err)
 
 /* ------------------------------------------------------------------------------------------------ the runs */
 
-static void end_trail(struct deploy_story *deploy)
+void deploy_end_trail(struct deploy_story *deploy)
 {
 	strv_release(&deploy->trail.agreed);
 	strv_release(&deploy->trail.listed);
@@ -244,7 +237,7 @@ static int execute(struct deploy_story *deploy, struct deploy_round *round, stru
 	struct deploy_history history = { 0 };
 	int status;
 
-	end_trail(deploy);
+	deploy_end_trail(deploy);
 	rules_count_anew(&deploy->story->rules);
 	status = deploy_execute(&ops, &deploy->request, &history, round, err);
 	strv_release(&history.steps);
@@ -291,7 +284,7 @@ static int run_deploy(struct story *story, const struct goal *goal, struct err *
 	/* Another rollback would undo a complete one, so the user then continues with a deploy without options. */
 	if (deploy->has_applied_set && !last_run_is_unfinished(api_get(&deploy->api, API_SET_PATH)))
 		deploy->request.rollback = false;
-	end_trail(deploy);
+	deploy_end_trail(deploy);
 	return status;
 }
 
@@ -403,7 +396,7 @@ static void roll_back(struct deploy_story *deploy)
 	model->wiped |= deploy->obstacle != NULL;
 	model->servers_spared = find_version_obstacle(deploy) != NULL;
 	deploy->story->totals->rollbacks++;
-	same = request_for(&deploy->new, &memory);
+	same = deploy_request_for(&deploy->new, &memory);
 	/* With these options, diff would also list the cleanup after a lost disk, which a rollback does not do. */
 	same.given.storage_size = same.given.storage_class = NULL;
 	pursue_request(deploy, same);
@@ -421,9 +414,9 @@ static void change_cluster(struct deploy_story *deploy)
 	deploy->expands = random_chance(&model->random, 500);
 	tell(model, "OLD", &deploy->old);
 	tell(model, "GOAL deploy", &deploy->new);
-	create_cluster(deploy);
+	deploy_create_cluster(deploy);
 	deploy_clients_choose(deploy);
-	deploy->request = request_for(&deploy->new, &memory);
+	deploy->request = deploy_request_for(&deploy->new, &memory);
 	choose_user(deploy);
 	change_by_hand(deploy);
 	deploy->obstacle = find_obstacle(deploy);

@@ -71,7 +71,7 @@ static bool is_right(const struct story *story, const struct err *err)
 	return true;
 }
 
-static const struct pursuit drilling = { run, is_right };
+const struct pursuit story_drilling = { run, is_right };
 
 void story_drill(struct story *story)
 {
@@ -84,5 +84,5 @@ void story_drill(struct story *story)
 	if (random_chance(&model->random, 300))
 		hurt_one(model);
 	story->rules.wish = (struct wish){ .scale = true, .replicas = model->set.replicas, .drill = true };
-	story_pursue(story, NULL, &drilling);
+	story_pursue(story, NULL, &story_drilling);
 }

@@ -74,7 +74,7 @@ static int carry_out(struct story *story, const struct recovery_apply_options *o
 			    recovery_gets_peers(recovery, &recovery->servers[i]);
 	/* The user reads the plan first. Meanwhile it may become wrong. */
 	if (random_chance(&story->model.random, 300)) {
-		if (random_chance(&story->model.random, 200))
+		if (random_chance(&story->model.random, 200) && !story->keeps_volumes)
 			disaster_spread(&story->model);
 		model_advance(&story->model, SECONDS(random_between(&story->model.random, 1, 60)));
 	}
@@ -154,7 +154,7 @@ static bool is_right(const struct story *story, const struct err *err)
 	return against != NULL;
 }
 
-static const struct pursuit recovering = { run, is_right };
+const struct pursuit story_recovering = { run, is_right };
 
 /* As the hint of recover says: Kubernetes must not stop a server whose data is needed. */
 static void keep_servers(struct story *story)
@@ -183,13 +183,13 @@ void story_recover(struct story *story)
 	story->delays = 0;
 	story->rules.wish =
 	    (struct wish){ .scale = true, .replicas = model->set.replicas, .force = true, .recover = true };
-	story_pursue(story, NULL, &recovering);
+	story_pursue(story, NULL, &story_recovering);
 	if (story->rules.violations || raft_leader(model) >= 0 || !insists)
 		return;
 	trace(model, "GOAL recover --force");
 	keep_servers(story);
 	disaster_keep_away(model);
 	story->rules.wish.forced = model->servers_spared = true;
-	story_pursue(story, NULL, &recovering);
+	story_pursue(story, NULL, &story_recovering);
 	model->servers_spared = false;
 }

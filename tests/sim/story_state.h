@@ -19,6 +19,7 @@ struct story {
 	int64_t deadline_ms; /* of the run */
 	int victim;        /* of a drill; -1: whoever leads */
 	struct deploy_story *deploy;
+	bool keeps_volumes; /* no further volume is lost during a recovery */
 	int delays;        /* of a recovery, by a rolling update */
 };
 
@@ -33,6 +34,9 @@ struct pursuit {
 
 /* Those of scale, reap and rollout. */
 extern const struct pursuit story_act;
+
+/* Those of `recover` and `failover`, which take no goal. */
+extern const struct pursuit story_recovering, story_drilling;
 
 /* Runs the tool, with faults, until the goal is reached or rightly refused. */
 void story_pursue(struct story *story, const struct goal *goal, const struct pursuit *pursuit);
@@ -62,6 +66,9 @@ void story_unblock(struct story *story);
 
 /* A disaster, and the recovery from it. */
 void story_recover(struct story *story);
+
+/* An operator's year (year.h), on a cluster of model_init_deployed. No goal may follow. */
+void story_year(struct story *story);
 
 /* A drill. */
 void story_drill(struct story *story);

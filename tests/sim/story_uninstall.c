@@ -214,12 +214,9 @@ static void choose(struct uninstall_story *run)
 		         json_object("whenDeleted", json_string("Delete"), NULL));
 }
 
-void deploy_uninstall(struct deploy_story *deploy)
+static void execute(struct uninstall_story *run)
 {
-	struct uninstall_story run = { .model = &deploy->story->model,
-		                       .objects = deploy->api.objects,
-		                       .has_pods = true };
-	const struct uninstall_ops ops = { .context = &run,
+	const struct uninstall_ops ops = { .context = run,
 		                           .save_record = save_record,
 		                           .save_schedule = save_schedule,
 		                           .keep_claims = keep_claims,
@@ -229,19 +226,57 @@ void deploy_uninstall(struct deploy_story *deploy)
 		                           .warn = warn };
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	trace(run.model, "GOAL uninstall");
-	deploy->story->totals->uninstalls++;
-	add_objects(&run, deploy);
-	choose(&run);
+	trace(run->model, "GOAL uninstall");
 	do {
 		err_release(&err);
-		make_plan(&run);
-	} while (uninstall_plan_check(&run.plan, &err) == 0 && uninstall_execute(&ops, &run.plan, &err) < 0 &&
+		make_plan(run);
+	} while (uninstall_plan_check(&run->plan, &err) == 0 && uninstall_execute(&ops, &run->plan, &err) < 0 &&
 	         err.kind == ERR_INTERRUPTED);
-	if (err_is_set(&err) && (run.may_patch || !run.owns_claims || !json_get(run.objects, API_SET_PATH)))
-		violation(&run, "uninstall fails: %s", err.message);
-	JSON_FOR_EACH (object, run.objects)
-		if (!err_is_set(&err) && must_go(&run.plan.request, object->string))
-			violation(&run, "uninstall is done, but %s remains", object->string);
-	uninstall_plan_release(&run.plan);
+	if (err_is_set(&err) && (run->may_patch || !run->owns_claims || !json_get(run->objects, API_SET_PATH)))
+		violation(run, "uninstall fails: %s", err.message);
+	JSON_FOR_EACH (object, run->objects)
+		if (!err_is_set(&err) && must_go(&run->plan.request, object->string))
+			violation(run, "uninstall is done, but %s remains", object->string);
+	uninstall_plan_release(&run->plan);
+}
+
+static struct uninstall_story prepare(struct deploy_story *deploy)
+{
+	struct uninstall_story run = { .model = &deploy->story->model,
+		                       .objects = deploy->api.objects,
+		                       .has_pods = true };
+
+	deploy->story->totals->uninstalls++;
+	api_get(&deploy->api, API_SET_PATH);
+	add_objects(&run, deploy);
+	choose(&run);
+	return run;
+}
+
+void deploy_uninstall(struct deploy_story *deploy)
+{
+	struct uninstall_story run = prepare(deploy);
+
+	execute(&run);
+}
+
+void deploy_uninstall_servers(struct deploy_story *deploy, bool deletes_data)
+{
+	struct uninstall_story run = prepare(deploy);
+
+	run.plan.request.deletes_data = run.plan.request.deletes_keys = deletes_data;
+	run.may_patch = run.may_record = true;
+	execute(&run);
+	api_delete(&deploy->api, API_SET_PATH);
+	ARRAY_FOR_EACH (revision, deploy->api.revisions, REVISIONS_MAX)
+		revision->number = 0;
+	for (int i = 0; i < ORDINALS; i++) {
+		_cleanup_free_ char *path = xasprintf(CLAIMS "data-consul-%d", i);
+
+		run.model->servers[i].hurt = wanted(run.model, i);
+		kubernetes_lose_pod(run.model, i);
+		if (!json_get(run.objects, path))
+			kubernetes_lose_disk(run.model, i);
+		json_set(run.objects, path, NULL);
+	}
 }

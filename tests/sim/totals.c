@@ -18,6 +18,12 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->rollbacks += from->rollbacks;
 	to->pauses += from->pauses;
 	to->uninstalls += from->uninstalls;
+	to->edits += from->edits;
+	to->total_losses += from->total_losses;
+	to->restores += from->restores;
+	to->reported_losses += from->reported_losses;
+	to->foreign_requests += from->foreign_requests;
+	to->unprovable_losses += from->unprovable_losses;
 	to->minutes += from->minutes;
 	for (int i = 0; i < LEADERLESS_MAX; i++)
 		to->leaderless[i] += from->leaderless[i];

@@ -129,7 +129,7 @@ static char *address_text(int ip)
 	RETURN_KEPT(ip, "10.244.%d.%d:8300", ip / 200, ip % 200);
 }
 
-static int64_t wall_s(int64_t time)
+int64_t view_wall_s(int64_t time)
 {
 	return WALL_S + time / 1000;
 }
@@ -149,7 +149,7 @@ static void view_set(const struct model *model, struct kube_statefulset *set)
 	set->update_revision = view_revision(model->set.revision);
 	set->selector = xstrdup("app=consul");
 	set->selector_exact = true;
-	set->created_at = wall_s(-HOURS(500));
+	set->created_at = view_wall_s(model->set.created_at);
 	set->generation = model->set.generation;
 	set->observed_generation = model->set.observed;
 	set->replicas = model->set.replicas;
@@ -184,7 +184,7 @@ static void view_container(const struct model *model, int ordinal, struct kube_c
 	container->ready = truth->ready;
 	container->restarts = truth->restarts;
 	if (truth->running)
-		container->started_at = wall_s(truth->started_at);
+		container->started_at = view_wall_s(truth->started_at);
 	else
 		view_waiting(model, truth, container);
 	if (truth->restarts == 0)
@@ -192,7 +192,7 @@ static void view_container(const struct model *model, int ordinal, struct kube_c
 	container->was_terminated = true;
 	container->last_exit_code = truth->last_exit;
 	container->last_reason = xstrdup(truth->last_exit ? "Error" : "Completed");
-	container->last_finished_at = wall_s(truth->last_exit_at);
+	container->last_finished_at = view_wall_s(truth->last_exit_at);
 }
 
 /* What is mounted at the data directory. */
@@ -233,7 +233,7 @@ static void view_pod(const struct model *model, int ordinal, struct server *serv
 	pod->owner_name = xstrdup(SET_NAME);
 	pod->owner_uid = xstrdup("uid-set");
 	pod->revision = view_revision(truth->revision);
-	pod->created_at = wall_s(truth->created_at);
+	pod->created_at = view_wall_s(truth->created_at);
 	pod->deleting = truth->deleting;
 	pod->ready = truth->ready;
 	if (model->now < truth->unschedulable_until)
@@ -263,14 +263,14 @@ static void view_claim(const struct model *model, int ordinal, struct cluster_st
 	claim->capacity = xstrdup(view_size(truth->volume.size - (model->now < truth->grown_at)));
 	claim->storage_class = xstrdup(view_class(truth->volume.class));
 	claim->volume = xasprintf("volume-%d", truth->uid);
-	claim->created_at = wall_s(truth->created_at);
+	claim->created_at = view_wall_s(truth->created_at);
 	claim->deleting = truth->deleting;
 }
 
 void view_kubernetes(const struct model *model, struct cluster_state *snapshot)
 {
 	snapshot->namespace_name = xstrdup("sim");
-	snapshot->taken_at = wall_s(model->now);
+	snapshot->taken_at = view_wall_s(model->now);
 	view_set(model, &snapshot->set);
 	snapshot->claims_known = snapshot->budget.known = true;
 	snapshot->servers = xcalloc(ORDINALS, sizeof(*snapshot->servers));

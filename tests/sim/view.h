@@ -16,6 +16,9 @@ char *view_pod_name(int ordinal);
 char *view_claim_name(int ordinal);
 char *view_node_name(const struct model *model, int ordinal);
 
+/* Returns the Unix time for a time of the model. */
+int64_t view_wall_s(int64_t time);
+
 /* The members of a struct volume_kind, as Kubernetes writes them. */
 const char *view_size(int size);
 const char *view_class(int class);

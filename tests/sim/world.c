@@ -152,6 +152,7 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 	view_expect(sim->model, ret_snapshot, !world_api_fails(sim));
 	view_autopilot(sim->model, ret_snapshot, has_leader);
 	watch_stores(sim->model, ret_snapshot);
+	sim_journal_observe(sim->journal, sim->model, ret_snapshot);
 	rules_look_ends(sim->rules, true);
 	return world_dies(sim) ? world_interrupted(err) : 0;
 }
@@ -397,6 +398,8 @@ static int world_sleep(void *context, int64_t milliseconds, struct err *err)
 		return world_interrupted(err);
 	if (milliseconds > 0) {
 		sim->idle_calls = 0;
+		if (milliseconds < sim->min_sleep_ms)
+			milliseconds = sim->min_sleep_ms;
 		model_advance(sim->model, (milliseconds + TICK_MS - 1) / TICK_MS * TICK_MS);
 	}
 	return world_dies(sim) ? world_interrupted(err) : 0;

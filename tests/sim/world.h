@@ -6,6 +6,7 @@
 #define SIM_WORLD_H
 
 #include "consul/run/reconcile.h"
+#include "journal.h"
 #include "model.h"
 #include "rules.h"
 
@@ -16,6 +17,8 @@ struct sim_world {
 	bool may_kill;
 	bool has_acls;        /* some servers refuse the token */
 	bool hides_claims;    /* they cannot be listed */
+	int64_t min_sleep_ms; /* the tool observes less often than it asks to, which saves CPU time */
+	struct sim_journal *journal; /* NULL: the cluster has none */
 	int64_t calls;
 	int writes;           /* that have had their effect in this run */
 	int last_write;       /* the tool is killed after this write; 0: it is not */

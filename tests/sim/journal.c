@@ -1,0 +1,54 @@
+/* See journal.h. */
+#include "journal.h"
+
+void sim_journal_delete(struct sim_journal *journal)
+{
+	lineage_release(&journal->stored);
+	lineage_release(&journal->of_run);
+	*journal = (struct sim_journal){ 0 };
+}
+
+void sim_journal_lock(struct sim_journal *journal)
+{
+	if (!journal->is_locked)
+		lineage_copy(&journal->of_run, &journal->stored);
+	journal->is_locked = true;
+}
+
+void sim_journal_unlock(struct sim_journal *journal, bool loses_observations)
+{
+	if (journal->entry_of_run.exists && !loses_observations) {
+		lineage_copy(&journal->stored, &journal->of_run);
+		journal->entry = journal->entry_of_run;
+	}
+	journal->is_locked = journal->entry_of_run.exists = false;
+}
+
+static struct sim_entry entry_of(const struct model *model)
+{
+	return (struct sim_entry){ .exists = true,
+		                   .at = model->now,
+		                   .origin = model->origin,
+		                   .replicas = model->set.replicas,
+		                   .generation = model->set.generation,
+		                   .index = model->acknowledged.last,
+		                   .term = model->committed_term };
+}
+
+void sim_journal_observe(struct sim_journal *journal, const struct model *model, struct cluster_state *state)
+{
+	if (journal && journal->is_locked) {
+		if (lineage_follow(&journal->of_run, state))
+			journal->entry_of_run = entry_of(model);
+		lineage_copy(&state->lineage, &journal->of_run);
+		return;
+	}
+	if (journal)
+		lineage_copy(&state->lineage, &journal->stored);
+	lineage_follow(&state->lineage, state);
+}
+
+void sim_journal_accept(struct sim_journal *journal)
+{
+	lineage_accept(&journal->of_run);
+}

@@ -1,0 +1,104 @@
+/* See year.h: chooses the events of a year, and the time between them. */
+#include "year.h"
+
+enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32 };
+
+typedef void year_event(struct year *year);
+
+static const struct {
+	year_event *happen;
+	int always; /* so many times in every year */
+	int weight; /* among the extra events */
+} events[] = {
+	{ year_deploy_change, 0, 7 },  { year_deploy_security, 0, 8 },
+	{ year_deploy_monthly, 1, 0 }, { year_roll_back, 1, 1 },
+	{ year_reinstall, 0, 3 },      { year_scale, 2, 18 },
+	{ year_restart, 1, 0 },        { year_replace, 1, 2 },
+	{ year_reap, 1, 0 },           { year_recover, 1, 0 },
+	{ year_failover, 1, 0 },       { year_health, 1, 4 },
+	{ year_save, 1, 4 },           { year_restore, 0, 8 },
+	{ year_edit_template, 0, 7 },  { year_replace_by_hand, 0, 6 },
+	{ year_lose_one, 0, 6 },       { year_lose_majority, 0, 6 },
+	{ year_lose_all, 0, 12 },      { year_lose_journal, 0, 4 },
+};
+
+static year_event *choose_extra(struct year *year)
+{
+	year_event *chosen = NULL;
+	int sum = 0;
+
+	ARRAY_FOR_EACH (event, events, ARRAY_SIZE(events)) {
+		sum += event->weight;
+		if (year_int(year, 1, sum) <= event->weight)
+			chosen = event->happen;
+	}
+	return chosen;
+}
+
+struct calendar {
+	year_event *events[EVENTS_MAX];
+	int count;
+};
+
+static void insert_anywhere(struct year *year, struct calendar *calendar, year_event *event)
+{
+	const int place = year_int(year, 0, calendar->count);
+
+	calendar->events[calendar->count++] = calendar->events[place];
+	calendar->events[place] = event;
+}
+
+/* Some events follow each other within minutes, because the age of a PVC decides which checks apply to it. */
+static void pass_time(struct year *year)
+{
+	const int64_t time =
+	    year_chance(year, 600) ? MINUTES(year_int(year, 0, 30)) : HOURS(year_int(year, 1, 24 * 80));
+
+	if (year_is_settled(year))
+		model_skip(year->model, time, year_int(year, 0, 2000));
+}
+
+/* Random faults delay pods and disturb the plugin's calls. Only the events change the cluster, so each change has a
+ * known cause. */
+static void choose_traits(struct year *year)
+{
+	struct model *model = year->model;
+
+	model->traits.disturbance = year_chance(year, 200) ? year_int(year, 1, 2) : 0;
+	model->traits.prompt |= model->traits.disturbance == 0;
+	model->traits.has_operator = model->traits.no_shell = model->traits.claims_hidden = false;
+	model->servers_spared = year->story->keeps_volumes = true;
+}
+
+static void live(struct year *year)
+{
+	struct rules *rules = &year->story->rules;
+	struct calendar calendar = { 0 };
+
+	ARRAY_FOR_EACH (event, events, ARRAY_SIZE(events))
+		for (int i = 0; i < event->always; i++)
+			insert_anywhere(year, &calendar, event->happen);
+	for (int i = 0; i < EXTRA_EVENTS; i++)
+		insert_anywhere(year, &calendar, choose_extra(year));
+	for (int i = 0; i < calendar.count && rules->violations == 0; i++) {
+		pass_time(year);
+		calendar.events[i](year);
+		if (year_chance(year, 500))
+			year_health(year);
+	}
+	if (rules->violations == 0 && __builtin_popcount(year->commands) < COMMANDS_MIN)
+		rules_violation(rules, "year", "fewer than %d different commands have run", COMMANDS_MIN);
+}
+
+void story_year(struct story *story)
+{
+	_cleanup_free_ struct year *year = xcalloc(1, sizeof(*year));
+
+	year->story = year->deploy.story = story;
+	year->model = year->deploy.api.model = &story->model;
+	choose_traits(year);
+	year_deploy_first(year);
+	live(year);
+	sim_journal_delete(&year->journal);
+	api_release(&year->deploy.api);
+}

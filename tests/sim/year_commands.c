@@ -1,0 +1,217 @@
+/* See year.h: the commands that do not apply objects. */
+#include "view.h"
+#include "year.h"
+
+static enum year_outcome pursue(struct year *year, const struct year_request *request, const struct goal *goal)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	year_begin_run(year, request);
+	return year_end_run(year, story_run_act(year->story, goal, sim_tell, &year->story->sim, &err), false, &err);
+}
+
+static enum year_outcome run_command(struct year *year, enum year_command command, const struct pursuit *pursuit)
+{
+	const struct year_request request = year_request(command);
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	year_begin_run(year, &request);
+	return year_end_run(year, pursuit->run(year->story, NULL, &err), false, &err);
+}
+
+/* ------------------------------------------------------------------------------------------------- servers */
+
+static enum year_outcome scale(struct year *year, const struct goal *goal)
+{
+	const int replicas = (int)goal->replicas;
+	struct year_request request = year_request(YEAR_SCALE);
+
+	trace(year->model, "GOAL scale %d -> %d%s%s", year->model->set.replicas, replicas,
+	      goal->force ? " --force" : "", goal->delete_claims ? " --delete-claims" : "");
+	request.values.of[FIELD_REPLICAS] = replicas;
+	for (int i = 0; i < ORDINALS; i++)
+		request.deletes[i] = goal->delete_claims && (i >= replicas || !wanted(year->model, i));
+	year->story->rules.wish = (struct wish){
+		.scale = true, .replicas = replicas, .force = goal->force, .delete_claims = goal->delete_claims
+	};
+	return pursue(year, &request, goal);
+}
+
+void year_scale(struct year *year)
+{
+	const struct model *model = year->model;
+	struct goal goal = { .kind = GOAL_SCALE, .replicas = model->set.replicas == 3 ? 5 : 3 };
+	enum year_outcome outcome;
+
+	if (year_chance(year, 80))
+		goal.replicas = year_int(year, 1, 5);
+	goal.force = year_chance(year, 500);
+	goal.delete_claims = year_chance(year, 150);
+	outcome = scale(year, &goal);
+	if (outcome == YEAR_INTERRUPTED && year_chance(year, 600))
+		outcome = scale(year, &goal);
+	if (outcome != YEAR_REFUSED || !year_is_settled(year) || year_chance(year, 500))
+		return;
+	/* Until the loss is resolved, the leftover PVCs may have the last copy of the data. */
+	if (year->is_lost)
+		year_restore(year);
+	goal.force = goal.delete_claims = true;
+	if (scale(year, &goal) == YEAR_REFUSED && model->traits.disturbance == 0 &&
+	    !is_foreign(model, model->set.replicas - 1))
+		rules_violation(model->rules, "9 liveness", "--force and --delete-claims do not resolve a refusal");
+}
+
+void year_restart(struct year *year)
+{
+	struct model *model = year->model;
+	struct wish *wish = &year->story->rules.wish;
+	const struct year_request request = year_request(YEAR_RESTART);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	struct goal goal = { .kind = GOAL_ROLLOUT, .created_before = view_wall_s(model->now) };
+
+	*wish = (struct wish){ .rollout = true, .replicas = model->set.replicas, .created_before = model->now };
+	if (year_chance(year, 750)) {
+		const int ordinal = year_int(year, 0, model->set.replicas - 1);
+
+		wish->named[ordinal] = wish->any_named = true;
+		strv_take(&names, view_pod_name(ordinal));
+		goal.servers = &names;
+	}
+	trace(model, "GOAL restart %s", names.count > 0 ? names.items[0] : "all servers");
+	pursue(year, &request, &goal);
+}
+
+void year_replace(struct year *year)
+{
+	struct model *model = year->model;
+	struct wish *wish = &year->story->rules.wish;
+	struct year_request request = year_request(YEAR_REPLACE);
+	_cleanup_strv_ struct strv uids = STRV_INIT;
+	const int chosen = year_int(year, 0, model->set.replicas - 1);
+	const bool replaces_all = year_chance(year, 300);
+
+	*wish = (struct wish){ .rollout = true, .replace = true, .replicas = model->set.replicas };
+	for (int i = 0; i < model->set.replicas; i++) {
+		if (i != chosen && !replaces_all)
+			continue;
+		trace(model, "GOAL replace the PVC of server %d", i);
+		request.deletes[i] = true;
+		wish->old_claims[i] = model->servers[i].claim.uid;
+		wish->old_ids[i] = model->servers[i].claim.data.id;
+		strv_addf(&uids, "uid-%d", wish->old_claims[i]);
+	}
+	pursue(year, &request, &(struct goal){ .kind = GOAL_ROLLOUT, .old_claims = &uids });
+}
+
+void year_reap(struct year *year)
+{
+	const struct year_request request = year_request(YEAR_REAP);
+	const struct goal goal = { .kind = GOAL_REAP, .prune = year_chance(year, 400) };
+
+	trace(year->model, "GOAL reap%s", goal.prune ? " --prune" : "");
+	year->story->rules.wish = (struct wish){ .replicas = year->model->set.replicas, .prune = goal.prune };
+	pursue(year, &request, &goal);
+}
+
+void year_recover(struct year *year)
+{
+	struct wish wish = { .scale = true, .replicas = year->model->set.replicas, .force = true, .recover = true };
+
+	for (int tries = 0; tries < 8; tries++) {
+		enum year_outcome outcome;
+
+		trace(year->model, "GOAL recover%s", wish.forced ? " --force" : "");
+		year->story->rules.wish = wish;
+		outcome = run_command(year, YEAR_RECOVER, &story_recovering);
+		if (outcome == YEAR_DONE || (outcome == YEAR_REFUSED && wish.forced))
+			return;
+		wish.forced |= outcome == YEAR_REFUSED;
+	}
+}
+
+void year_failover(struct year *year)
+{
+	trace(year->model, "GOAL failover");
+	year->story->victim = -1;
+	year->story->rules.wish = (struct wish){ .scale = true, .replicas = year->model->set.replicas, .drill = true };
+	run_command(year, YEAR_FAILOVER, &story_drilling);
+}
+
+/* ---------------------------------------------------------------------------------------------------- data */
+
+/* Runs a command that observes the cluster once, and then acts. */
+static void observe_and(struct year *year, enum year_command command,
+                        void (*act)(struct year *, const struct cluster_state *))
+{
+	const struct year_request request = year_request(command);
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	int status;
+
+	year_begin_run(year, &request);
+	status = year->story->world.observe(&year->story->sim, &state, &err);
+	if (status == 0 && command != YEAR_HEALTH && raft_leader(year->model) < 0)
+		status = err_set(&err, ERR_REFUSED, "there is no leader");
+	if (status == 0 && year->journal.is_locked && !year->journal.entry_of_run.exists)
+		status = err_set(&err, ERR_UNAVAILABLE, "the leader's state is unknown");
+	if (status == 0)
+		act(year, &state);
+	year_end_run(year, status, false, &err);
+}
+
+static void check_health(struct year *year, const struct cluster_state *state)
+{
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+
+	assess(state, &assessment);
+	trace(year->model, "GOAL health: %s", verdict_name(assessment.verdict));
+	year_rules_health(year, state, &assessment);
+}
+
+void year_health(struct year *year)
+{
+	observe_and(year, YEAR_HEALTH, check_health);
+}
+
+/* This stands in for `snapshot save`. */
+static void save(struct year *year, const struct cluster_state *state)
+{
+	(void)state;
+	trace(year->model, "GOAL snapshot save");
+	year->snapshot_index = year->model->acknowledged.last;
+}
+
+void year_save(struct year *year)
+{
+	observe_and(year, YEAR_SAVE, save);
+}
+
+static void accept_data(struct year *year, const struct cluster_state *state)
+{
+	(void)state;
+	trace(year->model, "GOAL accept the present data");
+	sim_journal_accept(&year->journal);
+	year->is_lost = year->is_loss_recorded = false;
+}
+
+/* This stands in for `snapshot restore`. Raft keeps its peers and its term, and continues after the higher index. */
+static void restore(struct year *year, const struct cluster_state *state)
+{
+	const int leader = raft_leader(year->model);
+	struct raft_log *log = &year->model->servers[leader].claim.data.log;
+
+	trace(year->model, "GOAL snapshot restore");
+	if (log->last < year->snapshot_index)
+		log->last = year->snapshot_index;
+	raft_append(year->model, leader);
+	year->story->totals->restores++;
+	accept_data(year, state);
+}
+
+void year_restore(struct year *year)
+{
+	if (year->snapshot_index > 0)
+		observe_and(year, YEAR_RESTORE, restore);
+	else if (year->is_lost)
+		observe_and(year, YEAR_RECOVER, accept_data);
+}
