@@ -6,6 +6,7 @@
 #
 # The line "Seed: N" of a patch names the seed that is tried first. If that seed does not detect the mutant, the script
 # searches for another seed and prints it. With RENEW_SEEDS=1, the script also writes the new seed into the patch.
+# The line "Rule: NAME" names a rule that must be among those that the seed violates.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -44,7 +45,7 @@ build_mutant() { # PATCH PLACE
 # Prints the options that select the stories for a mutant. These goals are rare in other stories.
 stories_for() { # NAME
 	case $1 in
-	deploy-* | replace-* | sealed-* | recovery-*) echo "--first ${1%%-*}" ;;
+	deploy-* | replace-* | sealed-* | recovery-* | year-*) echo "--first ${1%%-*}" ;;
 	volumes-*) echo --first deploy ;;
 	catalog-*) echo --catalog ;;
 	esac
@@ -57,31 +58,32 @@ run_seed() ( # SIM SEED OPTION…
 )
 
 # Prints the seed of the first violation.
-violating_seed() { sed -n '/seed [0-9]*: VIOLATION/ { s/.*seed \([0-9]*\): VIOLATION.*/\1/p; q; }' "$1"; } # LOG
+violating_seed() { sed -n "/seed [0-9]*: VIOLATION of rule $2/ { s/.*seed \([0-9]*\): VIOLATION.*/\1/p; q; }" "$1"; } # LOG RULE
 
 # Below the description, which is the first line.
 store_seed() { sed -i -e "1a Seed: $2" -e '/^Seed: /d' "$1"; } # PATCH SEED
 
 # Prints what went wrong, or the new seed.
 try() { # NAME
-	local patch=tests/sim/mutants/$1.patch place=$build/mutants/$1 stories known seed=''
+	local patch=tests/sim/mutants/$1.patch place=$build/mutants/$1 stories known rule seed=''
 	rm -rf "$place"
 	mkdir -p "$place"
 	build_mutant "$patch" "$place" || return 1
 	read -ra stories < <(stories_for "$1")
 	known=$(sed -n 's/^Seed: //p' "$patch")
+	rule=$(sed -n 's/^Rule: //p' "$patch")
 	if [ -n "$known" ] && ! run_seed "$place/sim" "$known" "${stories[@]}" >"$place/log" 2>&1; then
-		seed=$(violating_seed "$place/log")
+		seed=$(violating_seed "$place/log" "$rule")
 	fi
 	if [ -z "$seed" ]; then
 		if "$place/sim" "${stories[@]}" --seeds "$seeds" --stop >"$place/log" 2>&1; then
 			echo "$patch is not noticed in $seeds seeds"
 			return 1
 		fi
-		seed=$(violating_seed "$place/log")
+		seed=$(violating_seed "$place/log" "$rule")
 	fi
 	if [ -z "$seed" ]; then
-		echo "$patch violates no rule, and fails:" && tail -n 3 "$place/log"
+		echo "$patch violates no rule${rule:+ named $rule}, and fails:" && tail -n 3 "$place/log"
 		return 1
 	fi
 	if ! run_seed "$build/sim" "$seed" "${stories[@]}" >"$place/unchanged.log" 2>&1; then
