@@ -97,10 +97,11 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" \
 		tests/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
 
-# The simulated cluster: plan and act against random faults. SEEDS says how many are tried, and DEPLOY_SEEDS the same for
-# `deploy`. SEED replays one, and with GOAL=deploy one of `deploy`.
+# The simulated cluster: plan and act against random faults. SEEDS says how many are tried, DEPLOY_SEEDS the same for
+# `deploy`, and YEAR_SEEDS for an operator's year. SEED replays one; add GOAL=deploy or GOAL=year for those stories.
 SEEDS         ?= 3000
 DEPLOY_SEEDS  ?= 1000
+YEAR_SEEDS    ?= 500
 
 $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(call say,LINK,$@)
@@ -109,7 +110,13 @@ $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 sim: $(BUILD)/sim
 	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
 	$(Q)$(if $(SEED),,tests/run sim $< $(DEPLOY_SEEDS) deploy)
+	$(Q)$(if $(SEED),,tests/run sim $< $(YEAR_SEEDS) year)
 	$(Q)$(if $(SEED),,tests/run script sim-catalog $< --catalog --seeds 6000)
+
+# Only the years.
+.PHONY: years
+years: $(BUILD)/sim
+	$(Q)tests/run sim $< $(YEAR_SEEDS) year
 
 # Random histories of a schedule against the scripts that remove old snapshots.
 HISTORIES     ?= 15
@@ -157,7 +164,7 @@ CHECK_REST    := printed advice kubectl-cases completion sim retention fuzz-repl
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100
+	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60
 
 check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
@@ -203,7 +210,7 @@ suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 all unit cli sim fuzz-replay
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
 # ------------------------------------------------------------------------------------------- fuzzing
