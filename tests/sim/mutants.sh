@@ -58,7 +58,7 @@ run_seed() ( # SIM SEED OPTION…
 )
 
 # Prints the seed of the first violation.
-violating_seed() { sed -n "/seed [0-9]*: VIOLATION of rule $2/ { s/.*seed \([0-9]*\): VIOLATION.*/\1/p; q; }" "$1"; } # LOG RULE
+violating_seed() { sed -n "/seed [0-9]*: VIOLATION${2:+ of rule $2}/ { s/.*seed \([0-9]*\): VIOLATION.*/\1/p; q; }" "$1"; } # LOG RULE
 
 # Below the description, which is the first line.
 store_seed() { sed -i -e "1a Seed: $2" -e '/^Seed: /d' "$1"; } # PATCH SEED
