@@ -177,7 +177,8 @@ static void note_outcome(struct year *year, enum year_field field, enum year_out
 		return;
 	}
 	/* The rollback of a later run leaves a pause in place. */
-	if ((is_named && !(year->request.command == YEAR_ROLLBACK && year->has_changed)) || (outcome == YEAR_PAUSED && left != OMITTED))
+	if ((is_named && !(year->request.command == YEAR_ROLLBACK && year->has_changed)) ||
+	    (outcome == YEAR_PAUSED && left != OMITTED))
 		change->paused = left;
 	/* A run that has paused before its first change has not replaced the interrupted run. */
 	if (change->paused != OMITTED && change->interrupted != change->paused && !year->deploy.has_applied_set)
