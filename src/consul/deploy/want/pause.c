@@ -20,7 +20,7 @@ void deploy_keep_pause(const struct deploy_existing *existing, struct deploy_wan
 
 	if (!change.is_reached)
 		return;
-	if (manifest_tls_is_changing(live))
+	if (manifest_tls_is_changing(live) || change.enables_tls || change.disables_tls)
 		wanted->settings.tls = live;
 	/* A new change of TLS replaces a paused change of the policy, which stays "allow". */
 	wanted->keeps_pause = wanted->settings.tls == live;

@@ -307,3 +307,16 @@ Test(deploy_plan, a_pause_does_not_change_the_record)
 	                "\":{}}}}}"));
 	cr_expect(record_is_current(record, set));
 }
+
+Test(deploy_plan, a_pause_holds_a_change_of_tls_that_has_not_begun)
+{
+	struct fixture fixture;
+
+	start(&fixture);
+	json_set(json_member(json_member(fixture_kept(&fixture, SET_PATH), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_TLS, json_string(manifest_tls_name(MANIFEST_TLS_ON)));
+	cr_expect_eq(deploy_find_stage(plan_for(&fixture, &usual), STAGE_WAIT)->step.tls, MANIFEST_TLS_ON);
+	mark_pause(&fixture);
+	cr_expect_eq(deploy_find_stage(plan_for(&fixture, &usual), STAGE_WAIT)->step.tls, MANIFEST_TLS_OFF);
+	fixture_stop(&fixture);
+}
