@@ -1,6 +1,8 @@
 /* See journal.h. */
 #include "journal.h"
 
+#define RENEWAL_MS SECONDS(30)
+
 void sim_journal_delete(struct sim_journal *journal)
 {
 	lineage_release(&journal->stored);
@@ -15,12 +17,27 @@ void sim_journal_lock(struct sim_journal *journal)
 	journal->is_locked = true;
 }
 
+static void store(struct sim_journal *journal)
+{
+	if (!journal->entry_of_run.exists)
+		return;
+	lineage_copy(&journal->stored, &journal->of_run);
+	journal->entry = journal->entry_of_run;
+}
+
+/* Each renewal of the Lease also writes the journal. */
+static void renew_if_due(struct sim_journal *journal, int64_t now)
+{
+	if (journal->entry_of_run.exists && now < journal->renewal_at)
+		return;
+	store(journal);
+	journal->renewal_at = now + RENEWAL_MS;
+}
+
 void sim_journal_unlock(struct sim_journal *journal, bool loses_observations)
 {
-	if (journal->entry_of_run.exists && !loses_observations) {
-		lineage_copy(&journal->stored, &journal->of_run);
-		journal->entry = journal->entry_of_run;
-	}
+	if (!loses_observations)
+		store(journal);
 	journal->is_locked = journal->entry_of_run.exists = false;
 }
 
@@ -38,6 +55,7 @@ static struct sim_entry entry_of(const struct model *model)
 void sim_journal_observe(struct sim_journal *journal, const struct model *model, struct cluster_state *state)
 {
 	if (journal && journal->is_locked) {
+		renew_if_due(journal, model->now);
 		if (lineage_follow(&journal->of_run, state))
 			journal->entry_of_run = entry_of(model);
 		lineage_copy(&state->lineage, &journal->of_run);

@@ -22,6 +22,7 @@ struct sim_journal {
 	struct lineage of_run; /* of the run that holds the Lease */
 	struct sim_entry entry, entry_of_run;
 	bool is_locked;
+	int64_t renewal_at;
 };
 
 /* Also releases the journal's memory. */
@@ -29,7 +30,7 @@ void sim_journal_delete(struct sim_journal *journal);
 
 void sim_journal_lock(struct sim_journal *journal);
 
-/* A killed run can lose what it has observed. The simulation then drops all of it, which is the worst case. */
+/* A killed run can lose what it has observed since it last renewed the Lease. */
 void sim_journal_unlock(struct sim_journal *journal, bool loses_observations);
 
 /* Sets state->lineage, as every observation does. journal may be NULL. */
