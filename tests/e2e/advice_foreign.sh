@@ -165,6 +165,7 @@ storage() {
 	at_exit "lab_node $(node_of consul-0) exec umount -l $(directory_of consul-0)"
 	given delete_pods consul-0
 	given write_key
+	given succeeds recover --accept-data-loss --yes # the tmpfs was empty
 	check 'CON130: the PVC is expanded' \
 		eval 'eventually is_full && follow && expand_volume 2Gi 200m && write_key && eventually is_healthy_without CON130 --deep'
 }

@@ -65,6 +65,7 @@ with_acls() {
 	given succeeds snapshot schedule --storage-size 100Mi --now
 	given destroy consul-0
 	check 'with ACLs, the loss is the first finding' eventually is_first CON124
+	check 'no finding advises new ACLs' lacks reset-acls list_findings
 	ours deploy --reset-acls
 	expect 'new ACLs do not make the cluster healthy' 2 CON124
 	given succeeds snapshot schedule

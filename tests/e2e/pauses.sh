@@ -20,6 +20,9 @@ tls() {
 	expect 'the run that completes an interrupted one stops at its pause' 0 'stays paused.*deploy --tls -n'
 	uid=$(pod_field .metadata.uid)
 	check 'a deploy without options keeps the pause' eval 'succeeds deploy && is_paused'
+	given succeeds deploy --show-values=all
+	echo "$out" >"$scratch/exported.yaml"
+	check 'exported values keep the pause' eval 'succeeds deploy --values "$scratch/exported.yaml" && is_paused'
 	check 'it restarts no server' test "$uid" = "$(pod_field .metadata.uid)"
 	check 'a restart and a new certificate keep the pause' eval 'succeeds restart --yes && succeeds rotate certs && is_paused'
 	check 'uninstall and deploy keep the pause' eval 'succeeds uninstall --yes && succeeds deploy && is_paused'

@@ -32,7 +32,10 @@ void deploy_print_losses(struct deploy_run *run, const struct strv *losses)
 	for (size_t i = 0; i < losses->count; i++)
 		is_news |= deploy_is_news(run, losses->items[i]);
 	if (is_news)
-		cmd_notify(run->context, "This deploy removes or overwrites settings made by users or other tools:");
+		cmd_notify(run->context, "This %s:",
+		           run->request.rollback
+		               ? "rollback weakens, removes or overwrites settings"
+		               : "deploy removes or overwrites settings made by users or other tools");
 	for (size_t i = 0; is_news && i < losses->count; i++)
 		cmd_notify(run->context, "  %s", losses->items[i]);
 }

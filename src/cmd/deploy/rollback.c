@@ -44,13 +44,18 @@ static void print_last_run(const struct deploy_run *run, const struct deploy_exi
 	}
 }
 
-void deploy_print_undone(struct deploy_run *run, const struct deploy_existing *existing)
+void deploy_print_undone(struct deploy_run *run, const struct deploy_round *round)
 {
+	const struct deploy_existing *existing = &round->observed.existing;
+
 	if (!run->request.rollback || !deploy_is_news(run, "undone"))
 		return;
 	switch (existing->earlier.undoes) {
 	case UNDOES_RUN:
-		print_last_run(run, existing);
+		if (round->wanted.changes.count == 0 && !round->plan.differs)
+			cmd_notify(run->context, "The cluster already has the values from before the last change.");
+		else
+			print_last_run(run, existing);
 		break;
 	case UNDOES_EDIT:
 		cmd_notify(run->context, "This rollback undoes the last edit of the pod template.");

@@ -6,6 +6,6 @@
 #include "run.h"
 
 /* If the run is a rollback, prints what it undoes. Only the first call prints anything. */
-void deploy_print_undone(struct deploy_run *run, const struct deploy_existing *existing);
+void deploy_print_undone(struct deploy_run *run, const struct deploy_round *round);
 
 #endif

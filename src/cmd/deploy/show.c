@@ -167,7 +167,7 @@ static int show(struct deploy_run *run, struct deploy_round *round, struct err *
 
 	if (deploy_prepare(&ops, &run->request, &run->history, mode != DEPLOY_DIFF, round, err) < 0)
 		return -1;
-	deploy_print_undone(run, &round->observed.existing);
+	deploy_print_undone(run, round);
 	if (mode == DEPLOY_DIFF)
 		return show_difference(run, round, err);
 	if (deploy_review(run, round, err) < 0 || deploy_refuse(&round->plan, err) < 0)

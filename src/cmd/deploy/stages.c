@@ -30,7 +30,7 @@
 
 static int review(void *context, struct deploy_round *round, struct err *err)
 {
-	deploy_print_undone(context, &round->observed.existing);
+	deploy_print_undone(context, round);
 	return deploy_review(context, round, err);
 }
 
@@ -70,8 +70,6 @@ static void print_rollback(const struct deploy_run *run, const struct deploy_rou
 
 	list_screen("In short:", &round->wanted.changes, &run->context->messages_term, &out);
 	fputs(buf_text(&out), run->context->messages);
-	if (round->wanted.changes.count == 0 && !round->plan.differs)
-		cmd_notify(run->context, "The cluster already has the values from before the last change.");
 }
 
 /* A script is not asked these questions. It gets a warning, and continues. */

@@ -238,7 +238,8 @@ static void add_lacking_token(const struct restore_run *run, struct buf *out)
 	buf_addc(out, '\n');
 	cmd_add_linef(
 	    out, &run->context->output_term, "",
-	    "Consul does not recognize the token in secret/%s, which can happen after an interrupted restore. %s",
+	    "Consul does not recognize the token in secret/%s, which can happen after a loss of data or an interrupted "
+	    "restore. %s",
 	    secret,
 	    access_is_secured(&run->state.set)
 	        ? "To recreate the token, the plugin will first reset the ACL bootstrap."

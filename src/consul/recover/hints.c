@@ -25,7 +25,7 @@ void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 	if (planner->state->lineage.loss.evidence)
 		planner->recovery->hint = printed_text(
 		    cluster_state_target(planner->state),
-		    "only a snapshot can bring back data that all servers have lost: kubectl consul health {set}");
+		    "only a snapshot can bring back data that all servers have lost: kubectl consul explain CON124");
 	else if (live_voters < replicas)
 		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
 		                                       "to restore the cluster to %" PRId64

@@ -12,6 +12,7 @@
 #include "kube/objects/objects.h"
 #include "util/str.h"
 
+struct agent_view;
 struct cluster_state;
 struct server;
 
@@ -77,6 +78,9 @@ bool lineage_has_suspects(const struct lineage *lineage);
 
 /* Returns the origin of a PVC that no server uses. If state->lineage does not know the PVC, its age decides. */
 enum volume_origin lineage_origin(const struct cluster_state *state, const struct kube_claim *claim);
+
+/* Returns false if the unused PVC is known not to belong to any Raft peer in `view`. */
+bool lineage_may_be_peer(const struct cluster_state *state, const struct kube_claim *claim, const struct agent_view *view);
 
 /* Returns whether the server's PVC is known to belong to another cluster. */
 bool lineage_is_foreign(const struct cluster_state *state, const struct server *server);

@@ -83,7 +83,8 @@ static void match_claims(const struct diagnosis *diagnosis, size_t nameless, str
 		const char *name = cluster_state_claim_pod(state, state->claims[i].name);
 
 		if (!name || cluster_state_wants_name(state, name) || state->claims[i].deleting ||
-		    cluster_state_server_by_name(state, name) || strv_contains(&loss->scaled, name))
+		    cluster_state_server_by_name(state, name) || strv_contains(&loss->scaled, name) ||
+		    !lineage_may_be_peer(state, &state->claims[i], &diagnosis->peers_of->view))
 			continue;
 		strv_add(&loss->scaled, name);
 		nameless--;

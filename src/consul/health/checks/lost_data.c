@@ -1,6 +1,19 @@
 /* Findings 124 to 127 report that the cluster has lost its data, and the PVCs that are left from before a loss. */
 #include "consul/health/diagnosis.h"
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/remedy.h"
+#include "consul/model/tls/encryption.h"
+
+/* The tokens were lost with the data, and a restore repairs them. */
+static void link_lost_tokens(const struct diagnosis *diagnosis, const struct finding *loss)
+{
+	FOR_EACH_FINDING (effect, diagnosis) {
+		if (!finding_is(effect, FINDING_ACL_DENIED) && !finding_is(effect, FINDING_POD_NOT_READY))
+			continue;
+		effect->cause_id = loss->id;
+		replace_string(&effect->command, xstrdup_null(loss->command));
+	}
+}
 
 static void check_loss(struct diagnosis *diagnosis)
 {
@@ -24,6 +37,8 @@ static void check_loss(struct diagnosis *diagnosis)
 		finding_set_command(finding, "kubectl consul snapshot list {set}");
 	else
 		remedy_explain(finding);
+	if (loss->is_proven && acl_denial_is_unknown_token(diagnosis) && statefulset_is_ours(&state->set))
+		link_lost_tokens(diagnosis, finding);
 }
 
 static void check_foreign_servers(struct diagnosis *diagnosis)

@@ -126,6 +126,19 @@ enum volume_origin lineage_origin(const struct cluster_state *state, const struc
 	return volume->origin;
 }
 
+bool lineage_may_be_peer(const struct cluster_state *state, const struct kube_claim *claim,
+                         const struct agent_view *view)
+{
+	const struct lineage_volume *volume = find_volume(&state->lineage, claim);
+
+	if (is_foreign(volume))
+		return false;
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count)
+		if (!volume || !volume->node_id || !peer->id || str_equal(peer->id, volume->node_id))
+			return true;
+	return false;
+}
+
 bool lineage_has_suspects(const struct lineage *lineage)
 {
 	ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count)
@@ -255,6 +268,19 @@ static bool continues(const struct lineage *lineage, const struct cluster_state 
 	return shares_voter(lineage, leader) && !(has_fallen && claim_times_of(state, INT64_MAX).first >= lineage->at);
 }
 
+/* A new server may have received the data just before all voters were lost. A recovery then continues with it. */
+static void add_successors(struct lineage *lineage, const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct kube_claim *claim = data_volume_claim(state, server);
+		const char *id = node_id_of(server);
+
+		if (id && claim && claim->created_at >= lineage->at && shares_voter(lineage, server) &&
+		    lineage->voters.count < LINEAGE_ITEMS_MAX)
+			strv_add_once(&lineage->voters, id);
+	}
+}
+
 static void record_voters(struct lineage *lineage, const struct cluster_state *state, const struct server *leader)
 {
 	_cleanup_strv_ struct strv foreign = STRV_INIT;
@@ -324,6 +350,8 @@ bool lineage_follow(struct lineage *lineage, const struct cluster_state *state)
 	const struct server *leader = find_leader(lineage, state);
 	const bool is_continued = leader && continues(lineage, state, leader);
 
+	if (!cluster_state_claimed_leader(state))
+		add_successors(lineage, state);
 	/* The PVCs are evidence for a break, so wait for a list that has failed only this time. */
 	if (leader ? !is_continued && err_is_transient(&state->claims_err) : !loss_can_judge_without_leader(state))
 		return false;

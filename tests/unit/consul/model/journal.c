@@ -216,6 +216,37 @@ Test(journal, a_recovery_from_servers_that_the_journal_does_not_know_is_no_loss)
 	cr_assert_null(state.lineage.loss.evidence);
 }
 
+Test(journal, a_recovery_from_a_server_that_had_just_joined_is_no_loss)
+{
+	sample_no_leader(&state);
+	erase(2);
+	renew_claim(2);
+	run_command();
+	sample_lead(&state, 2);
+	replace_all(0, false);
+	cr_assert_eq(state.lineage.at, state.taken_at);
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
+Test(journal, a_cleanly_removed_server_is_not_taken_for_a_missing_voter)
+{
+	cluster_state_release(&state);
+	create(5);
+	run_command();
+	cluster_state_release(&state);
+	create(3);
+	run_command();
+	sample_no_leader(&state);
+	for (int i = 0; i < 3; i++) {
+		_cleanup_free_ char *ip = xasprintf("10.0.9.%d", i);
+
+		sample_add_peer(&state, NULL, ip, true);
+		ARRAY_FOR_EACH (server, state.servers, state.server_count)
+			replace_string(&server->view.peers[3 + i].id, xasprintf("gone-%d", i));
+	}
+	sample_check_finding(&state, "quorum-lost", NULL, NULL, "kubectl consul recover -n ns");
+}
+
 Test(journal, copies_of_the_volumes_are_no_loss)
 {
 	for (size_t i = 0; i < 3; i++)
