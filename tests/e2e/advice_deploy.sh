@@ -81,11 +81,11 @@ downgrade_of_three() {
 # ------------------------------------------------------------------------------------------------------ data
 
 follow_repair() { # CODE
-	eventually reports "$1" 'consul recover' && ours recover && show_last && advice=$(sed -n '/^# consul-0/,$p' <<<"$out") && follow &&
-		eventually is_healthy_without "$1"
+	eventually reports "$1" 'consul recover' && ours recover && show_last && advice=$(sed -n '/^# consul-0/,$p' <<<"$out") && follow
 }
 
-restores_key() { eventually succeeds health && fails_with 'No key' consul_in consul-0 kv get kept && follow && has_key; }
+runs_empty() { (reports CON124 '') && exactly 1; }
+restores_key() { eventually runs_empty && fails_with 'No key' consul_in consul-0 kv get kept && follow && has_key && eventually succeeds health; }
 
 data() {
 	local restore
@@ -93,12 +93,12 @@ data() {
 	given write_key
 	given succeeds snapshot save "$scratch/FILE"
 	given damage consul-0 peers.json
-	check 'CON122: the commands of recover delete the file' eval 'follow_repair CON122 && has_key'
+	check 'CON122: the commands of recover delete the file' eval 'follow_repair CON122 && eventually is_healthy_without CON122 && has_key'
 
 	given damage consul-0 raft.db
 	given eventually hints 'consul snapshot restore' recover
 	restore=$advice
-	check 'CON120: the commands of recover start the server without data' follow_repair CON120
+	check 'CON120: the commands of recover start the server without data' eval 'follow_repair CON120 && eventually runs_empty'
 	advice=$restore
 	check 'CON120: the snapshot brings the data back' restores_key
 
@@ -109,7 +109,7 @@ data() {
 
 	given scale_to_zero
 	given kube delete pvc data-consul-0
-	check 'recover: the hint starts stopped servers' eval 'hints scale recover && fill_in N=1 && follow && eventually succeeds health'
+	check 'recover: the hint starts stopped servers' eval 'hints scale recover && fill_in N=1 && follow && eventually runs_empty'
 }
 
 # --------------------------------------------------------------------------------------------------- removal
