@@ -28,7 +28,9 @@ struct paused_change paused_change_of(const cJSON *set)
 	change.is_rollback =
 	    paused ? str_equal(paused, MANIFEST_PAUSED_ROLLBACK) : json_bool_at(run, "rollback", false);
 	change.exists = changes_tls || change.denies;
-	return change.exists ? change : (struct paused_change){ 0 };
+	if (!change.exists)
+		return (struct paused_change){ 0 };
+	return change;
 }
 
 const char *paused_change_arguments(const struct paused_change *change)

@@ -52,7 +52,9 @@ struct paused_change deploy_unrequested_change(const struct deploy_request *requ
 		is_requested = !str_equal(paused, MANIFEST_PAUSED_EARLIER);
 	else if (change.enables_tls || change.disables_tls)
 		is_requested = request->given.tls != TRISTATE_UNSET;
-	return is_requested ? (struct paused_change){ 0 } : change;
+	if (is_requested)
+		return (struct paused_change){ 0 };
+	return change;
 }
 
 /*

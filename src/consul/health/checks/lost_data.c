@@ -8,7 +8,8 @@
 static void link_lost_tokens(const struct diagnosis *diagnosis, const struct finding *loss)
 {
 	FOR_EACH_FINDING (effect, diagnosis) {
-		if (!finding_is(effect, FINDING_ACL_DENIED) && !finding_is(effect, FINDING_POD_NOT_READY))
+		if (!finding_is(effect, FINDING_ACL_DENIED) && !finding_is(effect, FINDING_ACL_LIMITED) &&
+		    !finding_is(effect, FINDING_POD_NOT_READY))
 			continue;
 		effect->cause_id = loss->id;
 		replace_string(&effect->command, xstrdup_null(loss->command));
