@@ -35,8 +35,9 @@ static bool may_be_replacements(const struct year *year)
 {
 	const struct model *model = year->model;
 	const struct sim_entry *entry = &year->journal.entry;
+	const bool has_grown = entry->replicas < 3 && model->set.replicas > entry->replicas;
 
-	for (int i = 0; i < entry->replicas; i++)
+	for (int i = 0; i < (has_grown ? model->set.replicas : entry->replicas); i++)
 		if (!wanted(model, i) || model->servers[i].claim.created_at > year->lost_at + SECONDS(5))
 			return true;
 	/* Servers that were added and removed again could have held the data. */

@@ -195,7 +195,8 @@ static void judge_without_leader(const struct lineage *lineage, const struct clu
 struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_state *state,
                             const struct server *leader)
 {
-	const struct claim_times claims = claim_times_of(state, lineage->size > 0 ? lineage->size : INT64_MAX);
+	/* One or two volumes are easily created together, so servers that were added since then also count. */
+	const struct claim_times claims = claim_times_of(state, lineage->size >= 3 ? lineage->size : INT64_MAX);
 	const enum volume_ages ages = compare_ages(lineage, state, claims);
 	struct data_loss loss = { .after = lineage->at,
 		                  .before = ages == VOLUMES_OLD ? state->taken_at : claims.first,

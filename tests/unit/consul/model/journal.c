@@ -247,6 +247,14 @@ Test(journal, a_cleanly_removed_server_is_not_taken_for_a_missing_voter)
 	sample_check_finding(&state, "quorum-lost", NULL, NULL, "kubectl consul recover -n ns");
 }
 
+Test(journal, replacements_after_an_unrecorded_scale_up_from_one_server_are_no_loss)
+{
+	state.lineage.size = 1;
+	write_run(1, NULL, &state.lineage);
+	replace_all(20, false);
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
 Test(journal, copies_of_the_volumes_are_no_loss)
 {
 	for (size_t i = 0; i < 3; i++)
