@@ -59,6 +59,7 @@ struct year_change {
 	int interrupted;  /* the goal of an interrupted run, or OMITTED */
 	bool owes_pause;  /* that run had --pause */
 	int paused;       /* the goal before which a run has paused, or OMITTED */
+	int suspended;    /* the goal of an interrupted run that only this pause holds back, or OMITTED */
 	uint64_t earlier; /* a bit for each value to which a rollback may return */
 };
 

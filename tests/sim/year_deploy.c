@@ -179,6 +179,7 @@ static void forget_changes(struct year *year)
 	for (enum year_field field = 0; field < FIELDS; field++)
 		year->changes[field] = (struct year_change){ .interrupted = OMITTED,
 			                                     .paused = OMITTED,
+			                                     .suspended = OMITTED,
 			                                     .earlier = (uint64_t)1 << values.of[field] };
 	year->is_unfinished = false;
 }

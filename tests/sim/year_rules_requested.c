@@ -136,7 +136,7 @@ void year_rules_changes(struct year *year)
 		if (now.of[field] == year->values.of[field])
 			continue;
 		check_change(year, field, year->values.of[field], now.of[field]);
-		year->changes[field].paused = OMITTED;
+		year->changes[field].paused = year->changes[field].suspended = OMITTED;
 		/* A run that only undoes a manual edit has the same values as the run before it. */
 		if (field < FIELD_HOSTNAME && !year->has_changed &&
 		    (field != FIELD_PRIORITY || now.of[field] != year->file_priority))
@@ -181,10 +181,22 @@ static void note_outcome(struct year *year, enum year_field field, enum year_out
 	    (outcome == YEAR_PAUSED && left != OMITTED))
 		change->paused = left;
 	/* A run that has paused before its first change has not replaced the interrupted run. */
-	if (change->paused != OMITTED && change->interrupted != change->paused && !year->deploy.has_applied_set)
-		return;
+	if (outcome == YEAR_PAUSED && change->interrupted != OMITTED && change->interrupted != goal &&
+	    !year->deploy.has_applied_set)
+		change->suspended = change->interrupted;
 	change->interrupted = OMITTED;
 	change->owes_pause = false;
+}
+
+/*
+ * This is a known limit of the plugin. A pause before a run's first change is deleted with the StatefulSet, so the next
+ * deploy completes the interrupted run that the paused run was about to reverse.
+ */
+static void resume_suspended(struct year *year)
+{
+	ARRAY_FOR_EACH (change, year->changes, FIELDS)
+		if (change->suspended != OMITTED && change->interrupted == OMITTED)
+			change->interrupted = change->suspended;
 }
 
 void year_rules_outcome(struct year *year, enum year_outcome outcome)
@@ -192,6 +204,8 @@ void year_rules_outcome(struct year *year, enum year_outcome outcome)
 	bool is_paused = false;
 
 	check_claims(year);
+	if (year->request.command == YEAR_UNINSTALL)
+		resume_suspended(year);
 	for (enum year_field field = 0; field < FIELDS; field++) {
 		const int asked = year->request.values.of[field];
 
