@@ -117,11 +117,10 @@ static void record_run(struct stage_planner *planner, struct deploy_stage *stage
 		set->change = APPLY_CONFIGURED;
 	list_writes(planner, stage);
 	/* The executor removes this mark after the last rollout. */
-	if (is_recorded && stage->is_final && stage->replaces_pods)
+	if (is_recorded && stage->is_final && stage->replaces_pods) {
 		last_run_begin(final, request->rollback, set->json);
-	/* Removing that mark, or the mark of a rollback, changes the record. */
-	if ((is_recorded || existing->earlier.name) && stage->is_final && stage->replaces_pods)
 		stage_writes_record(planner, stage);
+	}
 }
 
 static void copy_final_objects(const struct deploy_wanted *wanted, struct deploy_objects *objects)
@@ -394,6 +393,9 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 	stage->is_routine = stage->writes.count == 0;
 	if (!replaces_pods)
 		return;
+	/* The mark of a rollback is removed after its rollout, which changes the record. */
+	if (is_final && planner->existing->earlier.name)
+		stage_writes_record(planner, stage);
 	if (has_new_addresses)
 		add_address_losses(planner, stage);
 	list_restarts(planner, stage, is_first);
