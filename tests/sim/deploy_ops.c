@@ -242,7 +242,7 @@ static int mark_pause(void *context, const char *value, struct err *err)
 	if (begin_write(deploy, NULL, 0, err) < 0)
 		return -1;
 	api_mark_pause(&deploy->api, value);
-	deploy->trail.has_marked_pause = value && !deploy->trail.stage;
+	deploy->trail.has_marked_pause |= value && !deploy->trail.stage;
 	return world_answer(&deploy->story->sim, err);
 }
 
