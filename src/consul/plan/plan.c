@@ -343,9 +343,10 @@ bool plan_check_foreign_data(struct planner *planner)
 		return plan_lacks_claims(planner);
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct server *server = info->server;
+		const bool may_be_live = server->container && server->container->running && !server->pod.deleting;
 
 		if (!lineage_is_foreign(state, server))
-			replaces_own |= goal->old_claims && info->live && goal_replaces(goal, state, server);
+			replaces_own |= goal->old_claims && may_be_live && goal_replaces(goal, state, server);
 		else if (info->wanted && (goal->kind != GOAL_SCALE || server->other ||
 		                          cluster_state_would_want(state, server->ordinal, goal->replicas)))
 			foreign = info;

@@ -348,6 +348,8 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 	plan_check(&state, &replace, "step *");
 	strv_add(&uids, "new-1");
 	plan_check(&state, &replace, "refuse consul-3: *");
+	sample_silence(&state, 1, ERR_TIMEOUT, "no answer in time");
+	plan_check(&state, &replace, "refuse consul-3: *uses the data of a lost*");
 }
 
 Test(journal, no_change_follows_a_loss_while_the_claims_cannot_be_listed)
