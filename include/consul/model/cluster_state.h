@@ -38,7 +38,7 @@ struct server {
 	struct agent_view view; /* What the server reports. Empty if it was not queried. */
 	enum startup_error startup_error; /* Why the container exited, if its log was read (consul/observe/data_dir.h). */
 	char *exit_message;     /* The error from the log, or NULL if there is none or the log was not read. */
-	bool other_key;         /* It or the cluster lacks the other's primary key (consul/observe/join_failure.h). */
+	bool other_key;         /* The server's gossip keys do not match the cluster's keys (consul/observe/join_failure.h). */
 	struct server_diagnostics diagnostics;
 	struct registrations registrations; /* Read only when a change is planned (consul/observe/applications.h). */
 };

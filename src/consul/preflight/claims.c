@@ -209,7 +209,7 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 		_cleanup_free_ char *older = strv_join(&leftovers->older, ", ", " and ");
 
 		check_say(check, PREFLIGHT_PROBLEM,
-		          "these PVCs are older than those of the first three servers, so they may belong to a lost "
+		          "these PVCs are older than the first three servers' PVCs, so they may belong to a lost "
 		          "cluster: %s",
 		          older);
 		check_hint(check, PREFLIGHT_PROBLEM,

@@ -92,7 +92,7 @@ struct deploy_existing {
 		/* A ControllerRevision whose pod template has those values, and is restored exactly. Usually NULL. */
 		char *name;
 		cJSON *template;
-		bool drops_edit; /* That template lacks an edit that was made outside of the values. */
+		bool drops_edit; /* Restoring the template removes a manual edit. */
 		enum { UNDOES_RUN, UNDOES_EDIT, UNDOES_PAUSE, UNDOES_REST } undoes; /* REST: a rollback is resumed. */
 		cJSON *lease; /* The Lease with the journal, or NULL if it is missing or unreadable. */
 	} earlier;

@@ -2,7 +2,7 @@
  * consul/model/journal/lineage.h - tracks whether the servers still have the data that they had earlier, and which PVCs
  * belong to that data. Pure.
  *
- * Raft has no cluster ID. Servers that lose their volumes start a new log whose terms and indexes repeat those of the
+ * Raft has no cluster ID. Servers that lose their volumes start a new log that reuses the terms and indexes of the
  * lost log, so Consul cannot tell the two apart. The lineage therefore follows the voters' node IDs from one
  * observation to the next. The journal (consul/model/journal/journal.h) keeps it between runs.
  */
