@@ -35,14 +35,14 @@ Test
   make tour         only that tour; compiles Kubernetes if it must
   make unit, cli    one kind of them; ONLY='scale/*' chooses tests
   make check        all tests that need no cluster
-  make e2e          tests on a cluster; FILES=tests/e2e/scale.sh, E2E_LONG=1
+  make e2e          tests on a cluster; FILES=scale, E2E_LONG=1
   make lint         format, clang-tidy, cppcheck, shellcheck, layers
   make asan         tests with AddressSanitizer and UBSan
   make sim          plans against random faults; SEEDS=3000, or one: SEED=7
   make screens      regenerate the manual's output and the README's picture
   make record       record fault states on a cluster again; STATES=dns-silent
   make bench        measure speed and memory; needs an idle machine
-  make test-NAME    one group of long tests; see tests/groups.txt
+  make test-NAME    one group of long tests; see tests/tools/groups.txt
   make test-all     every group, before a release; RESUME=1 after a failure
 Package
   make krew-install build an archive, and install it with your krew

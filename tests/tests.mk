@@ -41,52 +41,52 @@ $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/deploy/keeping_server.o # p
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 unit: $(UNIT)
-	$(Q)ONLY='$(ONLY)' tests/run suites $$(tests/run shuffled $(UNIT))
+	$(Q)ONLY='$(ONLY)' tests/tools/run suites $$(tests/tools/run shuffled $(UNIT))
 
 cli: $(BINARY) $(BUILD)/suites/cli
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run suites $(BUILD)/suites/cli
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/tools/run suites $(BUILD)/suites/cli
 
 # Writes the output that the manual shows, and the README's picture. `cli` and `test-core` check them.
 .PHONY: screens
 screens: $(BINARY) $(BUILD)/suites/cli
-	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/run suites $(BUILD)/suites/cli
-	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/screens.sh tests/e2e/top.sh'
-	$(Q)tests/quotations --update
+	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/tools/run suites $(BUILD)/suites/cli
+	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/core/screens.sh tests/e2e/backup/top.sh'
+	$(Q)tests/tools/quotations --update
 
-# Creates fault states on the lab, and records what the cluster returns to `health`. STATES: names of tests/e2e/states, or all.
+# Creates fault states on the lab, and records what the cluster returns to `health`. STATES: names of tests/e2e/states/faults, or all.
 .PHONY: record
 record: $(BUILD)/suites/cli
-	$(Q)RECORD=1 STATES='$(or $(STATES),all)' $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES=tests/e2e/states.sh
+	$(Q)RECORD=1 STATES='$(or $(STATES),all)' $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES=tests/e2e/states/states.sh
 
 # What people paste: every command that the program prints.
 .PHONY: printed
 printed: $(BINARY)
-	$(Q)tests/run printed $(BINARY)
+	$(Q)tests/tools/run printed $(BINARY)
 
 # Each recommended command that changes a cluster has an entry in tests/e2e/advice.txt.
 .PHONY: advice
 advice:
-	$(Q)tests/run script advice tests/printed/advice
+	$(Q)tests/tools/run script advice tests/printed/advice
 
 # Lists the messages that the tests on a cluster quote. `check` fails when one of them is reworded.
 .PHONY: quotations quotations-check
 quotations:
-	$(Q)tests/quotations --update
+	$(Q)tests/tools/quotations --update
 
 quotations-check:
-	$(Q)tests/run script quotations tests/quotations
+	$(Q)tests/tools/run script quotations tests/tools/quotations
 
 # The same kubeconfigs, flags and environments to every kubectl on this machine and to the plugin. ONLY: a pattern.
 $(eval $(call suite,kubectl,tests/kubectl,$(SUPPORT) $(UTIL)))
 
 .PHONY: kubectl-cases
 kubectl-cases: $(BINARY) $(BUILD)/suites/kubectl
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run kubectl $(BUILD)/suites/kubectl
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/tools/run kubectl $(BUILD)/suites/kubectl
 
 # Completion through the real kubectls, from both places that the program is installed to.
 .PHONY: completion
 completion: $(BINARY) $(BUILD)/suites/cli
-	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" tests/run completion $(BUILD)/suites/cli
+	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" tests/tools/run completion $(BUILD)/suites/cli
 
 # No test depends on the order, or on how fast the machine is: the suites above RUNS times, LANES at a time, beside busy
 # processes.
@@ -95,7 +95,7 @@ LANES         ?= 1
 
 steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" \
-		tests/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
+		tests/tools/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
 
 # The simulated cluster: plan and act against random faults. SEEDS says how many are tried, DEPLOY_SEEDS the same for
 # `deploy`, and YEAR_SEEDS for an operator's year. SEED replays one; add GOAL=deploy or GOAL=year for those stories.
@@ -108,31 +108,31 @@ $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 sim: $(BUILD)/sim
-	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
-	$(Q)$(if $(SEED),,tests/run sim $< $(DEPLOY_SEEDS) deploy)
-	$(Q)$(if $(SEED),,tests/run sim $< $(YEAR_SEEDS) year)
-	$(Q)$(if $(SEED),,tests/run script sim-catalog $< --catalog --seeds 6000)
+	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/tools/run sim $< $(SEEDS) && tests/tools/run script sim-rare tests/sim/rare $<)
+	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DEPLOY_SEEDS) deploy)
+	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) year)
+	$(Q)$(if $(SEED),,tests/tools/run script sim-catalog $< --catalog --seeds 6000)
 
 # Only the years.
 .PHONY: years
 years: $(BUILD)/sim
-	$(Q)tests/run sim $< $(YEAR_SEEDS) year
+	$(Q)tests/tools/run sim $< $(YEAR_SEEDS) year
 
 # Random histories of a schedule against the scripts that remove old snapshots.
 HISTORIES     ?= 15
 
 .PHONY: retention
 retention:
-	$(Q)tests/run script retention tests/sim/retention.py $(HISTORIES)
+	$(Q)tests/tools/run script retention tests/sim/retention.py $(HISTORIES)
 
 # Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
 # RENEW_SEEDS=1 stores in each patch the seed that notices it.
 mutants: $(BUILD)/sim
-	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD) $(ONLY)
+	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/tools/run mutants $(BUILD) $(ONLY)
 
-# Runs steps, also after a failure, and ends with a line for each: see tests/run. Tests on a cluster mostly wait, so what needs
+# Runs steps, also after a failure, and ends with a line for each: see tests/tools/run. Tests on a cluster mostly wait, so what needs
 # no cluster runs beside them. The two sides must not build the same files.
-STEPS         := BEGAN=$(shell date +%s) tests/run steps
+STEPS         := BEGAN=$(shell date +%s) tests/tools/run steps
 
 # Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's,
 # but nothing of it is compiled. Unless the caller names a variant, the plugin is not optimized: that compiles in less than half
@@ -143,14 +143,14 @@ test: deps-test
 	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
 		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour'
 
-# Before a release or the end of a large change: every group of tests/groups.txt, on the compiled Kubernetes unless
+# Before a release or the end of a large change: every group of tests/tools/groups.txt, on the compiled Kubernetes unless
 # LAB_COMPILE says otherwise. RESUME=1 skips the groups that have passed. `make test-NAME` runs one group.
 test-all: export LAB_COMPILE := $(or $(LAB_COMPILE),all)
 test-all: e2e-programs
-	+$(Q)MAKE='$(MAKE)' tests/groups $(if $(RESUME),--resume)
+	+$(Q)MAKE='$(MAKE)' tests/tools/groups $(if $(RESUME),--resume)
 
 test-%: e2e-programs
-	+$(Q)MAKE='$(MAKE)' tests/groups $*
+	+$(Q)MAKE='$(MAKE)' tests/tools/groups $*
 
 # Groups run beside each other, so what several of them need is built first.
 .PHONY: e2e-programs
@@ -164,7 +164,7 @@ CHECK_REST    := printed advice kubectl-cases completion sim retention fuzz-repl
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60
+	$(Q)$(MAKE) $(JOBS) -k $$(tests/tools/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60
 
 check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
@@ -175,9 +175,9 @@ check: deps-test
 # The scripts that run tests, install packages, fetch sources and choose a cluster.
 .PHONY: scripts
 scripts:
-	$(Q)tests/run script runners tests/runners
-	$(Q)tests/run script deps tests/packaging/deps-test
-	$(Q)tests/run script lab-choices tests/lab/choices-test
+	$(Q)tests/tools/run script runners tests/tools/runners
+	$(Q)tests/tools/run script deps tests/packaging/deps-test
+	$(Q)tests/tools/run script lab-choices tests/lab/choices-test
 
 # The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes;
 # FILES chooses some of tests/e2e.
@@ -189,17 +189,17 @@ $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 e2e: $(BINARY) $(E2E_TOOLS)
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e $(FILES)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/tools/run e2e $(FILES)
 
 # The main commands on a cluster. Unlike `make test`, it compiles Kubernetes if it must.
 .PHONY: tour cluster
 tour: export LAB_COMPILE := $(or $(LAB_COMPILE),missing)
 tour: $(BINARY)
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/run tour
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/tools/run tour
 
 # Starts that cluster, if one can run here.
 cluster:
-	$(Q)tests/run cluster
+	$(Q)tests/tools/run cluster
 
 # Only builds what asan runs. Like lint, it runs beside the tests on a cluster in CI, and must leave the processors to them.
 .PHONY: asan-programs suites
@@ -228,14 +228,14 @@ $(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(C
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 fuzz-replay: $(FUZZERS:%=$(BUILD)/replay-%)
-	$(Q)tests/run replay $^
+	$(Q)tests/tools/run replay $^
 
 .PHONY: fuzz-programs
 fuzz-programs: deps-fuzz
 	$(Q)$(MAKE) --no-print-directory VARIANT=fuzz $(FUZZERS:%=build/fuzz/fuzz-%)
 
 fuzz: fuzz-programs
-	$(Q)tests/run fuzz $(FUZZ_SECONDS) $(FUZZERS:%=build/fuzz/fuzz-%)
+	$(Q)tests/tools/run fuzz $(FUZZ_SECONDS) $(FUZZERS:%=build/fuzz/fuzz-%)
 
 # -------------------------------------------------------------------------------- lab, demo, benchmark
 
@@ -247,7 +247,7 @@ lab-down:
 	$(Q)tests/lab/lab down
 
 demo: program
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/demo
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/tools/demo
 
 BENCH         := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(wildcard tests/bench/*.c))
 
@@ -277,7 +277,7 @@ bench-backup: $(BINARY) $(BUILD)/bench/measure
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) BENCH_BIN=$(CURDIR)/$(BUILD)/bench E2E_LONG=1 tests/e2e/run tests/bench/backup
 
 # How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
-TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*.sh)
+TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*/*.sh)
 
 .PHONY: bench-outages
 bench-outages: $(BINARY) $(E2E_TOOLS)
@@ -290,43 +290,43 @@ bench-outages: $(BINARY) $(E2E_TOOLS)
 
 # The README's way to install, in bare roots of Debian 12 and 13; in the newer one the unit and CLI tests, too.
 debian:
-	$(Q)tests/run script debian-12 tests/packaging/debian bookworm
-	$(Q)tests/run script debian-13 tests/packaging/debian trixie unit cli
+	$(Q)tests/tools/run script debian-12 tests/packaging/debian bookworm
+	$(Q)tests/tools/run script debian-13 tests/packaging/debian trixie unit cli
 
 # The checker of a release by krew's rules: src/packaging/krew/check MANIFEST ARCHIVE…
 krew:
-	$(Q)tests/run krew
+	$(Q)tests/tools/run krew
 
 # What a release must be, which `make release` checks: see tests/packaging/dist/check.sh. A release always has a homepage.
 dist-check: export HOMEPAGE := $(or $(HOMEPAGE),https://localhost/kubectl-consul)
 dist-check: deps-test
 	$(Q)$(MAKE) $(JOBS) dist
 	$(Q)$(MAKE) $(JOBS) build/release/suites/cli
-	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
+	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/tools/run dist $(VERSION) $(DIST) $(PLATFORMS)
 
 # deb-check uses lintian if it is installed.
 lintian:
 	$(Q)src/packaging/deps packages lintian
 
 deb-check: deb
-	$(Q)tests/run script deb tests/packaging/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
+	$(Q)tests/tools/run script deb tests/packaging/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
 
 # What `make release` refuses; release-check also makes a release for this machine, and installs it in each way on the cluster.
 .PHONY: release-refusals
 release-refusals:
-	$(Q)tests/run release
+	$(Q)tests/tools/run release
 
 release-check:
-	$(Q)tests/run release --whole PLATFORMS=$(NATIVE)
+	$(Q)tests/tools/run release --whole PLATFORMS=$(NATIVE)
 
 # -------------------------------------------------------------------------------------------- lint
 
 lint: deps-lint
-	$(Q)nice tests/lint
+	$(Q)nice tests/tools/lint
 
 .PHONY: lint-workflows
 lint-workflows:
-	$(Q)tests/workflows
+	$(Q)tests/tools/workflows
 
 compdb:
-	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/compdb > compile_commands.json
+	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/tools/compdb > compile_commands.json

@@ -47,7 +47,7 @@ jobs:
       - name: Test the static executable
         run: |
           tar -xzf build/dist/kubectl-consul-v*-linux-amd64.tar.gz -C build/dist kubectl-consul
-          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/run suites build/release/suites/cli
+          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/tools/run suites build/release/suites/cli
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: archive
@@ -70,7 +70,7 @@ jobs:
           E2E_IMAGE: docker.io/hashicorp/consul:2.1.0
         run: |
           tar -xzf build/dist/kubectl-consul-v*-linux-amd64.tar.gz -C build/dist kubectl-consul
-          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/run tour
+          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/tools/run tour
 
   # The runner has Docker, kind, kubectl and conda. Its user is not root, so make e2e takes kind.
   kind:

@@ -54,4 +54,4 @@ jobs:
           chmod +x "$PROGRAM"
           codesign --verify --strict --verbose "$PROGRAM"
           "$PROGRAM" version
-          KUBECTL_CONSUL=$PROGRAM tests/run suites build/release/suites/cli
+          KUBECTL_CONSUL=$PROGRAM tests/tools/run suites build/release/suites/cli

@@ -2,7 +2,7 @@
  * util/system.h - wraps the system calls that differ between Linux and macOS, for sockets, pipes and the monotonic
  * clock.
  *
- * Platform-specific calls may appear only in src/util/system.c, which `tests/lint portable` checks. All returned
+ * Platform-specific calls may appear only in src/util/system.c, which `tests/tools/lint portable` checks. All returned
  * descriptors are close-on-exec and non-blocking. Functions that return -1 set errno.
  */
 #ifndef UTIL_SYSTEM_H

@@ -191,13 +191,14 @@ void cli_validate(const char *text, const char *kind, const char *const *schemas
 	_cleanup_strv_ struct strv words = STRV_INIT;
 	_cleanup_result_ struct run_result verdict = { 0 };
 
-	strv_add(&words, "tests/validate");
+	strv_add(&words, "tests/tools/validate");
 	strv_add(&words, kind);
 	for (; *schemas; schemas++)
 		strv_add(&words, *schemas);
-	run_program(
-	    &(struct run_options){ .program = "tests/python", .argv = (const char *const *)words.items, .input = text },
-	    &verdict);
+	run_program(&(struct run_options){ .program = "tests/tools/python",
+	                                   .argv = (const char *const *)words.items,
+	                                   .input = text },
+	            &verdict);
 	cr_assert_eq(verdict.exit_code, 0, "%.*s\n%.*s", SHOWN, verdict.error_output, SHOWN, text);
 }
 

@@ -84,7 +84,7 @@ void cli_assert_error(const struct run_result *result, int exit_code, const char
 /* The first word of standard output. */
 void cli_assert_verdict(const struct run_result *result, const char *verdict, int exit_code);
 
-/* Asserts that text passes tests/validate with these arguments. Python starts slowly, so join documents if you can. */
+/* Asserts that text passes tests/tools/validate with these arguments. Python starts slowly, so join documents if you can. */
 void cli_validate(const char *text, const char *kind, const char *const *schemas);
 #define cli_assert_valid(result, kind, ...) cli_validate((result)->output, kind, RUN_ARGV(__VA_ARGS__))
 

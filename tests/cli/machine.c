@@ -1,4 +1,4 @@
-/* `client machine`: the files, the token and the record. tests/e2e/machines.sh runs a real agent with them. */
+/* `client machine`: the files, the token and the record. tests/e2e/machines/machines.sh runs a real agent with them. */
 #include "cli.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* deploy in a namespace in which Helm runs Consul servers. With real Helm: tests/e2e/helm.sh. */
+/* deploy in a namespace in which Helm runs Consul servers. With real Helm: tests/e2e/helm/helm.sh. */
 #include "cli.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* `snapshot restore` with a scheduled snapshot. The temporary pod is scripted; tests/e2e/restore_latest.sh has a real
+/* `snapshot restore` with a scheduled snapshot. The temporary pod is scripted; tests/e2e/backup/restore_latest.sh has a real
  * one. */
 #include "cli.h"
 

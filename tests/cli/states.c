@@ -1,6 +1,6 @@
 /*
- * Replays the faults of tests/e2e/states: `health` gets the responses that it once got from a real cluster.
- * tests/e2e/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
+ * Replays the faults of tests/e2e/states/faults: `health` gets the responses that it once got from a real cluster.
+ * tests/e2e/states/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
  * REPLAY_PARTS=fault omits the cure, for a recording that is still being made.
  */
 #include <glob.h>
@@ -17,7 +17,7 @@
 #include "util/json.h"
 #include "util/yaml.h"
 
-#define STATES       "tests/e2e/states/"
+#define STATES       "tests/e2e/states/faults/"
 #define RECORDINGS   "tests/cli/fixtures/states/"
 #define RECORD_AGAIN "To record the state again, run: make record STATES=%s"
 #define STATES_MAX   200

@@ -382,7 +382,7 @@ round_trip() {
 answered() {
 	local pid changed=0
 	rm -f "$scratch/answer" && mkfifo "$scratch/answer" && : >"$scratch/asked"
-	python3 tests/e2e/answer.py "$scratch/answer" "$KUBECTL_CONSUL" "${@:2}" >"$scratch/asked" &
+	python3 tests/e2e/support/answer.py "$scratch/answer" "$KUBECTL_CONSUL" "${@:2}" >"$scratch/asked" &
 	pid=$!
 	exec 9<>"$scratch/answer"
 	has_asked() { grep -q 'continue?' "$scratch/asked" || ! kill -0 "$pid"; }

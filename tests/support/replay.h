@@ -1,5 +1,5 @@
 /*
- * replay.h - an API server that returns what a real cluster once returned. tests/e2e/states/recording.py writes the
+ * replay.h - an API server that returns what a real cluster once returned. tests/e2e/support/states/recording.py writes the
  * recordings, and describes their format.
  *
  * Every response has the recorded Date header. The plugin takes the time from that header, so a recording does not age.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make krew-install` with the real krew. For tests/e2e/run, by way of `make release-check`: it builds too much to run beside
-# other tests. tests/e2e/install.sh deploys a cluster with the static program.
+# other tests. tests/e2e/core/install.sh deploys a cluster with the static program.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../../e2e/lib.sh"
 

@@ -1,6 +1,6 @@
 /*
  * consul/health/app/report.h and consul/model/app/: each step of `health --from`, from a pod's spec to the result.
- * The responses of Consul are written by hand. tests/e2e/health_from.sh has real ones.
+ * The responses of Consul are written by hand. tests/e2e/states/health_from.sh has real ones.
  */
 
 #include <criterion/criterion.h>

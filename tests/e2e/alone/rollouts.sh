@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# No false alarm during ordinary rollouts of client agents, an injector stand-in and an application.
+# shellcheck source=tests/e2e/lib.sh disable=SC2016
+source "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/e2e/support/evidence/lib.sh
+source "$(dirname "$0")/../support/evidence/lib.sh"
+the_rest_is_long 'health during rollouts'
+needs_quiet_lab
+
+workloads=(deployment/injector deployment/shop daemonset/consul-agent)
+checks=0
+
+start_all() {
+	set_up_logins && start_injector && "$KUBECTL_CONSUL" client app shop -n "$namespace" --key-prefix shop/ &&
+		start shop 'uses("shop") | waits_for("/tmp/ready") | .spec.terminationGracePeriodSeconds = 20' <<-'END' &&
+			trap 'consul services deregister -id "$HOSTNAME"; exit' TERM
+			consul services register -name shop -id "$HOSTNAME" -address "$IP" && echo yes >/tmp/ready
+			while :; do consul kv put shop/alive yes; sleep 10 & wait; done
+		END
+		"$KUBECTL_CONSUL" client agent -n "$namespace" | kubectl apply -f - || return
+	for each in "${workloads[@]}"; do settle "$each" || return; done
+}
+
+# Checks the cluster once, and succeeds if the rollout was over before that.
+check_during() { # WORKLOAD
+	local is_over=''
+	[ ! -e "$scratch/settled" ] || is_over=1
+	checks=$((checks + 1))
+	plugin health -n "$namespace" --deep --fail-on=clients
+	[ "$code" = 0 ] || show_last >>"$scratch/alarms"
+	plugin health -n "$namespace" --from "$1"
+	[[ $out =~ ^(OK|UNKNOWN) ]] || show_last >>"$scratch/alarms"
+	[ -n "$is_over" ]
+}
+
+roll_out() { # WORKLOAD
+	rm -f "$scratch/settled"
+	kube rollout restart "$1" || return
+	settle "$1" && touch "$scratch/settled" &
+	until_true 600 check_during "$1" && wait $!
+}
+
+new_namespace rollouts
+must_deploy --replicas 1 --acls --no-tls --mesh
+read_token
+check 'the clients start' start_all
+: >"$scratch/alarms"
+for ((round = 0; round < 20; round++)); do
+	check "rollout $((round + 1)): ${workloads[round % 3]}" roll_out "${workloads[round % 3]}"
+done
+echo "#   $checks runs each of health --deep and health --from"
+check 'no false alarm' diff /dev/null "$scratch/alarms"

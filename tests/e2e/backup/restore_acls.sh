@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# A release with ACLs is lost with its Secrets, and installed again. After the restore its owner, its agents and its logins work.
+# shellcheck source=tests/e2e/support/helm/lib.sh
+source "$(dirname "$0")/../support/helm/lib.sh"
+
+the_rest_is_long 'a restore into a reinstalled release'
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
+api() { curl -fsS --noproxy '*' -H @<(echo "X-Consul-Token: $token") "$url/v1/$1" "${@:2}"; }
+put() { api "$1" -X PUT -d "$2"; }
+with() { token=$1 "${@:2}"; } # TOKEN COMMAND…
+is_denied() { until_true 120 fails_with 'error: 403' "$@"; } # COMMAND…
+restore() { plugin snapshot restore -n "$namespace" "$scratch/$1.snap" "${@:2}" </dev/null; }
+login() { with '' api acl/login -d "{\"AuthMethod\": \"components\", \"BearerToken\": \"$jwt\"}" | jq -er .SecretID; }
+
+# What the ACL job of HashiCorp's chart leaves: the management token is only in Consul and in the Secret.
+set_up_acls() {
+	url=http://$(kube get pod "$servers-0" -o 'jsonpath={.status.podIP}'):8500 jwt=$(kube create token default --duration 3h)
+	token=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -er .SecretID) &&
+		kube patch secret m-consul-bootstrap-acl-token -p "{\"stringData\": {\"token\": \"$token\"}}" &&
+		put acl/policy '{"Name": "agent-token", "Rules": "node_prefix \"\" { policy = \"write\" }"}' &&
+		agent=$(put acl/token '{"Description": "Server Token for 10.0.0.1", "Policies": [{"Name": "agent-token"}]}' | jq -er .SecretID) &&
+		put agent/token/agent "{\"Token\": \"$agent\"}" && let_review_tokens &&
+		put acl/policy "{\"Name\": \"$1\", \"Rules\": \"key \\\"$1\\\" { policy = \\\"write\\\" }\"}" &&
+		put acl/role "{\"Name\": \"$1\", \"Policies\": [{\"Name\": \"$1\"}]}" &&
+		put acl/auth-method "$(kube get configmap kube-root-ca.crt -o json | jq --arg jwt "$jwt" '{Name: "components", Type: "kubernetes",
+			Config: {Host: "https://kubernetes.default.svc", CACert: .data["ca.crt"], ServiceAccountJWT: $jwt}}')" &&
+		put acl/binding-rule "{\"AuthMethod\": \"components\", \"BindType\": \"role\", \"BindName\": \"$1\"}" && component=$(answer_of login)
+}
+install() { # NAME
+	new_namespace "acls-$1"
+	management_token=$(</proc/sys/kernel/random/uuid)
+	install_release --set server.replicas=1
+	check "its ACLs are set up as by the chart" set_up_acls "$1"
+}
+
+install lost
+put kv/password secret >/dev/null
+old_component=$component
+plugin snapshot save -n "$namespace" "$scratch/lost.snap"
+kube delete serviceaccount default >/dev/null
+drop_namespace
+
+install again
+before=$(as_owned && pod_uids)
+restore lost --dry-run
+expect 'the plan knows it beforehand' 0 'does not contain your ACL token' 'auth methods \(1\)' 'came from an auth method login \(1\)'
+restore lost --yes
+expect 'the restore ends healthy' 0 'ACL tokens restored' '^HEALTHY'
+check "the Secret's token reads the data" test "$(api 'kv/password?raw')" = secret
+check "the server's agent token works" with "$agent" put catalog/register '{"Node": "probe", "Address": "192.0.2.1"}'
+check 'a component that had logged in works' with "$component" put kv/again yes
+check 'with no more rights than it had' is_denied with "$component" api kv/password
+check 'a new login works' with "$(login)" put kv/again yes
+check 'a token of the lost cluster works' with "$old_component" put kv/lost yes
+check 'a request without a token does not' is_denied with '' api kv/password
+check 'nothing of the release has changed' test "$(as_owned && pod_uids)" = "${before:-unknown}"
+
+plugin snapshot save -n "$namespace" "$scratch/same.snap"
+newer=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -r .SecretID)
+restore same --yes
+expect 'a snapshot of the same installation' 0 'newer tokens will stop working'
+check 'takes a newer token back' is_denied with "$newer" api acl/tokens
+
+api snapshot -X PUT --data-binary "@$scratch/lost.snap"
+check 'a restore that ends halfway locks the owner out' is_denied api acl/tokens
+restore lost --yes
+expect 'the same command mends that' 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
+check "the Secret's token works again" api acl/tokens
+
+again=$namespace owner=$token
+new_namespace acls-open
+check 'a cluster without ACLs' deploy_ours --replicas 1
+restore lost --dry-run
+expect 'is warned of' 0 '^Warning: the snapshot contains ACL tokens'
+restore lost --dry-run --key-prefix password
+expect 'also for some keys' 0 '^Warning: the snapshot contains ACL tokens'
+plugin snapshot save -n "$namespace" "$scratch/open.snap"
+drop_namespace
+namespace=$again token=$owner
+restore open --yes
+expect 'a file without any token is restored into the release' 0 'contains no management token' 'ACL tokens? restored'
+check "the Secret's token still works" api acl/tokens

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Giving, listing, repairing and revoking access on the stand-in for HashiCorp's chart.
+# shellcheck source=tests/e2e/support/helm/lib.sh
+source "$(dirname "$0")/../support/helm/lib.sh"
+# shellcheck source=tests/e2e/support/access/lib.sh
+source "$(dirname "$0")/../support/access/lib.sh"
+
+new_namespace access-chart
+install_release --set server.replicas=1
+set_name=$servers address=$(ip_of "$servers-0")
+
+client token ci --write-prefix shop/
+ci=$out
+check 'a token writes its keys' responds 200 "$ci" PUT kv/shop/a
+client app web --read-prefix shop/
+check "the application's token is deleted" lose_token "$(token_of web)"
+client app web
+check 'the repair restores its permissions' is_listed web '.status == "ok" and .permissions == "reads keys shop/; registers service web"'
+client token ci --remove
+check 'a revoked token is rejected' is_rejected "$ci"
+
+check 'Helm removes the servers' helm uninstall m -n "$namespace" --wait
+plugin_until 0 client app web --remove -n "$namespace" --name "$servers"
+check 'the Secret and the record are deleted afterward' \
+	prints_nothing kube get "secret/$servers-app-web" "configmap/$servers-clients" --ignore-not-found -o name

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Clusters of format 1, which commit 3058987 creates.
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/e2e/support/formats/lib.sh
+source "$(dirname "$0")/../support/formats/lib.sh"
+
+the_rest_is_long 'clusters of format 1'
+use_release 3058987 || exit 0
+
+release_creates tls
+remember
+stays_unchanged --image "$E2E_IMAGE" --storage-size 1Gi
+takes_values
+is_scaled
+is_upgraded
+drop_namespace
+
+release_creates acls --acls
+remember
+stays_unchanged --image "$E2E_IMAGE" --storage-size 1Gi --acls
+is_upgraded
+drop_namespace
+
+release_creates left --acls --datacenter north --set-config "$scratch/debug.json"
+remember
+stays_unchanged
+comes_back_without_record --set-config "$scratch/debug.json"
