@@ -23,6 +23,7 @@ global:
   domain: consul
   tls:
     enabled: false   # HTTPS only; each upgrade makes a new certificate for the servers
+    enableAutoEncrypt: false # the servers issue the agents' certificates
     caCert: {secretName: "", secretKey: tls.crt}
     caKey: {secretName: "", secretKey: tls.key}
     serverAdditionalDNSSANs: []

@@ -17,6 +17,9 @@
     "defaults" (dict "verify_outgoing" true "ca_file" "/consul/tls/ca/tls.crt"
         "cert_file" "/consul/tls/server/tls.crt" "key_file" "/consul/tls/server/tls.key"))) -}}
 {{- end -}}
+{{- if .Values.global.tls.enableAutoEncrypt -}}
+{{- $s = merge $s (dict "auto_encrypt" (dict "allow_tls" true) "connect" (dict "enabled" true)) -}}
+{{- end -}}
 {{- if .Values.telemetry -}}
 {{- $s = set $s "telemetry" (dict "prometheus_retention_time" "5m" "disable_hostname" true) -}}
 {{- end -}}

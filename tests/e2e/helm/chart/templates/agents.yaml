@@ -1,7 +1,9 @@
 {{- if .Values.client.enabled }}
 {{- $labels := printf "{app: consul, chart: consul-helm, component: client, release: %s}" .Release.Name }}
-# Each new pod signs its own certificate with the CA's key, and starts with the gossip key in the Secret. Unlike the agents of
-# HashiCorp's chart, these agents use the management token, and have no host ports.
+{{- $auto := .Values.global.tls.enableAutoEncrypt }}
+{{- $domain := .Values.global.domain }}
+# Each new pod signs its own certificate with the CA's key and the first certificate in the CA's Secret. With enableAutoEncrypt,
+# it asks the servers for one instead. In both cases, it verifies the servers with the mounted CA.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: {{ .Release.Name }}-consul-client, labels: {{ $labels }}}
@@ -12,25 +14,41 @@ spec:
     spec:
       volumes:
       - {name: data, emptyDir: {}}
-      - {name: cert, emptyDir: {}}
       - {{ include "caVolume" . }}
-      - {name: ca-key, secret: {secretName: {{ include "caKeySecret" . }}}}
+      {{- if not $auto }}
+      - {name: cert, emptyDir: {}}
+      - name: consul-ca-key
+        secret: {secretName: {{ include "caKeySecret" . }}, items: [{key: {{ .Values.global.tls.caKey.secretKey }}, path: tls.key}]}
       initContainers:
       - name: client-tls-init
         image: {{ .Values.server.image }}
-        workingDir: /cert
-        command: [consul, tls, cert, create, -client, -ca=/ca/tls.crt, -key=/ca-key/{{ .Values.global.tls.caKey.secretKey }}]
+        workingDir: /consul/tls/client
+        env:
+        - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+        - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        command:
+        - /bin/sh
+        - -ec
+        - >-
+          consul tls cert create -client -domain={{ $domain }} -ca=/consul/tls/ca/cert/tls.crt -key=/consul/tls/ca/key/tls.key
+          -additional-ipaddress="$HOST_IP" -additional-ipaddress="$POD_IP";
+          mv *-key.pem tls.key; mv *.pem tls.crt
         volumeMounts:
-        - {name: cert, mountPath: /cert}
-        - {name: ca, mountPath: /ca}
-        - {name: ca-key, mountPath: /ca-key}
+        - {name: cert, mountPath: /consul/tls/client}
+        - {name: ca, mountPath: /consul/tls/ca/cert}
+        - {name: consul-ca-key, mountPath: /consul/tls/ca/key}
+      {{- end }}
       containers:
       - name: consul
         image: {{ .Values.server.image }}
         env:
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        {{- if $auto }}
+        - {name: CONSUL_HTTP_SSL_VERIFY, value: "false"}
+        {{- else }}
         - {name: CONSUL_CACERT, value: /consul/tls/ca/tls.crt}
+        {{- end }}
         - {{ include "gossipVariable" . }}
         command:
         - /bin/sh
@@ -39,11 +57,16 @@ spec:
           exec consul agent -node="$NODE" -advertise="$OWN_IP" -client=0.0.0.0 -data-dir=/consul/data -encrypt="${GOSSIP_KEY}"
           -retry-join={{ .Release.Name }}-consul-server.{{ .Release.Namespace }}.svc:8301 -retry-interval=3s
           -hcl='leave_on_terminate = true' -hcl='disable_update_check = true'
-          -hcl='verify_outgoing = true' -hcl='verify_server_hostname = true' -hcl='ca_file = "/consul/tls/ca/tls.crt"'
-          -hcl='cert_file = "/consul/tls/client/dc1-client-consul-0.pem"'
-          -hcl='key_file = "/consul/tls/client/dc1-client-consul-0-key.pem"'
+          -domain={{ $domain }} -hcl='ports { https = 8501 }'
+          -hcl='tls { defaults { ca_file = "/consul/tls/ca/tls.crt", verify_outgoing = true } }'
+          {{- if $auto }}
+          -hcl='auto_encrypt { tls = true }' -hcl="auto_encrypt { ip_san = [\"$OWN_IP\"] }"
+          {{- else }}
+          -hcl='tls { defaults { cert_file = "/consul/tls/client/tls.crt", key_file = "/consul/tls/client/tls.key" } }'
+          -hcl='tls { internal_rpc { verify_incoming = true, verify_server_hostname = true } }'
+          {{- end }}
           -hcl='acl { enabled = true, default_policy = "deny", tokens { agent = "{{ .Values.token }}" } }'
-        ports: [{name: http, containerPort: 8500}]
+        ports: [{name: http, containerPort: 8500}, {name: https, containerPort: 8501}]
         readinessProbe:
           exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :8300']}
           periodSeconds: 5
@@ -51,5 +74,7 @@ spec:
         volumeMounts:
         - {name: data, mountPath: /consul/data}
         - {name: ca, mountPath: /consul/tls/ca}
+        {{- if not $auto }}
         - {name: cert, mountPath: /consul/tls/client}
+        {{- end }}
 {{- end }}

@@ -1,6 +1,7 @@
 {{- /*
 Stand-ins for the hook jobs of HashiCorp's chart. These Secrets are hooks, so they are not objects of the release. The CA and
-the gossip key are created only if they are missing. Every installation and upgrade issues a new server certificate.
+the gossip key are created only if they are missing. Every installation and upgrade issues a new server certificate,
+with the first certificate in the CA's Secret as its issuer. That fails if the key belongs to another certificate.
 */}}
 {{- $prefix := printf "%s-consul" .Release.Name }}
 {{- $namespace := .Release.Namespace }}
