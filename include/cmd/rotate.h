@@ -17,6 +17,7 @@ struct rotation {
 	bool authority; /* Switch to a new CA or the CA in `files`, and reissue the certificates. */
 	bool gossip_key;
 	bool force;
+	bool yes;
 	bool pauses; /* Pause after the first stage of a CA rotation. */
 	struct authority_files files;
 	const char *key_in_use_path;

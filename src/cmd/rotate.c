@@ -39,8 +39,8 @@ static const struct option rotate_option_table[] = {
 	       .help = "Certificate (PEM) of your own CA, which signs the server certificate. If the cluster currently "
 	               "uses a different CA, it switches to yours."),
 	OPTION(struct rotation, files.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	       .help = "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is used for signing and is "
-	               "not stored."),
+	       .help = "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is stored only for "
+	               "HashiCorp's chart, which needs it to issue certificates."),
 	OPTION(struct rotation, key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help = "Private key of the current CA. Use this option when you switch from your own CA to another CA. "
@@ -50,12 +50,15 @@ static const struct option rotate_option_table[] = {
 	               "DNS names do not change."),
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,
 	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, so that you can distribute the new CA "
-	               "to clients. To finish, run the command again without this option. On a terminal, pausing is "
-	               "the default if the plugin finds clients."),
+	               "to clients. To finish, run the command again without this option. On a terminal, and with "
+	               "HashiCorp's chart, pausing is the default if the plugin finds clients."),
 	OPTION(struct rotation, force, OPTION_FLAG, "force",
 	       .help = "Overwrite the servers' TLS Secret even if another tool, such as cert-manager, manages it. "
 	               "Without this option, the servers only reload that tool's certificate. On servers from "
 	               "HashiCorp's chart, such a Secret is never overwritten."),
+	OPTION(struct rotation, yes, OPTION_FLAG, "yes", .letter = 'y',
+	       .help = "Do not ask for confirmation. Only `rotate ca` on servers from HashiCorp's chart asks, and "
+	               "requires this option in scripts."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -120,6 +123,11 @@ static bool changes_ca(const struct rotate_run *run)
 	return run->rotation->authority || (run->authority.certificate && !run->is_chart);
 }
 
+static bool changes_chart_ca(const struct rotate_run *run)
+{
+	return run->is_chart && run->rotation->authority;
+}
+
 /* Refuses unless all requested rotations are possible on the chart's servers, so that none is left half done. */
 static int check_chart(struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
@@ -129,13 +137,13 @@ static int check_chart(struct rotate_run *run, const struct cluster_state *state
 		return err_set(err, ERR_REFUSED,
 		               "statefulset.apps/%s does not use TLS: there is no certificate to change",
 		               state->set.name);
-	if (rotation->authority)
-		return 0;
 	if (rotation->cluster_domain) {
 		err_set(err, ERR_REFUSED, "--cluster-domain does not apply to servers from HashiCorp's chart");
 		return err_hint(err, "omit the option; the chart's values determine the names in the certificate");
 	}
-	if (rotation->certificates && !run->has_renewed &&
+	if (rotation->authority && !run->has_renewed && rotate_chart_check_ca(state, &run->chart, err) < 0)
+		return -1;
+	if (rotation->certificates && !rotation->authority && !run->has_renewed &&
 	    rotate_chart_check_certificate(state, &run->chart, run->authority.key != NULL, &run->only_loads, err) < 0)
 		return -1;
 	return rotation->gossip_key ? rotate_chart_check_gossip_key(state, &run->chart, err) : 0;
@@ -177,7 +185,8 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 		return rotate(run, &state, err);
 	was_marked = of_certificates ? state.rotates_certs : state.rotates_gossip_key;
 	run->has_changed = false;
-	if (mark(run, annotation, "true", err) < 0)
+	if (mark(run, annotation, of_certificates && changes_chart_ca(run) ? MANIFEST_ROTATION_CHART_CA : "true", err) <
+	    0)
 		return -1;
 	if (rotate(run, &state, err) == 0)
 		return mark(run, annotation,
@@ -192,15 +201,19 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 /*
  * Finds the clients that need the new CA, and decides whether to pause the rotation so that the user can update them.
  * Without a terminal, the rotation pauses only with --pause, because a script would mistake a paused rotation for a
- * finished one.
+ * finished one. With the chart, a script pauses too, because the plugin cannot update the chart's own clients.
  */
-static void find_clients(struct rotate_run *run, const struct cluster_state *state)
+static int find_clients(struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
 	const struct cmd_context *context = run->context;
 	const struct inventory *inventory = &state->inventory;
-	_cleanup_ca_holders_ struct ca_holders holders =
-	    ca_holders_find(state, state->pauses_authority ? CA_GOAL_NEXT : CA_GOAL_FUTURE);
+	const bool may_pause = !option_was_given(context->words, "pause");
+	const enum ca_goal own_goal = state->pauses_authority ? CA_GOAL_NEXT : CA_GOAL_FUTURE;
+	const enum ca_goal goal = run->is_chart ? rotate_chart_goal(state, &run->chart) : own_goal;
+	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(state, goal);
 
+	strv_release(&run->steps);
+	strv_release(&run->secrets);
 	ca_steps_lines(&holders, true, &run->steps);
 	ca_notes_warn_of_gaps(context, state);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
@@ -208,13 +221,20 @@ static void find_clients(struct rotate_run *run, const struct cluster_state *sta
 	JSON_FOR_EACH (secret, inventory->secrets)
 		if (json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
 			strv_take(&run->secrets, client_secret_text(secret));
-	run->was_paused = state->pauses_authority;
-	if (run->was_paused || run->rotation->pauses || (holders.secret_count == 0 && run->steps.count == 0))
-		return;
-	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
+	run->was_paused = goal == CA_GOAL_CURRENT || (goal == CA_GOAL_NEXT && state->pauses_authority);
+	if (run->was_paused)
+		return may_pause && run->rotation->dry_run == CHANGE_DRY_RUN_NONE
+		           ? rotate_chart_check_agents(&holders, err)
+		           : 0;
+	/* A part of the chart's installation that could not be read may contain clients. */
+	if (run->rotation->pauses ||
+	    (holders.secret_count == 0 && run->steps.count == 0 && !(run->is_chart && inventory->gap_count > 0)))
+		return 0;
+	run->prefers_pause = may_pause && (run->is_chart || confirm_is_possible(context));
 	if (!run->prefers_pause && run->rotation->authority)
 		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot reconnect until they "
 		                    "restart. Use --pause to restart them before the servers switch to the new CA.");
+	return 0;
 }
 
 static int run_certificates(struct rotate_run *run, struct cluster_state *state, struct err *err)
@@ -238,8 +258,8 @@ static int run_certificates(struct rotate_run *run, struct cluster_state *state,
 		return printed_hint_command(err, cluster_target(cluster),
 		                            "when all clients trust both the old and the new CA, run", "rotate ca");
 	}
-	if (request.new_authority)
-		find_clients(run, state);
+	if (request.new_authority && find_clients(run, state, err) < 0)
+		return -1;
 	request.prefers_pause = run->prefers_pause;
 	request.datacenter = datacenter_of(state);
 	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms,
@@ -284,6 +304,15 @@ static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 	                            "no server was restarted, and the cluster keeps working; to resume", words);
 }
 
+static void print_chart_limit(const struct rotate_run *run)
+{
+	if (changes_chart_ca(run))
+		cmd_print(run->context,
+		          "the plugin cannot find copies of secret/%s elsewhere; give the new CA to the applications "
+		          "that use such copies yourself",
+		          run->chart.ca.source.name);
+}
+
 static void print_pause(const struct rotate_run *run)
 {
 	struct rotation rest = *run->rotation;
@@ -295,9 +324,26 @@ static void print_pause(const struct rotate_run *run)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
+	print_chart_limit(run);
 	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:", &run->steps);
+	if (run->is_chart)
+		cmd_print(run->context, "do not upgrade the Helm release during the pause, because its hook would "
+		                        "issue the server certificate from the new CA");
 	cmd_print(run->context, "when all clients trust both the old and the new CA, finish the rotation:");
 	cmd_print(run->context, "  %s", command);
+}
+
+static void print_new_ca(const struct rotate_run *run)
+{
+	ca_notes_print(run->context,
+	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
+	                               : "to give the clients the new CA, follow these steps now, in order:",
+	               &run->steps);
+	print_chart_limit(run);
+	if (changes_chart_ca(run))
+		cmd_print(run->context,
+		          "secret/%s keeps the old CA in " CHART_CA_PREVIOUS ".crt and " CHART_CA_PREVIOUS ".key",
+		          run->chart.ca_key.source.name);
 }
 
 static int rotate(const struct cmd_context *context, struct rotate_run *run, struct err *err)
@@ -345,6 +391,12 @@ static void print_planned_clients(const struct rotate_run *run)
 	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
 	                               : "after the first stage, you would have to follow these steps in order:",
 	               &run->steps);
+	print_chart_limit(run);
+	if (run->is_chart && !run->chart.next_ca)
+		cmd_print(context,
+		          "the new CA would replace all certificates in secret/%s, and its private key would be stored "
+		          "in secret/%s, beside a copy of the old CA and its key",
+		          run->chart.ca.source.name, run->chart.ca_key.source.name);
 	if (run->prefers_pause)
 		cmd_print(context, "the rotation would pause after the first stage so that you can update the clients; "
 		                   "it would not pause if the old CA has expired");
@@ -379,7 +431,7 @@ static int try_certificates(struct rotate_run *run, struct err *err)
 }
 
 /* Runs all checks that come before the first change, and prints what the rotation would do. */
-static int dry_run(struct rotate_run *run, struct err *err)
+static int print_plan(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
 
@@ -391,37 +443,44 @@ static int dry_run(struct rotate_run *run, struct err *err)
 		return -1;
 	if (rotation->authority)
 		print_planned_clients(run);
+	run->progress.would_write = NULL;
+	return 0;
+}
+
+static int dry_run(struct rotate_run *run, struct err *err)
+{
+	if (print_plan(run, err) < 0)
+		return -1;
 	fputs("dry run: nothing was changed; write permissions were not checked\n", run->context->output);
 	return 0;
+}
+
+/* A script without --yes is refused, and not failed as in other commands, because that is its released exit code. */
+static int confirm_chart_ca(struct rotate_run *run, struct err *err)
+{
+	_cleanup_free_ char *words = words_to_go_on(run, run->rotation, WORDS("yes"));
+
+	if (print_plan(run, err) < 0)
+		return -1;
+	if (confirm_is_possible(run->context))
+		return confirm(run->context, run->deadline_ms, err);
+	replace_string(&words, xasprintf("%s --yes", words));
+	err_set(err, ERR_REFUSED, "replacing the CA of HashiCorp's chart requires confirmation: nothing was changed");
+	return printed_hint_command(err, cluster_target(run->cluster), "to proceed", words);
 }
 
 static int refuse_owned(const struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
 	_cleanup_strv_ struct strv way = STRV_INIT;
-	_cleanup_free_ char *hint = NULL;
 
-	if (rotation->authority) {
-		ca_notes_warn_of_gaps(run->context, state);
-		rotation_steps_ca(state, &run->chart, &way);
-	} else if (rotation->certificates) {
+	if (rotation->authority)
+		strv_add(&way, ROTATION_CA_ADVICE);
+	else if (rotation->certificates)
 		rotation_steps_certificate(state, &run->chart, &way);
-	}
-	if (!run->is_chart) {
-		if (rotation->gossip_key)
-			rotation_steps_gossip_key(state, &run->chart, &way);
-		return owner_refuse(state, "a rotation", &way, err);
-	}
 	if (rotation->gossip_key)
-		strv_take(&way,
-		          printed_text(cluster_state_target(state),
-		                       "rotate the gossip key separately: kubectl consul rotate gossip-key {set}"));
-	hint = strv_join(&way, "\n", "\n");
-	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s comes from HashiCorp's chart, so you must replace its CA with the following steps",
-	        state->set.name);
-	err_hint(err, "%s", hint);
-	return err_label(err, "refused");
+		rotation_steps_gossip_key(state, &run->chart, &way);
+	return owner_refuse(state, "a rotation", &way, err);
 }
 
 /*
@@ -442,7 +501,7 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 	cluster_state_release(&state);
 	if (read_state(run, &state, err) < 0)
 		return -1;
-	return run->is_chart && !run->rotation->authority ? 0 : refuse_owned(run, &state, err);
+	return run->is_chart ? 0 : refuse_owned(run, &state, err);
 }
 
 /* There is no wait for the chart's servers, because their owner may be holding back a rollout on purpose. */
@@ -474,6 +533,8 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		    key_files_read_text("tls-ca-key-in-use", rotation->key_in_use_path, true, &run.key_in_use, err);
 	if (status == 0)
 		status = find_servers(context, &run, err);
+	if (status == 0 && changes_chart_ca(&run) && !is_dry && !rotation->yes)
+		status = confirm_chart_ca(&run, err);
 	if (status == 0) {
 		run.progress.lease = lease_check_of(run.cluster);
 		live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
@@ -489,11 +550,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	if (run.renewed.is_paused)
 		print_pause(&run);
 	else if (run.renewed.bundle)
-		ca_notes_print(context,
-		               run.was_paused
-		                   ? "these clients may not have the new CA yet; follow these steps in order:"
-		                   : "to give the clients the new CA, follow these steps now, in order:",
-		               &run.steps);
+		print_new_ca(&run);
 	chart_secrets_release(&run.chart);
 	strv_release(&run.secrets);
 	strv_release(&run.steps);
@@ -518,7 +575,8 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 	if (rotation.pauses && (!rotation.authority || rotation.gossip_key))
 		return err_set(err, ERR_USAGE, "--pause requires `rotate ca`, and cannot be combined with gossip-key");
 	for (const struct option *option = rotate_option_table; option->name; option++)
-		if (!rotation.certificates && !rotation.authority && !str_equal(option->name, "dry-run") &&
+		if (!rotation.certificates && !rotation.authority &&
+		    !str_is_one_of(option->name, WORDS("dry-run", "yes")) &&
 		    option_was_given(context->words, option->name))
 			return err_set(err, ERR_USAGE, "--%s applies only to `rotate certs` and `rotate ca`",
 			               option->name);
@@ -536,7 +594,7 @@ const struct command cmd_rotate = {
 	.operand_choices = rotate_choices,
 	.is_disruptive = true,
 	.options = rotate_option_table,
-	.option_groups = CMD_COMMON_OPTIONS("dry-run pause"),
+	.option_groups = CMD_COMMON_OPTIONS("dry-run pause yes"),
 	.options_size = sizeof(struct rotation),
 	.run = run_rotate,
 };

@@ -187,6 +187,7 @@ struct cluster_state {
 	 */
 	struct start_blockers blockers;
 	bool rotates_certs;               /* An annotation on `set` shows that a certificate rotation is unfinished. */
+	bool rotates_chart_ca;            /* The unfinished rotation replaces the CA of HashiCorp's chart. */
 	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
 	bool is_disabling_tls; /* See manifest_is_disabling_tls. */

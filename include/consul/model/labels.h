@@ -90,6 +90,7 @@
  */
 #define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
 #define MANIFEST_ROTATION_PAUSED               "paused" /* A possible value of the annotation above. */
+#define MANIFEST_ROTATION_CHART_CA             "ca"     /* Its value while the CA of HashiCorp's chart changes. */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
 /*

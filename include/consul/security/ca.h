@@ -55,7 +55,8 @@ struct certificate_request {
 
 /*
  * Issues a certificate for serverAuth and clientAuth, which expires no later than the CA. `authority` is the CA, and
- * must include its private key. The resulting PEM contains only the leaf certificate.
+ * must include its private key. The resulting PEM contains only the leaf certificate. Fails with ERR_INVALID unless the
+ * CA verifies the new certificate.
  */
 int certificate_issue(const struct key_pair *authority, const struct certificate_request *request, int64_t now_s,
                       struct key_pair *ret, struct err *err) __attribute__((warn_unused_result));

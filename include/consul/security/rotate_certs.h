@@ -18,8 +18,10 @@
  *
  * A Secret that another tool renews is not written. In that case, the servers only load its certificate.
  *
- * With HashiCorp's chart, only the server certificate is renewed. The new certificate has exactly the names of the old
- * one. The caller must first check the Secrets (consul/security/rotate_chart.h).
+ * With HashiCorp's chart, the same steps write the chart's Secrets (consul/security/chart_tls.h), and the certificate
+ * keeps its names. The caller must first check the Secrets (consul/security/rotate_chart.h).
+ *
+ * A certificate is stored or loaded only after the bundle has verified it.
  *
  * Reloading requires the ACL permission agent:write. Servers reload one at a time, and the run stops if a server does
  * not present the new certificate.
@@ -84,6 +86,7 @@ struct renew_state {
 	const char *renewer;        /* the other tool that renews NAME-tls (a static string), or NULL */
 	struct key_pair authority;  /* tls.crt and tls.key from NAME-ca; the key is NULL if the user keeps it */
 	struct key_pair next;       /* next.crt and next.key; the certificate is NULL unless the CA is being changed */
+	bool needs_handover;        /* the chart does not issue its own certificates from the next CA yet */
 };
 
 void renew_state_release(struct renew_state *state);
@@ -94,6 +97,7 @@ enum renew_kind {
 	RENEW_CERTIFICATE, /* issue a new certificate from the same CA */
 	RENEW_PREPARE,     /* write the next CA to NAME-ca */
 	RENEW_TRUST_BOTH,  /* CA change, step 1: trust both CAs; the old CA signs the certificate */
+	RENEW_HAND_OVER,   /* make the chart issue certificates from the next CA, which all servers trust by now */
 	RENEW_USE_NEW,     /* step 2 of a CA change */
 	RENEW_TRUST_NEW,   /* CA change, step 3: trust only the new CA, which signs the certificate */
 	RENEW_REPLACE,     /* the only step of a CA change if the current CA has expired */
@@ -109,7 +113,7 @@ struct renew_step {
 	char *bundle;              /* written to NAME-tls, together with `server` */
 	struct key_pair server;
 	struct key_pair authority; /* written to NAME-ca by RENEW_ADOPT */
-	struct key_pair next;      /* written to NAME-ca by RENEW_PREPARE */
+	struct key_pair next;      /* written to NAME-ca by RENEW_PREPARE; also set for RENEW_HAND_OVER */
 };
 
 #define RENEW_STEP_INIT { 0 }
@@ -155,6 +159,12 @@ struct renew_ops {
 
 	/* Reads the certificate that the server presents. *ret_pem is NULL if the server has no HTTPS port. */
 	int (*present)(void *context, size_t server, char **ret_pem, struct err *err);
+
+	/*
+	 * Returns whether the server is known to have loaded the bundle that was last read. This callback is NULL if the
+	 * bundle always arrives together with the certificate.
+	 */
+	bool (*has_bundle)(void *context, size_t server);
 
 	/* Tells the server to reload its certificate files. */
 	int (*reload)(void *context, size_t server, struct err *err);

@@ -6,6 +6,7 @@
 #ifndef CONSUL_SECURITY_ROTATE_CHART_H
 #define CONSUL_SECURITY_ROTATE_CHART_H
 
+#include "consul/model/inventory/ca_holders.h"
 #include "consul/model/owners/chart_secrets.h"
 
 int rotate_chart_check_gossip_key(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
@@ -17,5 +18,14 @@ int rotate_chart_check_gossip_key(const struct cluster_state *state, const struc
  */
 int rotate_chart_check_certificate(const struct cluster_state *state, const struct chart_secrets *secrets, bool has_key,
 				   bool *ret_only_loads, struct err *err) __attribute__((warn_unused_result));
+
+int rotate_chart_check_ca(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Returns the CA that clients need at the stage that a CA rotation has reached. rotate_chart_check_ca must have passed. */
+enum ca_goal rotate_chart_goal(const struct cluster_state *state, const struct chart_secrets *secrets);
+
+/* Refuses to finish a CA rotation while an agent of the chart has not restarted. */
+int rotate_chart_check_agents(const struct ca_holders *holders, struct err *err) __attribute__((warn_unused_result));
 
 #endif

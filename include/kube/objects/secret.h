@@ -43,6 +43,10 @@ int secret_bytes(const cJSON *secret, const char *key, struct buf *bytes, struct
 int secret_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
     __attribute__((warn_unused_result));
 
+/* Works like secret_text, but fails with ERR_REFUSED if the key does not exist. */
+int secret_required_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
+    __attribute__((warn_unused_result));
+
 /* This struct holds the new value for one key. If text is NULL, the key is removed. */
 struct secret_change {
 	const char *key;

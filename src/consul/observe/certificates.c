@@ -456,6 +456,7 @@ static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, 
 	strv_add(&copies->certificates, text_of(leaf));
 	if (copies->certificates.count > 1 || !authorities->place)
 		return;
+	ca_copies_read_change(copies, authorities->source);
 	copies->authorities = xstrdup(text_of(authorities));
 	copies->source = (struct kube_source){ .kind = authorities->origin.is_secret ? "secret" : "configmap",
 		                               .name = xstrdup(authorities->origin.name),

@@ -25,6 +25,9 @@ int chart_secrets_read(struct kube_client *client, const struct cluster_state *s
 			chart_secrets_take(ret_secrets, secret, object);
 		else if (failure->kind != ERR_NOT_FOUND && failure->kind != ERR_FORBIDDEN)
 			return err_move(err, failure);
+		if (secret == &ret_secrets->ca_key &&
+		    secret_text(object, CHART_CA_NEXT ".crt", &ret_secrets->next_ca, err) < 0)
+			return -1;
 	}
 	return 0;
 }

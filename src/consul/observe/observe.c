@@ -193,6 +193,7 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	owner_read(call->json, &state->owner);
 	rotation = json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS);
 	state->rotates_certs = rotation != NULL;
+	state->rotates_chart_ca = str_equal(rotation, MANIFEST_ROTATION_CHART_CA);
 	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;

@@ -355,8 +355,13 @@ int certificate_issue(const struct key_pair *authority, const struct certificate
 		return err_set(err, ERR_INVALID, "certificate authority: its validity dates cannot be read");
 	if (authority_until_s <= now_s)
 		return err_set(err, ERR_INVALID, "certificate authority: it has expired");
-	return issue(&signer, request, from_s > authority_from_s ? from_s : authority_from_s,
-	             until_s < authority_until_s ? until_s : authority_until_s, ret, err);
+	if (issue(&signer, request, from_s > authority_from_s ? from_s : authority_from_s,
+	          until_s < authority_until_s ? until_s : authority_until_s, ret, err) < 0)
+		return -1;
+	if (certificate_verify(ret->certificate, authority->certificate, CERTIFICATE_ANY_TIME, err) == 0)
+		return 0;
+	key_pair_release(ret);
+	return err_wrap(err, "certificates signed by this CA would not be trusted");
 }
 
 /* ------------------------------------------------------------------------------------- the user's CA */
@@ -431,12 +436,8 @@ static int try_authority(const struct key_pair *authority, int64_t now_s, struct
 {
 	struct certificate_request request = { .common_name = "server.dc1.consul", .days = 1 };
 	_cleanup_(key_pair_release) struct key_pair leaf = KEY_PAIR_INIT;
-	_cleanup_err_ struct err ignored = ERR_INIT;
 
-	if (authority->key && certificate_issue(authority, &request, now_s, &leaf, &ignored) == 0 &&
-	    certificate_verify(leaf.certificate, authority->certificate, now_s, err) < 0)
-		return err_wrap(err, "certificates signed by this CA would not be trusted");
-	return 0;
+	return authority->key ? certificate_issue(authority, &request, now_s, &leaf, err) : 0;
 }
 
 int certificate_read_authority(const char *certificate_pem, const char *certificate_name, const char *key_pem,

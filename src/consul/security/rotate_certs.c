@@ -13,6 +13,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/tls/tls_secret.h"
 #include "consul/security/ca.h"
+#include "consul/security/chart_tls.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
 #include "consul/security/client_copies.h"
@@ -91,6 +92,8 @@ static int read_next(const struct renew_state *state, struct facts *facts, struc
 	if (certificate_read(state->next.certificate, &facts->next, err) < 0 ||
 	    certificate_is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
 		return err_wrap(err, "the next CA");
+	/* The next CA's chain can include the current CA, which then stays in the bundle. */
+	facts->trusts_authority &= !certificate_same_bundle(state->bundle, state->next.certificate);
 	facts->by_next = is_signed_by(&facts->server, state->certificate, state->next.certificate);
 	return 0;
 }
@@ -181,6 +184,8 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 		certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
 		                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
 		                         &addresses);
+	else if (!certificate_has_name(&facts->server, common_name))
+		strv_add(&names, common_name);
 	if (order->request->added) {
 		strv_add_except(&kept, &facts->server.names, order->request->dropped);
 		certificate_keep_names(order->request->added, NULL, &names, &addresses);
@@ -197,26 +202,37 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 static int make(enum renew_kind kind, const char *bundle, const char *more, const struct key_pair *signer,
                 const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
 {
+	_cleanup_free_ char *name = server_name(order->request);
+	const struct key_pair *server = &step->server;
+
 	step->kind = kind;
 	if (certificate_bundle(bundle, more, &step->bundle, err) < 0)
 		return -1;
-	return issue(signer, order, facts, &step->server, err);
+	if (issue(signer, order, facts, &step->server, err) == 0 &&
+	    server_tls_check(&(struct server_tls){ server->certificate, server->key, step->bundle, name, true },
+	                     order->now_s, err) == 0)
+		return 0;
+	err_wrap(err, "cannot issue a valid server certificate");
+	return err_hint(err, "the servers keep their current certificate; correct the CA, and run this command again");
 }
 
 /*
  * Plans the step that writes the next CA to the Secret NAME-ca. A new CA is generated unless the user has passed one.
- * For the user's CA, only the certificate is written, and not the private key.
+ * The private key of the user's CA is written only for the chart, which issues certificates itself.
  */
-static int prepare(const struct renew_order *order, struct renew_step *step, struct err *err)
+static int prepare(const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
 {
 	const struct key_pair *given = order->request->authority;
 	_cleanup_free_ char *name = xasprintf("%s.%s CA", order->name, order->namespace_name);
+	_cleanup_(renew_step_release) struct renew_step trial = RENEW_STEP_INIT;
 
 	step->kind = RENEW_PREPARE;
 	if (!given)
 		return certificate_make_authority(name, order->now_s, CERTIFICATE_AUTHORITY_DAYS, &step->next, err);
 	step->next.certificate = xstrdup(given->certificate);
-	return 0;
+	step->next.key = order->request->chart ? xstrdup(given->key) : NULL;
+	/* A CA that cannot sign for all names of the servers must fail now, and not in the middle of the change. */
+	return given->key ? make(RENEW_USE_NEW, given->certificate, NULL, given, order, facts, &trial, err) : 0;
 }
 
 /* ------------------------------------------------------------------------------------ the next step */
@@ -247,6 +263,30 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 	    "%s\nif the key is lost, cancel the CA change (the next CA has not signed a certificate yet): kubectl "
 	    "patch secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
 	    usual, order->name);
+}
+
+/* Plans to load the stored certificate. If someone has stored an unusable certificate, plans to replace it first. */
+static int load_or_repair(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                          struct renew_step *step, struct err *err)
+{
+	struct key_pair signer;
+
+	step->kind = RENEW_SETTLE;
+	if (!err_is_set(&state->unusable))
+		return 0;
+	if (!facts->by_next)
+		return trust_both(state, order, facts, step, err);
+	if (find_key(&state->next, &facts->next, facts, order->request, "the next CA", &signer, err) < 0)
+		return -1;
+	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, facts, step, err);
+}
+
+/* The chart signs with the first CA in the bundle. */
+static int hand_over(const struct renew_state *state, struct renew_step *step, struct err *err)
+{
+	step->kind = RENEW_HAND_OVER;
+	step->next = (struct key_pair){ xstrdup(state->next.certificate), xstrdup(state->next.key) };
+	return certificate_bundle(state->next.certificate, state->bundle, &step->bundle, err);
 }
 
 /*
@@ -289,10 +329,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	}
 	if (!facts->trusts_next || (!facts->trusts_authority && !facts->by_next))
 		return trust_both(state, order, facts, step, err);
-	if (!order->settled) {
-		step->kind = RENEW_SETTLE;
-		return 0;
-	}
+	if (!order->settled)
+		return load_or_repair(state, order, facts, step, err);
+	if (state->needs_handover)
+		return hand_over(state, step, err);
 	if (!facts->trusts_authority) {
 		step->kind = RENEW_ADOPT;
 		step->authority.certificate = xstrdup(state->next.certificate);
@@ -333,6 +373,16 @@ static char *ca_secret_name(const struct renew_order *order)
 	return chart ? xstrdup(chart->ca.source.name) : xasprintf("%s-ca", order->name);
 }
 
+static char *bundle_secret_name(const struct renew_order *order)
+{
+	return order->request->chart ? ca_secret_name(order) : secret_name(order);
+}
+
+static char *key_secret_name(const struct renew_order *order)
+{
+	return order->request->chart ? xstrdup(order->request->chart->ca_key.source.name) : ca_secret_name(order);
+}
+
 static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                      struct err *err)
 {
@@ -368,7 +418,7 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 		return 0;
 	}
 	if (facts->has_expired && request->new_authority)
-		return prepare(order, step, err);
+		return prepare(order, facts, step, err);
 	if (facts->has_expired) {
 		err_set(err, ERR_REFUSED, "the current CA (%s) has expired, and cannot sign certificates",
 		        facts->authority.subject);
@@ -380,7 +430,7 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	if (find_key(&state->authority, &facts->authority, facts, request, "the current CA", &signer, err) < 0)
 		return -1;
 	if (request->new_authority && !order->begun && !is_same(&facts->given, &facts->authority))
-		return prepare(order, step, err);
+		return prepare(order, facts, step, err);
 	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, facts, step, err);
 }
 
@@ -456,13 +506,15 @@ static bool is_final(const struct err *err)
 }
 
 /*
- * Returns true if the server presents the certificate with this fingerprint. Returns false, and sets err, if the server
- * cannot be queried.
+ * Returns true if the server has loaded the bundle, and presents the certificate with this fingerprint. Returns false,
+ * and sets err, if the server cannot be queried.
  */
 static bool presents(const struct run *run, size_t server, const char *fingerprint, struct err *err)
 {
 	_cleanup_free_ char *pem = NULL, *presented = NULL;
 
+	if (run->ops->has_bundle && !run->ops->has_bundle(run->ops->context, server))
+		return false;
 	if (run->ops->present(run->ops->context, server, &pem, err) < 0)
 		return false;
 	if (!pem) {
@@ -559,11 +611,12 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 		const char *has;
 	} rows[] = {
 		[RENEW_CERTIFICATE] = { secret_name, "has a new certificate" },
-		[RENEW_PREPARE] = { ca_secret_name, "now also contains the new CA, which is not in use yet" },
-		[RENEW_TRUST_BOTH] = { secret_name, "now trusts both the old CA and the new CA (step 1 of 3)" },
+		[RENEW_PREPARE] = { key_secret_name, "now also contains the new CA, which is not in use yet" },
+		[RENEW_TRUST_BOTH] = { bundle_secret_name, "now trusts both the old CA and the new CA (step 1 of 3)" },
+		[RENEW_HAND_OVER] = { key_secret_name, "now gives the chart the key of the new CA" },
 		[RENEW_USE_NEW] = { secret_name, "now has a certificate signed by the new CA (step 2 of 3)" },
-		[RENEW_TRUST_NEW] = { secret_name, "now trusts only the new CA (step 3 of 3)" },
-		[RENEW_REPLACE] = { secret_name, "now contains the new CA in place of the expired CA" },
+		[RENEW_TRUST_NEW] = { bundle_secret_name, "now trusts only the new CA (step 3 of 3)" },
+		[RENEW_REPLACE] = { bundle_secret_name, "now contains the new CA in place of the expired CA" },
 		[RENEW_ADOPT] = { ca_secret_name, "now contains only the new CA" },
 	};
 	_cleanup_free_ char *secret = rows[kind].has ? rows[kind].secret(run->order) : NULL;
@@ -634,8 +687,9 @@ struct kube_ops {
 	const struct server **servers; /* the servers within the desired replicas */
 	size_t count;
 	char *tls_name, *ca_name;
-	const char *certificate_entry, *key_entry; /* the entries of the Secret tls_name */
-	cJSON *tls, *ca;                           /* the Secrets as they were last read */
+	cJSON *tls, *ca;         /* the Secrets as they were last read */
+	struct chart_tls chart;  /* replaces those Secrets for HashiCorp's chart */
+	struct strv have_bundle; /* the chart's servers that have reloaded since result.bundle reached their pods */
 	bool slow; /* RBAC forbids patching pods, so the kubelet cannot be made to update their files sooner */
 	const struct progress *progress;
 	bool has_written;      /* this run has written a Secret */
@@ -676,83 +730,62 @@ static int read_secret(const struct kube_ops *ops, const char *name, cJSON **sec
 	return 0;
 }
 
-/* Reads a required key from the Secret, and fails if the key is missing. */
-static int take_text(const cJSON *secret, const char *name, const char *key, char **ret, struct err *err)
-{
-	if (secret_text(secret, key, ret, err) < 0)
-		return -1;
-	if (!*ret)
-		return err_set(err, ERR_REFUSED, "secret/%s has no key \"%s\"", name, key);
-	return 0;
-}
-
-static int read_servers_secret(struct kube_ops *ops, struct renew_state *state, struct err *err)
-{
-	_cleanup_free_ char *name = server_name(ops->order->request);
-	const struct chart_secrets *chart = ops->order->request->chart;
-	_cleanup_secret_ char *key = NULL;
-	_cleanup_err_ struct err unusable = ERR_INIT;
-
-	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 ||
-	    (!chart && take_text(ops->tls, ops->tls_name, "ca.crt", &state->bundle, err) < 0) ||
-	    take_text(ops->tls, ops->tls_name, ops->certificate_entry, &state->certificate, err) < 0 ||
-	    secret_text(ops->tls, ops->key_entry, &key, err) < 0)
-		return -1;
-	if (chart) {
-		state->bundle = xstrdup(chart->ca.text);
-		state->authority = (struct key_pair){ xstrdup(chart->ca.text), xstrdup_null(chart->ca_key.text) };
-	} else {
-		state->renewer = tls_secret_renewer(ops->tls);
-	}
-	if (server_tls_check(&(struct server_tls){ state->certificate, key ? key : "", state->bundle, name, true },
-	                     ops->order->now_s, &unusable) < 0)
-		err_copy(&state->unusable, &unusable);
-	return 0;
-}
-
 /*
- * Reads the Secrets. The CA in NAME-ca is read only if `deploy` created the Secret with the servers' certificate,
- * because a certificate from another tool is unrelated to that CA.
+ * The CA in NAME-ca is read only if `deploy` created the Secret with the servers' certificate, because a certificate
+ * from another tool is unrelated to that CA.
  */
+static int read_own_secrets(struct kube_ops *ops, struct renew_state *state, char **ret_key, struct err *err)
+{
+	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 ||
+	    secret_required_text(ops->tls, "ca.crt", &state->bundle, err) < 0 ||
+	    secret_required_text(ops->tls, "tls.crt", &state->certificate, err) < 0 ||
+	    secret_text(ops->tls, "tls.key", ret_key, err) < 0)
+		return -1;
+	state->renewer = tls_secret_renewer(ops->tls);
+	if (!manifest_is_ours(ops->tls) || ops->order->request->only_loads)
+		return 0;
+	if (read_secret(ops, ops->ca_name, &ops->ca, err) < 0 ||
+	    secret_required_text(ops->ca, "tls.crt", &state->authority.certificate, err) < 0 ||
+	    secret_text(ops->ca, "tls.key", &state->authority.key, err) < 0 ||
+	    secret_text(ops->ca, "next.crt", &state->next.certificate, err) < 0)
+		return -1;
+	return secret_text(ops->ca, "next.key", &state->next.key, err);
+}
+
 static int ops_read(void *context, struct renew_state *ret_state, struct err *err)
 {
 	struct kube_ops *ops = context;
+	const struct renew_request *request = ops->order->request;
+	_cleanup_free_ char *name = server_name(request);
+	_cleanup_secret_ char *key = NULL;
+	_cleanup_err_ struct err unusable = ERR_INIT;
 
-	if (read_servers_secret(ops, ret_state, err) < 0)
+	if ((request->chart ? chart_tls_read(&ops->chart, ret_state, &key, err)
+	                    : read_own_secrets(ops, ret_state, &key, err)) < 0)
 		return -1;
-	if (ops->order->request->chart || !manifest_is_ours(ops->tls) || ops->order->request->only_loads)
-		return 0;
-	if (read_secret(ops, ops->ca_name, &ops->ca, err) < 0 ||
-	    take_text(ops->ca, ops->ca_name, "tls.crt", &ret_state->authority.certificate, err) < 0)
-		return -1;
-	if (secret_text(ops->ca, "tls.key", &ret_state->authority.key, err) < 0 ||
-	    secret_text(ops->ca, "next.crt", &ret_state->next.certificate, err) < 0)
-		return -1;
+	if (server_tls_check(
+	        &(struct server_tls){ ret_state->certificate, key ? key : "", ret_state->bundle, name, true },
+	        ops->order->now_s, &unusable) < 0)
+		err_copy(&ret_state->unusable, &unusable);
+	if (!certificate_same_bundle(ops->result.bundle, ret_state->bundle))
+		strv_release(&ops->have_bundle);
 	ops->result.is_paused = ret_state->next.certificate != NULL;
 	if (ops->result.is_paused || ops->result.bundle)
 		replace_string(&ops->result.bundle, xstrdup(ret_state->bundle));
-	return secret_text(ops->ca, "next.key", &ret_state->next.key, err);
+	return 0;
 }
 
 static int change_secret(const struct kube_ops *ops, cJSON **secret, const struct secret_change *changes, size_t count,
                          struct err *err)
 {
-	if (secret_patch(ops->client, MANIFEST_MANAGED_BY, secret, changes, count, false, in_ms(REQUEST_MS), err) == 0)
-		return 0;
-	if (err->kind == ERR_CONFLICT)
-		err_hint(err, "someone else is changing the Secret; wait until that change is finished, then run this "
-		              "command again");
-	return -1;
+	return secret_patch(ops->client, MANIFEST_MANAGED_BY, secret, changes, count, false, in_ms(REQUEST_MS), err);
 }
 
-static int ops_write(void *context, const struct renew_step *step, struct err *err)
+static int write_own_secret(struct kube_ops *ops, const struct renew_step *step, struct err *err)
 {
-	struct kube_ops *ops = context;
 	const struct secret_change tls[] = { { "ca.crt", step->bundle },
 		                             { "tls.crt", step->server.certificate },
 		                             { "tls.key", step->server.key } };
-	const struct secret_change chart[] = { { ops->certificate_entry, step->server.certificate },
-		                               { ops->key_entry, step->server.key } };
 	const struct secret_change prepared[] = { { "next.crt", step->next.certificate },
 		                                  { "next.key", step->next.key } };
 	const struct secret_change adopted[] = { { "tls.crt", step->authority.certificate },
@@ -760,14 +793,25 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 		                                 { "next.crt", NULL },
 		                                 { "next.key", NULL } };
 
-	ops->has_written = true;
-	if (ops->order->request->chart)
-		return change_secret(ops, &ops->tls, chart, ARRAY_SIZE(chart), err);
 	if (step->kind == RENEW_PREPARE)
 		return change_secret(ops, &ops->ca, prepared, ARRAY_SIZE(prepared), err);
 	if (step->kind == RENEW_ADOPT)
 		return change_secret(ops, &ops->ca, adopted, ARRAY_SIZE(adopted), err);
 	return change_secret(ops, &ops->tls, tls, ARRAY_SIZE(tls), err);
+}
+
+static int ops_write(void *context, const struct renew_step *step, struct err *err)
+{
+	struct kube_ops *ops = context;
+
+	ops->has_written = true;
+	if ((ops->order->request->chart ? chart_tls_write(&ops->chart, step, err) : write_own_secret(ops, step, err)) ==
+	    0)
+		return 0;
+	if (err->kind == ERR_CONFLICT)
+		err_hint(err, "someone else is changing the Secret; wait until that change is finished, then run this "
+		              "command again");
+	return -1;
 }
 
 /*
@@ -861,12 +905,22 @@ static int renew_agents(const struct kube_ops *ops, const struct key_pair *next,
 	return failure.kind == ERR_NOT_FOUND || failure.kind == ERR_FORBIDDEN ? 0 : err_move(err, &failure);
 }
 
+static int publish_to_clients(struct kube_ops *ops, const char *bundle, struct err *err)
+{
+	if (certificate_same_bundle(ops->clients_have, bundle))
+		return 0;
+	replace_string(&ops->clients_have, xstrdup(bundle));
+	return client_copies_publish(ops->client, ops->state, bundle, ops->progress, err);
+}
+
 static int ops_publish(void *context, const char *bundle, struct err *err)
 {
 	struct kube_ops *ops = context;
 	_cleanup_(key_pair_release) struct key_pair next = KEY_PAIR_INIT;
 	bool has_next = false;
 
+	if (ops->chart.changes_ca && ops->result.is_paused)
+		return publish_to_clients(ops, bundle, err);
 	if (!ops->ca)
 		return 0;
 	if (secret_text(ops->ca, "next.crt", &next.certificate, err) < 0 ||
@@ -876,10 +930,8 @@ static int ops_publish(void *context, const char *bundle, struct err *err)
 		return -1;
 	if (!has_next)
 		return 0;
-	if (!str_equal(ops->clients_have, bundle) &&
-	    client_copies_publish(ops->client, ops->state, bundle, ops->progress, err) < 0)
+	if (publish_to_clients(ops, bundle, err) < 0)
 		return -1;
-	replace_string(&ops->clients_have, xstrdup(bundle));
 	if (!ops->order->settled || str_equal(ops->agents_have, bundle))
 		return 0;
 	replace_string(&ops->agents_have, xstrdup(bundle));
@@ -905,6 +957,29 @@ static int ops_reload(void *context, size_t server, struct err *err)
 	if (agent_call(ops->client, ops->servers[server], ops->access, &call, in_ms(RELOAD_MS), err) < 0)
 		return -1;
 	return call.http_status == 200 ? 0 : agent_refused(&call, ops->servers[server], "reload", "agent:write", err);
+}
+
+static bool ops_has_chart_bundle(void *context, size_t server)
+{
+	const struct kube_ops *ops = context;
+
+	return !ops->result.bundle || strv_contains(&ops->have_bundle, ops->servers[server]->name);
+}
+
+static int ops_reload_chart_bundle(void *context, size_t server, struct err *err)
+{
+	struct kube_ops *ops = context;
+	bool has_arrived = ops_has_chart_bundle(ops, server);
+
+	if (!has_arrived &&
+	    chart_tls_has_arrived(&ops->chart, ops->servers[server], ops->result.bundle, &has_arrived, err) < 0)
+		return -1;
+	if (!has_arrived)
+		return err_set(err, ERR_FAILED, "its CA file differs from secret/%s", ops->ca_name);
+	if (lease_check(&ops->progress->lease, err) < 0 || ops_reload(ops, server, err) < 0)
+		return -1;
+	strv_add_once(&ops->have_bundle, ops->servers[server]->name);
+	return 0;
 }
 
 /*
@@ -977,8 +1052,10 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		                    .state = state,
 		                    .access = access,
 		                    .progress = progress,
-		                    .certificate_entry = chart ? chart->certificate.source.key : "tls.crt",
-		                    .key_entry = chart ? chart->private_key.source.key : "tls.key" };
+		                    .chart = { .client = client,
+		                               .state = state,
+		                               .chart = chart,
+		                               .changes_ca = chart && request->new_authority } };
 	struct renew_order order = { .request = request,
 		                     .connection = state->connection,
 		                     .name = state->set.name,
@@ -991,7 +1068,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		                 .write = ops_write,
 		                 .publish = ops_publish,
 		                 .present = ops_present,
-		                 .reload = ops_reload,
+		                 .has_bundle = chart ? ops_has_chart_bundle : NULL,
+		                 .reload = chart ? ops_reload_chart_bundle : ops_reload,
 		                 .hurry = ops_hurry,
 		                 .now_s = ops_now_s,
 		                 .clock.context = client };
@@ -1001,9 +1079,13 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 	context.order = &order;
 	context.tls_name = secret_name(&order);
 	context.ca_name = ca_secret_name(&order);
+	/* If exec is not permitted, fail before the first change. */
+	if (status == 0 && context.chart.changes_ca)
+		status =
+		    chart_tls_has_arrived(&context.chart, context.servers[0], chart->ca.text, &(bool){ false }, err);
 	if (status == 0)
 		status = renew_run(&ops, &order, progress, deadline_ms, err);
-	if (status == 0 && chart && !request->only_loads && !context.has_written)
+	if (status == 0 && chart && !request->only_loads && !request->new_authority && !context.has_written)
 		progress_notify(progress,
 		                "this run only loaded the certificate that was already in secret/%s: run the command "
 		                "again to issue a new one",
@@ -1012,6 +1094,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		*ret_result = context.result;
 	else
 		free(context.result.bundle);
+	chart_tls_release(&context.chart);
+	strv_release(&context.have_bundle);
 	json_free_secret(context.tls);
 	json_free_secret(context.ca);
 	free(context.clients_have);

@@ -12,13 +12,13 @@ static int refuse(const char *what, const struct strv *steps, struct err *err)
 	return err_label(err, "refused");
 }
 
-/* Consul changes the keyring in all federated datacenters, whose Secrets would keep the old key. */
-static int check_one_datacenter(const struct cluster_state *state, struct err *err)
+/* Federated datacenters share the keyring and the CA, but each has its own Secrets. */
+static int check_one_datacenter(const struct cluster_state *state, const char *what, struct err *err)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->view.self_known && server->view.self.datacenters > 1)
 			return err_set(err, ERR_REFUSED,
-			               "other datacenters share the key, and the plugin cannot update their copies");
+			               "other datacenters share %s, and the plugin cannot update their copies", what);
 	return 0;
 }
 
@@ -31,7 +31,8 @@ int rotate_chart_check_gossip_key(const struct cluster_state *state, const struc
 		return err_set(err, ERR_REFUSED,
 		               "statefulset.apps/%s does not encrypt gossip: there is no key to change",
 		               state->set.name);
-	if (chart_secret_check_writable(&secrets->gossip_key, err) == 0 && check_one_datacenter(state, err) == 0)
+	if (chart_secret_check_writable(&secrets->gossip_key, err) == 0 &&
+	    check_one_datacenter(state, "the key", err) == 0)
 		return 0;
 	rotation_steps_gossip_key(state, secrets, &steps);
 	return refuse("the gossip key", &steps, err);
@@ -72,6 +73,10 @@ int rotate_chart_check_certificate(const struct cluster_state *state, const stru
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
 	*ret_only_loads = false;
+	if (secrets->next_ca) {
+		err_set(err, ERR_REFUSED, "a CA rotation is paused or was interrupted");
+		return printed_hint_command(err, cluster_state_target(state), "to continue it", "rotate ca");
+	}
 	if (check_issuing(secrets, has_key, err) == 0)
 		return 0;
 	if (awaits_reload(state, secrets)) {
@@ -81,4 +86,59 @@ int rotate_chart_check_certificate(const struct cluster_state *state, const stru
 	}
 	rotation_steps_certificate(state, secrets, &steps);
 	return refuse("the certificate", &steps, err);
+}
+
+/* -------------------------------------------------------------------------------------------------- CA */
+
+static int check_ca_secrets(const struct chart_secrets *secrets, struct err *err)
+{
+	if (chart_secret_check_writable(&secrets->ca, err) < 0 ||
+	    chart_secret_check_writable(&secrets->certificate, err) < 0)
+		return -1;
+	if (secrets->ca.source.is_fixed)
+		return err_set(err, ERR_REFUSED, "the servers mount their CA with subPath, so they cannot reload it");
+	/* An interrupted run can leave a key that does not match the CA yet. */
+	if (secrets->next_ca && !secrets->ca_key.owner)
+		return 0;
+	return chart_secret_check_writable(&secrets->ca_key, err) < 0 ? err_wrap(err, "its private key") : 0;
+}
+
+int rotate_chart_check_ca(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
+{
+	_cleanup_strv_ struct strv steps = STRV_INIT;
+
+	if (check_ca_secrets(secrets, err) == 0 && check_one_datacenter(state, "the CA", err) == 0)
+		return 0;
+	strv_add(&steps, ROTATION_CA_ADVICE);
+	return refuse("the CA", &steps, err);
+}
+
+enum ca_goal rotate_chart_goal(const struct cluster_state *state, const struct chart_secrets *secrets)
+{
+	const char *recorded = state->inventory.ca.new_ca;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (!certificate_same_bundle(recorded, secrets->next_ca))
+		return CA_GOAL_FUTURE;
+	return certificate_verify(secrets->certificate.text, recorded, CERTIFICATE_ANY_TIME, &reason) == 0
+	           ? CA_GOAL_CURRENT
+	           : CA_GOAL_NEXT;
+}
+
+int rotate_chart_check_agents(const struct ca_holders *holders, struct err *err)
+{
+	const struct cluster_state *state = holders->state;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		if (!ca_holder_is_chart_agent(state, workload) || !ca_holder_of(holders, workload)->has_old_process)
+			continue;
+		err_set(err, ERR_REFUSED,
+		        "%s has pods from before the new CA; if the rotation finished now, these agents could not "
+		        "reconnect to the servers",
+		        workload->name);
+		return printed_hint(err, cluster_state_target(state),
+		                    "when their applications have both CAs, restart the agents: kubectl consul restart "
+		                    "--agents {set}\nto finish the rotation anyway, add --pause=false");
+	}
+	return 0;
 }

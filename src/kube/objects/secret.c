@@ -89,3 +89,13 @@ int secret_text(const cJSON *secret, const char *key, char **ret_text, struct er
 	*ret_text = buf_detach(&text);
 	return 0;
 }
+
+int secret_required_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
+{
+	if (secret_text(secret, key, ret_text, err) < 0)
+		return -1;
+	if (!*ret_text)
+		return err_set(err, ERR_REFUSED, "secret/%s has no key \"%s\"", json_string_at(secret, "metadata.name"),
+		               key);
+	return 0;
+}

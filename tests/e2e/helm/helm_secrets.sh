@@ -149,10 +149,21 @@ check 'a renewal grants the permission' until_true 300 machine_api operator/raft
 kc rotate gossip-key
 expect 'rotate gossip-key includes the machine' 0 'machine vm1 gets the new key'
 
-update_machine() { [[ $1 != *'client machine'* ]] || { copy_directory && kill -HUP "$agent_pid"; }; }
-kc rotate ca
-expect "rotate ca names the user's Secrets" 4 'patch secret root' 'patch secret signer' 'client machine vm1'
-follow_ca_steps update_machine
+annotate signer reconcile.external-secrets.io/data-hash=1
+versions=$(secret_versions)
+kc rotate ca --yes
+expect "rotate ca leaves another tool's Secret alone" 4 'External Secrets manages secret/signer'
+check 'and writes no Secret' test "${versions:?}" = "$(secret_versions)"
+annotate signer reconcile.external-secrets.io/data-hash-
+
+openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=second -keyout "$scratch/new-key.pem" -out "$scratch/new.pem" 2>/dev/null
+plugin rotate ca -n "$namespace" --yes --tls-ca-cert "$scratch/new.pem" --tls-ca-key "$scratch/new-key.pem"
+expect "rotate ca pauses for the machine" 0 '^paused' 'secret/root' 'secret/signer' 'client machine vm1'
+follow_ca_steps "$out"
+copy_directory && kill -HUP "$agent_pid"
+check 'the printed command finishes the rotation' run_step "$(grep -o 'kubectl consul rotate ca.*' <<<"$out")"
+check "the Secret has only the user's new CA" diff "$scratch/new.pem" <(secret_of root pem)
+check "the old CA's key is kept" diff "$scratch/ca-key.pem" <(secret_of signer 'previous\.key')
 stop_agent
 start_agent
 check 'the machine works with the new CA' until_true 300 registers second

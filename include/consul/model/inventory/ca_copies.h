@@ -16,12 +16,15 @@
 /*
  * This annotation on the ConfigMap NAME-ca records when clients first received a CA with a new key. The dates in the
  * certificate do not show that time, because a renewed CA may have kept its key, and a CA that the user provides may be
- * years old.
+ * years old. With HashiCorp's chart, the annotation is on the Secret with the CA.
  */
 #define CA_CHANGE_ANNOTATION "kubectl-consul/ca-change"
 
 /* Returns the value for CA_CHANGE_ANNOTATION as a new string. */
 char *ca_change_text(int64_t changed_at, const char *new_ca_pem) __attribute__((warn_unused_result));
+
+/* Returns true if the object's CA_CHANGE_ANNOTATION records this CA. */
+bool ca_change_is_for(const cJSON *object, const char *new_ca_pem);
 
 struct ca_copy {
 	char *namespace_name;
@@ -54,8 +57,8 @@ struct ca_copies {
 	size_t agent_count;
 };
 
-/* Reads CA_CHANGE_ANNOTATION. config_map may be NULL, and an invalid value is ignored. */
-void ca_copies_read_change(struct ca_copies *copies, const cJSON *config_map);
+/* Reads CA_CHANGE_ANNOTATION. object may be NULL, and an invalid value is ignored. */
+void ca_copies_read_change(struct ca_copies *copies, const cJSON *object);
 
 /*
  * Returns the copy of the CA that is stored in the given key of a Secret or ConfigMap, or NULL if that key was not

@@ -66,6 +66,9 @@ const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const str
  */
 bool ca_holder_has_literal(const struct inventory_workload *workload);
 
+/* Returns true for the agents that HashiCorp's chart runs beside its servers. Each new pod gets a new certificate. */
+bool ca_holder_is_chart_agent(const struct cluster_state *state, const struct inventory_workload *workload);
+
 /*
  * Adds the names of the alive client agents in the leader's member list that run neither in a known pod nor on a
  * machine that `client machine` has set up.

@@ -3,7 +3,7 @@
  * servers' current CA. Pure.
  *
  * The steps that update Secrets and ConfigMaps come before the restarts, because a restarted pod reads its CA and its
- * certificate from those objects.
+ * certificate from those objects. While the old CA still works, the agents of HashiCorp's chart restart last.
  */
 #ifndef CONSUL_MODEL_CA_STEPS_H
 #define CONSUL_MODEL_CA_STEPS_H

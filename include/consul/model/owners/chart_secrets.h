@@ -15,6 +15,10 @@
 /* The chart issues server certificates with this lifetime. */
 #define CHART_CERTIFICATE_DAYS 730
 
+/* `rotate ca` adds these entries, with the suffixes .crt and .key, to the Secret with the CA's key. */
+#define CHART_CA_NEXT     "next"
+#define CHART_CA_PREVIOUS "previous"
+
 /* This struct describes one key of a Secret, and owns its members. */
 struct chart_secret {
 	struct kube_source source; /* The name is NULL if no Secret is known to provide the value. */
@@ -27,6 +31,8 @@ struct chart_secret {
 
 struct chart_secrets {
 	struct chart_secret gossip_key, certificate, private_key, ca, ca_key;
+	char *next_ca; /* The new CA of an unfinished rotation, or NULL. */
+	char *ca_path; /* The CA file in the servers' containers. */
 	char *domain; /* Consul's domain without a trailing dot, such as "consul". */
 	bool lacks_tls, lacks_gossip_key; /* A server has reported that it does not use this kind of encryption. */
 };
@@ -49,7 +55,7 @@ void chart_secrets_take(const struct chart_secrets *secrets, struct chart_secret
 /* Fails with ERR_REFUSED and the reason unless the plugin may replace the value. */
 int chart_secret_check_writable(const struct chart_secret *secret, struct err *err) __attribute__((warn_unused_result));
 
-/* Returns the name of the entry that holds the new value during a rotation, as a new string. */
+/* Returns the name of the entry that holds the new gossip key during a rotation, as a new string. */
 char *chart_secret_next_entry(const struct chart_secret *secret) __attribute__((warn_unused_result));
 
 #endif

@@ -12,7 +12,9 @@
 void rotation_steps_gossip_key(const struct cluster_state *state, const struct chart_secrets *secrets, struct strv *lines);
 void rotation_steps_certificate(const struct cluster_state *state, const struct chart_secrets *secrets, struct strv *lines);
 
-/* The steps list the clients in the state's inventory. Their commands create files in the current directory. */
-void rotation_steps_ca(const struct cluster_state *state, const struct chart_secrets *secrets, struct strv *lines);
+/* The plugin prints no commands for a CA that it cannot replace itself. */
+#define ROTATION_CA_ADVICE                                                                                             \
+	"replace the CA with the tool that provides it; all servers and clients must trust both CAs before the first " \
+	"certificate changes"
 
 #endif

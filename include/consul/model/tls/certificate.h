@@ -110,4 +110,7 @@ int certificate_bundle(const char *first, const char *second, char **ret_archive
 /* Sets *ret to whether `bundle` contains all certificates of `part`. Fails in the same cases as certificate_bundle. */
 int certificate_is_part(const char *part, const char *bundle, bool *ret, struct err *err) __attribute__((warn_unused_result));
 
+/* Returns true if both texts are valid and have the same certificates, in any order. Either may be NULL. */
+bool certificate_same_bundle(const char *a, const char *b);
+
 #endif

@@ -48,15 +48,17 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 static void check_rotations(struct diagnosis *diagnosis)
 {
 	/*
-	 * Suggest `rotate ca` only for a CA rotation that was paused with --pause. If a CA rotation was interrupted,
-	 * suggest `rotate certs`. That command also finishes the rotation, and cannot start a new CA rotation by
-	 * accident.
+	 * For an interrupted CA rotation, suggest `rotate certs`, which finishes the rotation and cannot start a new
+	 * one by accident. A paused rotation and a rotation of the chart's CA continue only with `rotate ca`.
 	 */
 	if (diagnosis->state->pauses_authority)
 		add_rotation(
 		    diagnosis, "the CA",
 		    "the rotation was paused; finish it only when all clients trust both the old CA and the new CA",
 		    "rotate ca");
+	else if (diagnosis->state->rotates_chart_ca)
+		add_rotation(diagnosis, "the CA",
+		             "until the rotation continues, a Helm upgrade or a new agent pod can fail", "rotate ca");
 	else if (diagnosis->state->rotates_certs)
 		add_rotation(diagnosis, "the certificates",
 		             "until the rotation finishes, the old certificate or CA may still be in use",

@@ -16,9 +16,16 @@ char *ca_change_text(int64_t changed_at, const char *new_ca_pem)
 	return xasprintf("%s\n%s", time, new_ca_pem);
 }
 
-void ca_copies_read_change(struct ca_copies *copies, const cJSON *config_map)
+bool ca_change_is_for(const cJSON *object, const char *new_ca_pem)
 {
-	const char *text = json_string_at(config_map, "metadata.annotations|" CA_CHANGE_ANNOTATION);
+	const char *text = json_string_at(object, "metadata.annotations|" CA_CHANGE_ANNOTATION);
+
+	return text && str_ends_with(text, new_ca_pem);
+}
+
+void ca_copies_read_change(struct ca_copies *copies, const cJSON *object)
+{
+	const char *text = json_string_at(object, "metadata.annotations|" CA_CHANGE_ANNOTATION);
 	_cleanup_free_ char *time = text ? str_next_line(&text) : NULL;
 
 	if (time && clock_parse_rfc3339(time, &copies->changed_at) == 0)

@@ -167,10 +167,9 @@ static bool holds_ca(const struct inventory_workload *workload)
 	return !is_optional || workload->credentials.ca.kind != CREDENTIAL_UNKNOWN;
 }
 
-/* Returns true for the agents of HashiCorp's chart, which get a new certificate whenever they start. */
-static bool renews_at_start(const struct judge *judge, const struct inventory_workload *workload)
+bool ca_holder_is_chart_agent(const struct cluster_state *state, const struct inventory_workload *workload)
 {
-	return workload->release && judge->state->owner.is_chart;
+	return workload->component == COMPONENT_AGENT && workload->release && state->owner.is_chart;
 }
 
 static bool needs_certificates(const struct cluster_state *state)
@@ -193,7 +192,7 @@ static void judge_certificate(const struct judge *judge, const struct inventory_
 	 */
 	if (!needs_certificates(judge->state) || (workload->is_ours && goal != CA_GOAL_CURRENT))
 		return;
-	holder->has_unknown_certificate = !workload->is_ours && !renews_at_start(judge, workload);
+	holder->has_unknown_certificate = !workload->is_ours && !ca_holder_is_chart_agent(judge->state, workload);
 	ARRAY_FOR_EACH (agent, judge->copies->agents, judge->copies->agent_count) {
 		if (!str_equal(agent->workload, workload->name) ||
 		    !str_equal(agent->namespace_name, workload->namespace_name))
@@ -242,11 +241,15 @@ static int64_t judge_contents(struct judge *judge, const struct inventory_worklo
 	return workload->component == COMPONENT_MESH ? newest : 0;
 }
 
-static bool started_before(const struct inventory_workload *workload, int64_t time)
+/* An agent of the chart keeps its certificate when its container restarts, so the age of its pod counts. */
+static bool started_before(const struct judge *judge, const struct inventory_workload *workload, int64_t time)
 {
-	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-		if (!pod->deleting && !pod->node_lost && pod->started_at > 0 && pod->started_at < time)
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		const int64_t at = ca_holder_is_chart_agent(judge->state, workload) ? pod->created_at : pod->started_at;
+
+		if (!pod->deleting && !pod->node_lost && pod->started_at > 0 && at < time)
 			return true;
+	}
 	return false;
 }
 
@@ -286,11 +289,11 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 	 * started before that time still uses the outdated CA.
 	 */
 	if (holders->goal == CA_GOAL_FUTURE ||
-	    (workload->component == COMPONENT_INJECTOR && started_before(workload, injected_at))) {
+	    (workload->component == COMPONENT_INJECTOR && started_before(judge, workload, injected_at))) {
 		holder->has_old_process = true;
 		return;
 	}
-	if (!connects_to_servers(judge, workload) || !started_before(workload, available_since(judge, workload)))
+	if (!connects_to_servers(judge, workload) || !started_before(judge, workload, available_since(judge, workload)))
 		return;
 	if (holders->has_new_key)
 		holder->has_old_process = true;

@@ -195,11 +195,28 @@ static bool needs_restart(const struct inventory_workload *workload, const void 
 	return holder->has_old_source || holder->has_old_spec || holder->has_old_process || holder->old_certificate;
 }
 
-static void add_restarts(const struct ca_holders *holders, struct restart_steps *steps)
+/*
+ * A new agent pod of the chart serves HTTPS with a certificate from the new CA. While the old CA still works, the
+ * agents' own clients therefore get the new CA first.
+ */
+static bool restarts_last(const struct inventory_workload *workload, const void *context)
+{
+	const struct ca_holders *holders = context;
+
+	return holders->goal != CA_GOAL_CURRENT && ca_holder_is_chart_agent(holders->state, workload) &&
+	       needs_restart(workload, holders);
+}
+
+static bool restarts_first(const struct inventory_workload *workload, const void *context)
+{
+	return needs_restart(workload, context) && !restarts_last(workload, context);
+}
+
+static void add_restarts(const struct ca_holders *holders, restart_test *is_selected, struct restart_steps *steps)
 {
 	const struct cluster_state *state = holders->state;
 	struct restart_steps restarts =
-	    restart_steps_of(&state->inventory, needs_restart, holders, cluster_state_target(state));
+	    restart_steps_of(&state->inventory, is_selected, holders, cluster_state_target(state));
 
 	ARRAY_FOR_EACH (step, restarts.items, restarts.count) {
 		replace_string(
@@ -221,8 +238,9 @@ void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, stru
 	add_own_agents(holders, &steps);
 	add_machines(holders, &steps);
 	add_other_agents(holders, &steps);
-	add_restarts(holders, &steps);
+	add_restarts(holders, restarts_first, &steps);
 	add_gateways(holders, &steps);
 	add_literals(holders, &steps);
+	add_restarts(holders, restarts_last, &steps);
 	restart_steps_lines(&steps, lines);
 }

@@ -21,6 +21,8 @@ static void add_own_source(struct collector *collector, const char *kind, const 
 
 void collector_init(struct collector *collector, struct cluster_state *state)
 {
+	const struct kube_source *ca = &state->inventory.ca.source;
+
 	*collector = (struct collector){ .state = state };
 	strv_add(&collector->services, state->set.name);
 	strv_addf(&collector->services, "%s-client", state->set.name);
@@ -34,6 +36,8 @@ void collector_init(struct collector *collector, struct cluster_state *state)
 	add_own_source(collector, "configmap", AUTHORITY_CONFIGMAP_SUFFIX, MANIFEST_KEY_AUTHORITY, false);
 	add_own_source(collector, "secret", "-agent", MANIFEST_AGENT_FILE, true);
 	add_own_source(collector, "secret", "-dataplane", MANIFEST_KEY_TOKEN, true);
+	if (ca->name)
+		known_sources_add(&collector->known, state->namespace_name, ca->kind, ca->name, ca->key, false);
 	JSON_FOR_EACH (secret, state->inventory.secrets)
 		client_secret_add_sources(secret, &collector->known);
 }

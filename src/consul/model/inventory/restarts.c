@@ -19,6 +19,7 @@
 struct group {
 	struct command_target target;
 	struct strv restartable, others;
+	bool is_awaited; /* A later step can depend on the new pods. */
 };
 
 static void group_release(struct group *group)
@@ -82,7 +83,7 @@ static void add_note(struct restart_step *step, const struct group *group)
 static void flush_group(struct restart_step *step, struct group *group)
 {
 	add_restart_commands(step, group);
-	if (step->component <= COMPONENT_INJECTOR)
+	if (group->is_awaited)
 		add_wait_commands(step, group);
 	add_note(step, group);
 	group_release(group);
@@ -119,7 +120,10 @@ static void add_step(struct restart_steps *steps, const struct inventory *invent
                      restart_test *needs_restart, const void *context, struct command_target target)
 {
 	struct restart_step step = { .component = component };
-	struct group group = { .target = target };
+	const struct inventory_workload *agents = inventory_first(inventory, COMPONENT_AGENT);
+	/* In a CA rotation, the chart's agents restart after the applications (consul/model/inventory/ca_steps.h). */
+	const bool precedes_agents = component == COMPONENT_APPLICATION && agents && agents->release;
+	struct group group = { .target = target, .is_awaited = component <= COMPONENT_INJECTOR || precedes_agents };
 	const struct inventory_workload *last = NULL;
 	size_t workloads = 0, pods = 0, namespaces = 0;
 

@@ -28,6 +28,8 @@ void chart_secrets_release(struct chart_secrets *secrets)
 	release_secret(&secrets->private_key);
 	release_secret(&secrets->ca);
 	release_secret(&secrets->ca_key);
+	free(secrets->next_ca);
+	free(secrets->ca_path);
 	free(secrets->domain);
 	*secrets = (struct chart_secrets){ 0 };
 }
@@ -134,9 +136,9 @@ void chart_secrets_locate(const struct cluster_state *state, const cJSON *templa
 	ret_secrets->lacks_tls = self->data_dir && !self->cert_files[CERT_USE_RPC];
 	locate(template, kube_variable, "GOSSIP_KEY", &ret_secrets->gossip_key);
 	locate_certificate(&state->agent, self, template, ret_secrets);
-	locate(template, kube_file,
-	       choose_path(self->ca_files[CERT_USE_RPC], state->agent.ca_file, "/consul/tls/ca/tls.crt"),
-	       &ret_secrets->ca);
+	ret_secrets->ca_path =
+	    xstrdup(choose_path(self->ca_files[CERT_USE_RPC], state->agent.ca_file, "/consul/tls/ca/tls.crt"));
+	locate(template, kube_file, ret_secrets->ca_path, &ret_secrets->ca);
 	locate_ca_key(&state->owner, ret_secrets);
 }
 

@@ -366,3 +366,13 @@ int certificate_is_part(const char *part, const char *bundle, bool *ret, struct 
 	*ret = str_equal(plain, both);
 	return 0;
 }
+
+bool certificate_same_bundle(const char *a, const char *b)
+{
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	bool is_part = false;
+
+	if (!a || !b || certificate_is_part(a, b, &is_part, &invalid) < 0 || !is_part)
+		return false;
+	return certificate_is_part(b, a, &is_part, &invalid) == 0 && is_part;
+}

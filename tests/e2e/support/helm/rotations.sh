@@ -22,18 +22,41 @@ all_present_the_stored_certificate() {
 	done
 }
 
+agents_are_ready() { kube rollout status daemonset m-consul-client --timeout 10m; }
+put() { curl -fsS -m 120 -X PUT -H "X-Consul-Token: $token" -d value "$@"; echo; }
+
+all_pods_are_members() {
+	local pods
+	pods=$({ addresses_of server && addresses_of client; } | xargs -n 1 | sort) &&
+		diff <(echo "$pods") <(consul_in "$servers-0" members | awk '$3 == "alive" { sub(/:.*/, "", $2); print $2 }' | sort)
+}
+
+all_agents_write() {
+	local addresses address
+	addresses=$(addresses_of client) || return
+	for address in $addresses; do [ "$(put "http://$address:8500/v1/kv/agent")" = true ] || return; done
+}
+
+# Stops the rotation when it reports LINE. Fails if the rotation finished before the signal arrived.
+interrupt() { # LINE ARGUMENT… of rotate
+	local pid line
+	rm -f "$scratch/lines" && mkfifo "$scratch/lines"
+	"$KUBECTL_CONSUL" rotate "${@:2}" -n "$namespace" >"$scratch/lines" 2>&1 &
+	pid=$!
+	while read -r line; do
+		[[ $line != *"$1"* ]] || kill "$pid"
+		echo "$line"
+	done <"$scratch/lines"
+	wait "$pid"
+	[ $? -gt 128 ]
+}
+
 mkdir "$scratch/steps"
 run_step() { (cd "$scratch/steps" && PATH=$scratch/bin:$PATH script -qec "$1" /dev/null <<<y); } # COMMAND
 
-# Runs every command of the steps that `rotate ca` has printed, in $scratch/steps. AFTER is called with each command.
-follow_ca_steps() { # AFTER
+# Runs the commands that a paused `rotate ca` has printed for the clients, in $scratch/steps.
+follow_ca_steps() { # OUTPUT
 	local commands command
-	mapfile -t commands < <(sed -nE 's/^ +((kubectl|openssl|awk) .*)/\1/p' <<<"$err")
-	for command in "${commands[@]}"; do
-		check "rotate ca: ${command:0:56}" run_step "$command"
-		"$1" "$command"
-	done
-	check 'the new CA has signed the certificate' openssl verify -CAfile "$scratch/steps/new-ca.pem" <(stored_certificate)
-	check 'the servers present that certificate' all_present_the_stored_certificate
-	check 'the servers have only the new CA' diff "$scratch/steps/new-ca.pem" <(in_pod "$servers-0" cat /consul/tls/ca/tls.crt)
+	mapfile -t commands < <(sed -nE '/ rotate ca /d; s/^ +(kubectl .*)/\1/p' <<<"$1")
+	for command in "${commands[@]}"; do check "rotate ca: ${command:0:56}" run_step "$command"; done
 }

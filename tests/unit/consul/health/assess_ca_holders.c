@@ -4,8 +4,8 @@
 #include "consul/model/inventory/ca_steps.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
-#include "consul/model/owners/rotation_steps.h"
 #include "consul/model/tls/certificate_pem.h"
+#include "consul/security/rotate_chart.h"
 #include "support/pki.h"
 #include "unit/consul/sample.h"
 #include "util/base64.h"
@@ -398,19 +398,38 @@ static void own_by_helm(void)
 	state.inventory.workloads[0].release = xstrdup("m");
 }
 
-Test(ca_holders, the_steps_for_helm_restart_the_clients_before_the_servers_change_their_certificate)
+Test(ca_holders, an_agent_of_the_chart_needs_a_new_pod_and_not_only_a_new_container)
 {
+	_cleanup_free_ char *both = xasprintf("%s%s", new_ca.certificate, old_ca.certificate);
+	_cleanup_ca_holders_ struct ca_holders restarted = { 0 }, replaced = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	own_by_helm();
+	serve(&old_ca, both);
+	record_change(HOUR_S);
+	state.inventory.workloads[0].pods[0].started_at = state.taken_at - AFTER;
+	restarted = ca_holders_find(&state, CA_GOAL_NEXT);
+	state.inventory.workloads[0].pods[0].created_at = state.taken_at - AFTER;
+	replaced = ca_holders_find(&state, CA_GOAL_NEXT);
+	cr_expect_eq(rotate_chart_check_agents(&replaced, &err), 0);
+	cr_expect_eq(rotate_chart_check_agents(&restarted, &err), -1);
+}
+
+Test(ca_holders, the_agents_of_the_chart_restart_after_their_clients)
+{
+	_cleanup_ca_holders_ struct ca_holders holders = { 0 };
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 	const char *at;
 
 	own_by_helm();
 	add(COMPONENT_MESH, "shop", "deployment/web", AFTER, new_ca.certificate);
-	rotation_steps_ca(&state, &(struct chart_secrets){ 0 }, &lines);
+	mounts(add(COMPONENT_APPLICATION, "ns", "deployment/app", AFTER, NULL), "consul-tls", new_ca.certificate);
+	holders = ca_holders_find(&state, CA_GOAL_FUTURE);
+	ca_steps_lines(&holders, true, &lines);
 	at = text = strv_join(&lines, "\n", "\n");
 	for (const char *const *part =
-	         (const char *const[]){ "store old-first.pem", "restart --agents", "deployment/web -n shop",
-	                                "store a server certificate", "restart --agents", "remove the old CA", NULL };
+	         WORDS("deployment/web -n shop", "restart deployment/app", "status deployment/app", "restart --agents");
 	     *part; part++) {
 		at = strstr(at, *part);
 		cr_assert(at, "\"%s\" is missing or too early in:\n%s", *part, text);

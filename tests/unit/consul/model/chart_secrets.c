@@ -136,3 +136,35 @@ Test(chart_secrets, refuses_a_gossip_key_that_other_datacenters_share)
 	server.view.self.datacenters = 2;
 	expect_refusal(rotate_chart_check_gossip_key(&state, &secrets, &err), "other datacenters");
 }
+
+static void expect_ca_refusal(const char *words)
+{
+	cr_assert_eq(rotate_chart_check_ca(&state, &secrets, &err), -1, "%s", words);
+	cr_expect_eq(err.kind, ERR_REFUSED);
+	cr_expect(strstr(err.message, words), "%s", err.message);
+	err_release(&err);
+}
+
+Test(chart_secrets, replaces_the_ca_only_if_it_can_update_all_secrets)
+{
+	static struct server server = { .view = { .self_known = true, .self.datacenters = 2 } };
+	struct chart_secret *const all[] = { &secrets.certificate, &secrets.ca, &secrets.ca_key };
+	_cleanup_(key_pair_release) struct key_pair ca = KEY_PAIR_INIT;
+
+	cr_assert_eq(certificate_make_authority("one", 1000, 1, &ca, &err), 0);
+	locate(TEMPLATE(""));
+	take(&secrets.certificate, "{}", ca.certificate);
+	take(&secrets.ca, "{}", ca.certificate);
+	take(&secrets.ca_key, "{}", ca.key);
+	cr_assert_eq(rotate_chart_check_ca(&state, &secrets, &err), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+		all[i]->owner = xstrdup("cert-manager");
+		expect_ca_refusal("cert-manager manages");
+		free(TAKE(all[i]->owner));
+	}
+	state.servers = &server;
+	state.server_count = 1;
+	expect_ca_refusal("other datacenters");
+	secrets.ca.source.is_fixed = true;
+	expect_ca_refusal("subPath");
+}
