@@ -331,6 +331,7 @@ other_than() { first_servers 3 | tr ' ' '\n' | grep -v "^$1$" | head -n 1; } # P
 
 restore_nodes() {
 	trap '' INT TERM
+	tests/lab/lab alive >/dev/null || return 0 # otherwise "up" would replace the lab, and delete its logs
 	tests/lab/lab up >"$scratch/lab" 2>&1 || { not_ok 'the nodes are restored' && cat "$scratch/lab"; }
 	kubectl uncordon -l kubernetes.io/hostname >/dev/null
 }
