@@ -44,9 +44,9 @@ static void state_release(struct state *state)
 
 static void read_state(const char *name, struct state *ret_state)
 {
-	static const char script[] = "source \"$0\" && IFS=$'\\t' && printf '%s\\n' \"$cause\" \"${says[*]}\" "
+	static const char script[] = "source $0 && IFS=$'\\t' && printf '%s\\n' \"$cause\" \"${says[*]}\" "
 	                             "\"${options[*]}\" \"${above// /$IFS}\"";
-	_cleanup_free_ char *file = xasprintf(STATES "%s.sh", name), *path = xasprintf(RECORDINGS "%s.yaml", name);
+	_cleanup_free_ char *file = xasprintf(STATES "*/%s.sh", name), *path = xasprintf(RECORDINGS "%s.yaml", name);
 	_cleanup_(run_result_release) struct run_result result;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -160,14 +160,14 @@ ParameterizedTestParameters(states, health_names_the_cause_first_and_is_quiet_af
 {
 	static struct state_name names[STATES_MAX];
 	_cleanup_free_ char *pattern =
-	    xasprintf(STATES "%s.sh", getenv("REPLAY_STATE") ? getenv("REPLAY_STATE") : "*-*");
+	    xasprintf(STATES "*/%s.sh", getenv("REPLAY_STATE") ? getenv("REPLAY_STATE") : "*");
 	glob_t files;
 	size_t count;
 
 	if (glob(pattern, GLOB_NOCHECK, NULL, &files) != 0 || files.gl_pathc > STATES_MAX)
 		abort();
 	for (count = 0; count < files.gl_pathc; count++) {
-		const char *name = files.gl_pathv[count] + strlen(STATES);
+		const char *name = strrchr(files.gl_pathv[count], '/') + 1;
 
 		snprintf(names[count].text, sizeof(names[count].text), "%.*s", (int)strcspn(name, "."), name);
 	}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Faults from public reports, on the lab: health names the cause, names no wrong cause before that, and is quiet after the cure.
-#   states.sh [NAME...]   of faults/NAME.sh, STATES_LANES at the same time (2). The default is $STATES, or else the states
-#                         whose cure follows the plugin's advice. "all" selects every state.
+#   states.sh [NAME...]   of faults/*/NAME.sh, STATES_LANES at the same time (2). The default is $STATES, or else the
+#                         states whose cure follows the plugin's advice. "all" selects every state.
 # With RECORD=1, it also writes the recordings that tests/cli/states.c replays. Only that test checks the wording.
 #
 # A state's file names its report. "Adapted": the report is not about Kubernetes, or shows the symptom without this exact cause.
@@ -20,8 +20,8 @@ the_rest_is_long 'faults from public reports'
 
 states=$(dirname "$0")/faults support=$(dirname "$0")/../support/states
 # shellcheck disable=SC2046,SC2086 # names are words
-[ $# -gt 0 ] || set -- ${STATES:-$(grep -lw follow_advice "$states"/*-*.sh)}
-[ "$1" != all ] || set -- "$states"/*-*.sh
+[ $# -gt 0 ] || set -- ${STATES:-$(grep -lw follow_advice "$states"/*/*.sh)}
+[ "$1" != all ] || set -- "$states"/*/*.sh
 if [ $# -gt 1 ]; then
 	basename -a -s .sh "$@" | xargs -P "${STATES_LANES:-2}" -I NAME bash -c 'said=$(bash "$0" "$1" 2>&1); code=$?; echo "$said"; exit $code' "$0" NAME
 	exit
@@ -32,7 +32,7 @@ undo() { :; }
 # shellcheck source=tests/e2e/support/states/lib.sh
 source "$support/lib.sh"
 # shellcheck source=/dev/null
-source "$states/$state.sh" || exit
+source "$states"/*/"$state.sh" || exit
 expected_advice=$(printf '%s\n' "${says[@]}" | sed -n 's/^next /^/p')
 
 # Runs health through the proxy if a name for the responses is given.
