@@ -40,6 +40,20 @@ $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that 
 $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/deploy/keeping_server.o # provides the objects that -o prints
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
+# The plugin that replays recordings: see tests/tools/replay_clock.h.
+REPLAY_CLOCK  := $(BUILD)/replay/clock.o $(BUILD)/replay/loop.o
+$(BUILD)/suites/cli: | $(BUILD)/replay/kubectl-consul
+$(BUILD)/tests/cli/states.o: CPPFLAGS += -DREPLAY_PLUGIN='"$(BUILD)/replay/kubectl-consul"'
+
+$(REPLAY_CLOCK): $(BUILD)/replay/%.o: src/util/%.c $(BUILD)/flags
+	$(call say,CC,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)$(COMPILE) -include tests/tools/replay_clock.h -c -o $@ $<
+
+$(BUILD)/replay/kubectl-consul: $(BUILD)/src/main.o $(BUILD)/tests/tools/replay_clock.o $(REPLAY_CLOCK) $(CMD)
+	$(call say,LINK,$@)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
 unit: $(UNIT)
 	$(Q)ONLY='$(ONLY)' tests/tools/run suites $$(tests/tools/run shuffled $(UNIT))
 

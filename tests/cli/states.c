@@ -1,6 +1,7 @@
 /*
  * Replays the faults of tests/e2e/states/faults: `health` gets the responses that it once got from a real cluster.
  * tests/e2e/states/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
+ * The cure is replayed only if the fault leaves the exit code 0. Only states.sh checks the other cures.
  * REPLAY_PARTS=fault omits the cure, for a recording that is still being made.
  */
 #include <glob.h>
@@ -10,6 +11,7 @@
 
 #include <criterion/criterion.h>
 #include <criterion/parameterized.h>
+#include <zlib.h>
 
 #include "cli.h"
 #include "support/replay.h"
@@ -22,6 +24,11 @@
 #define RECORD_AGAIN "To record the state again, run: make record STATES=%s"
 #define STATES_MAX   200
 #define SCREEN_LINES 24
+
+/* The plugin with the clock of tests/tools/replay_clock.h. tests.mk sets the path for each variant. */
+#ifndef REPLAY_PLUGIN
+#define REPLAY_PLUGIN "build/release/replay/kubectl-consul"
+#endif
 
 struct state_name {
 	char text[80];
@@ -70,21 +77,32 @@ static void read_state(const char *name, struct state *ret_state)
 	cr_assert(ret_state->cause.count == 1 && ret_state->says.count > 1, "%s must set cause and says", file);
 }
 
-/* Runs `health` against one part of the recording. */
-static void run_health(const struct state *state, const char *part, const char *output, struct run_result *ret_result)
+/* Runs `health` against one part of the recording. Returns the result of replay_stop. */
+static char *replay_health(const struct state *state, const char *part, const char *output,
+                           struct run_result *ret_result)
 {
 	struct replay *replay = replay_start(state->recording, part);
 	_cleanup_free_ char *kubeconfig =
 	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(replay_api(replay)) });
-	_cleanup_free_ char *missing = NULL;
+	_cleanup_free_ char *port = xasprintf("REPLAY_PORT=%u", apiserver_port(replay_api(replay)));
 	const char *words[16] = { "health", "-n", json_string_at(state->recording, "namespace"), "-o", output };
 
 	for (size_t i = 0; i < state->options.count; i++)
 		words[5 + i] = state->options.items[i];
-	cli_run(kubeconfig, words, ret_result);
-	missing = replay_stop(replay);
-	cr_assert_str_empty(missing, "%s (%s): the recording has no response to:\n%s\n" RECORD_AGAIN, state->name, part,
-	                    missing, state->name);
+	run_program(
+	    &(struct run_options){
+	        .program = REPLAY_PLUGIN, .argv = words, .kubeconfig = kubeconfig, .environment = RUN_ARGV(port) },
+	    ret_result);
+	cli_assert_harmless(ret_result);
+	return replay_stop(replay);
+}
+
+static void run_health(const struct state *state, const char *part, const char *output, struct run_result *ret_result)
+{
+	_cleanup_free_ char *mismatches = replay_health(state, part, output, ret_result);
+
+	cr_assert_str_empty(mismatches, "%s (%s): the recording is out of date:\n%s\n" RECORD_AGAIN, state->name, part,
+	                    mismatches, state->name);
 }
 
 /* The findings must be the same as on the real cluster, and in the same order. */
@@ -156,7 +174,7 @@ static void assert_screen(const struct state *state)
 	          state->name, state->cause.items[0], state->says.items[1], SCREEN_LINES, result.output);
 }
 
-ParameterizedTestParameters(states, health_names_the_cause_first_and_is_quiet_after_the_cure)
+ParameterizedTestParameters(states, health_names_the_cause_first)
 {
 	static struct state_name names[STATES_MAX];
 	_cleanup_free_ char *pattern =
@@ -175,7 +193,7 @@ ParameterizedTestParameters(states, health_names_the_cause_first_and_is_quiet_af
 	return cr_make_param_array(struct state_name, names, count);
 }
 
-ParameterizedTest(const struct state_name *name, states, health_names_the_cause_first_and_is_quiet_after_the_cure)
+ParameterizedTest(const struct state_name *name, states, health_names_the_cause_first)
 {
 	_cleanup_(state_release) struct state state;
 
@@ -185,4 +203,40 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
 	if (str_equal(state.says.items[0], "0") && !str_equal(getenv("REPLAY_PARTS"), "fault"))
 		assert_findings(&state, "cured", 0);
+}
+
+static cJSON *answer_to(struct state *state, const char *request_start)
+{
+	cJSON *answer = json_member(json_member(state->recording, "fault"), "answers")->child;
+
+	while (answer && !str_starts_with(answer->string, request_start))
+		answer = answer->next;
+	cr_assert_not_null(answer, "%s has no request %s", state->name, request_start);
+	return answer;
+}
+
+Test(states, a_replay_rejects_a_script_that_differs_after_its_first_line)
+{
+	_cleanup_(state_release) struct state state;
+	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_free_ char *mismatches = NULL;
+	static const char former[] = "b=$0 k=$1\necho former\n";
+
+	read_state("primary-datacenter-is-unknown", &state);
+	json_set(answer_to(&state, "consul-0 exec sh -c b="), "script",
+	         json_stringf("crc32:%08lx", crc32(0, (const Bytef *)former, sizeof(former) - 1)));
+	mismatches = replay_health(&state, "fault", "table", &result);
+	cr_assert_str_eq(mismatches, "the script has changed since its output was recorded: "
+	                             "consul-0 exec sh -c b=$0 k=$1 <boundary>");
+}
+
+/* With the real clock, `health` would time out. */
+Test(states, a_replay_that_stalls_gives_the_same_diagnosis)
+{
+	_cleanup_(state_release) struct state state;
+
+	read_state("primary-datacenter-is-unknown", &state);
+	strv_add(&state.options, "--timeout=1s");
+	json_set(answer_to(&state, "consul-0:8500 GET /v1/agent/members"), "stall_ms", json_int(1500));
+	assert_screen(&state);
 }

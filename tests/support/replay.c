@@ -2,22 +2,27 @@
 #include "replay.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include <zlib.h>
+
 #include "util/base64.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define PORTS_MAX 32
 #define BYTES_MAX 32
+#define NAMESPACE "<namespace>"
 #define BOUNDARY  "<boundary>"
 
 struct replay {
 	struct apiserver *api;
 	cJSON *part;
-	cJSON *pems; /* The PEM text for each placeholder. */
+	cJSON *texts; /* The text for each placeholder: the key, the certificates and the namespace. */
 	char *date_header;
 	struct apiserver_route routes[3];
 	struct apiserver_exec execs[2];
@@ -26,7 +31,7 @@ struct replay {
 		struct pki_pair certificate;
 		char bytes[BYTES_MAX];
 	} port_data[PORTS_MAX];
-	struct strv missing;
+	struct strv mismatches;
 };
 
 /* A recording has no private keys, so all of its certificates are signed again for one new key. */
@@ -51,16 +56,18 @@ static void replace_all(char **text, const char *placeholder, const char *value)
 }
 
 /* Replaces the placeholders in all strings, and encodes the values of Secrets. */
-static void expand(cJSON *json, const cJSON *pems)
+static void expand(cJSON *json, const cJSON *texts)
 {
 	static const char encoded[] = "base64:";
 
 	for (cJSON *child = json->child; child; child = child->next)
-		expand(child, pems);
+		expand(child, texts);
+	if (json->string)
+		replace_all(&json->string, NAMESPACE, json_string_at(texts, NAMESPACE));
 	if (!cJSON_IsString(json))
 		return;
-	JSON_FOR_EACH (pem, pems)
-		replace_all(&json->valuestring, pem->string, pem->valuestring);
+	JSON_FOR_EACH (text, texts)
+		replace_all(&json->valuestring, text->string, text->valuestring);
 	if (str_starts_with(json->valuestring, encoded)) {
 		const char *plain = json->valuestring + strlen(encoded);
 
@@ -68,12 +75,113 @@ static void expand(cJSON *json, const cJSON *pems)
 	}
 }
 
+/* The measured values of one request. tests/e2e/support/states/normalize.py describes them. */
+struct measured {
+	int64_t date;
+	struct strv values;
+	size_t used;
+};
+
+static const char *next_value(struct measured *measured)
+{
+	assert(measured->used < measured->values.count);
+	return measured->values.items[measured->used++];
+}
+
+static void fill_text(char **text, struct measured *measured)
+{
+	_cleanup_buf_ struct buf filled = BUF_TEXT;
+
+	for (const char *at = *text; *at; at++) {
+		const bool is_in_url = str_starts_with(at, "<url time>");
+
+		if (is_in_url || str_starts_with(at, "<time>")) {
+			_cleanup_free_ char *time =
+			    clock_format_rfc3339(measured->date - strtoll(next_value(measured), NULL, 10));
+
+			if (is_in_url)
+				replace_all(&time, ":", "%3A");
+			buf_addn(&filled, time, strcspn(time, "Z"));
+			at += strcspn(at, ">");
+		} else if (str_starts_with(at, "<n>")) {
+			buf_adds(&filled, next_value(measured));
+			at += strcspn(at, ">");
+		} else {
+			buf_addc(&filled, *at);
+		}
+	}
+	replace_string(text, xstrdup(buf_text(&filled)));
+}
+
+static void fill_json(cJSON *json, struct measured *measured)
+{
+	for (cJSON *child = json->child; child; child = child->next)
+		fill_json(child, measured);
+	if (!cJSON_IsString(json))
+		return;
+	if (str_equal(json->valuestring, "<int>")) {
+		replace_string(&json->valuestring, xstrdup(next_value(measured)));
+		json->type = cJSON_Raw;
+	} else {
+		fill_text(&json->valuestring, measured);
+	}
+}
+
+static void join_log(cJSON *answer, const char *order)
+{
+	_cleanup_(strv_release) struct strv indexes = { 0 };
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	strv_split(&indexes, order, ' ');
+	for (size_t i = 0; i < indexes.count; i++) {
+		const cJSON *entry =
+		    cJSON_GetArrayItem(json_get(answer, "log"), (int)strtol(indexes.items[i], NULL, 10));
+
+		assert(entry);
+		buf_adds(&text, entry->valuestring);
+	}
+	cJSON_DeleteItemFromObject(answer, "log");
+	json_set(answer, "text", json_string(buf_text(&text)));
+}
+
+/* Puts the times, the counters and the order of the logs back into the answers. */
+static void fill_part(cJSON *part, const cJSON *entries)
+{
+	int64_t date;
+
+	if (clock_parse_http_date(json_string_at(part, "date"), &date) < 0)
+		abort();
+	JSON_FOR_EACH (entry, entries) {
+		cJSON *answer = json_member(json_member(part, "answers"), entry->string);
+		struct measured measured = { .date = date };
+
+		assert(answer);
+		if (json_get(entry, "order"))
+			join_log(answer, json_string_at(entry, "order"));
+		if (json_get(entry, "values"))
+			strv_split(&measured.values, json_string_at(entry, "values"), ' ');
+		fill_text(&answer->string, &measured);
+		fill_json(answer, &measured);
+		assert(measured.used == measured.values.count);
+		strv_release(&measured.values);
+	}
+}
+
+static void add_mismatch(struct replay *replay, const char *reason, const char *name)
+{
+	_cleanup_free_ char *line = xasprintf("%s: %s", reason, name);
+
+	strv_add_once(&replay->mismatches, line);
+}
+
 static const cJSON *find_answer(struct replay *replay, const char *name)
 {
 	const cJSON *answer = cJSON_GetObjectItemCaseSensitive(json_get(replay->part, "answers"), name);
 
 	if (!answer)
-		strv_add_once(&replay->missing, name);
+		add_mismatch(replay, "no response was recorded", name);
+	if (json_get(answer, "stall_ms"))
+		poll(NULL, 0, (int)json_int_at(answer, "stall_ms", 0));
 	return answer;
 }
 
@@ -109,6 +217,10 @@ static void answer_http(void *context, const struct apiserver_request *request, 
 	_cleanup_free_ char *name = request_name(request, is_upgrade), *json = NULL;
 	const cJSON *recorded;
 
+	if (str_equal(request->path, REPLAY_PING)) {
+		answer->status = 200;
+		return;
+	}
 	/* An upgrade is recorded only if it was refused. */
 	if (is_upgrade && !json_get(json_get(replay->part, "answers"), name)) {
 		answer->status = HTTP_PASS;
@@ -127,6 +239,19 @@ static void answer_http(void *context, const struct apiserver_request *request, 
 	answer->body = keep(&answer->scratch, json ? json : json_string_at(recorded, "text"));
 }
 
+/* The name of a request contains only the first line of a script. */
+static bool has_same_script(const cJSON *recorded, const char *const *argv)
+{
+	_cleanup_free_ char *checksum = NULL;
+	uLong crc = 0;
+
+	for (; *argv; argv++)
+		if (strchr(*argv, '\n'))
+			crc = crc32(crc, (const Bytef *)*argv, (uInt)strlen(*argv));
+	checksum = xasprintf("crc32:%08lx", crc);
+	return str_equal(json_string_at(recorded, "script"), checksum);
+}
+
 static void answer_exec(void *context, const struct exec_request *request, struct exec_answer *answer)
 {
 	const char *boundary = str_starts_with(request->command, "sh -c b=") ? request->argv[3] : NULL;
@@ -138,6 +263,8 @@ static void answer_exec(void *context, const struct exec_request *request, struc
 	for (const char *const *word = request->argv; *word; word++)
 		buf_addf(&name, " %.*s", (int)strcspn(*word, "\n"), *word == boundary ? BOUNDARY : *word);
 	recorded = find_answer(context, buf_text(&name));
+	if (cJSON_IsObject(recorded) && !has_same_script(recorded, request->argv))
+		add_mismatch(context, "the script has changed since its output was recorded", buf_text(&name));
 	output = xstrdup_null(json_string_at(recorded, "stdout"));
 	if (output && boundary)
 		replace_all(&output, BOUNDARY, boundary);
@@ -171,7 +298,7 @@ static void add_port(struct replay *replay, size_t index, cJSON *port)
 	} else if (json_get(port, "certificate")) {
 		replay->port_data[index].certificate =
 		    (struct pki_pair){ .certificate = cJSON_GetStringValue(json_get(port, "certificate")),
-			               .key = cJSON_GetStringValue(json_get(replay->pems, "<key>")) };
+			               .key = cJSON_GetStringValue(json_get(replay->texts, "<key>")) };
 		row->kind = PORT_HTTPS;
 		row->certificate = &replay->port_data[index].certificate;
 	} else if (json_get(port, "bytes")) {
@@ -190,9 +317,11 @@ struct replay *replay_start(const cJSON *recording, const char *part)
 
 	replay->part = cJSON_Duplicate(json_get(recording, part), true);
 	assert(replay->part);
-	replay->pems = make_pems(json_get(recording, "certificates"));
+	replay->texts = make_pems(json_get(recording, "certificates"));
 	replay->date_header = xasprintf("Date: %s\r\n", json_string_at(replay->part, "date"));
-	expand(replay->part, replay->pems);
+	json_set(replay->texts, NAMESPACE, json_string(json_string_at(recording, "namespace")));
+	fill_part(replay->part, json_get(json_get(recording, "measured"), part));
+	expand(replay->part, replay->texts);
 	for (cJSON *port = json_member(replay->part, "ports")->child; port && count < PORTS_MAX; port = port->next)
 		add_port(replay, count++, port);
 	replay->ports[count] = (struct apiserver_port){ .pod = "*", .choose = refuse_port, .context = replay };
@@ -211,14 +340,14 @@ struct apiserver *replay_api(struct replay *replay)
 
 char *replay_stop(struct replay *replay)
 {
-	char *missing;
+	char *mismatches;
 
 	apiserver_stop(replay->api);
-	missing = strv_join(&replay->missing, "\n", "\n");
-	strv_release(&replay->missing);
+	mismatches = strv_join(&replay->mismatches, "\n", "\n");
+	strv_release(&replay->mismatches);
 	cJSON_Delete(replay->part);
-	cJSON_Delete(replay->pems);
+	cJSON_Delete(replay->texts);
 	free(replay->date_header);
 	free(replay);
-	return missing;
+	return mismatches;
 }

@@ -3,6 +3,7 @@
  * recordings, and describes their format.
  *
  * Every response has the recorded Date header. The plugin takes the time from that header, so a recording does not age.
+ * A test can add `stall_ms` to an answer. The whole server then stops for that time, as on an overloaded machine.
  */
 #ifndef SUPPORT_REPLAY_H
 #define SUPPORT_REPLAY_H
@@ -11,6 +12,9 @@
 
 #include "apiserver.h"
 
+/* A path that every replay responds to, for tests/tools/replay_clock.c. */
+#define REPLAY_PING "/replay/ping"
+
 struct replay;
 
 /* Serves one part of the recording, such as "fault". The recording is copied. */
@@ -18,7 +22,7 @@ struct replay *replay_start(const cJSON *recording, const char *part);
 
 struct apiserver *replay_api(struct replay *replay);
 
-/* Frees the replay. Returns the requests that the recording lacks as a new string, one on each line. */
+/* Frees the replay. Returns a new string with a line for each request that is not recorded, or whose script has changed. */
 char *replay_stop(struct replay *replay);
 
 #endif

@@ -3,6 +3,9 @@
 #   states.sh [NAME...]   of faults/*/NAME.sh, STATES_LANES at the same time (2). The default is $STATES, or else the
 #                         states whose cure follows the plugin's advice. "all" selects every state.
 # With RECORD=1, it also writes the recordings that tests/cli/states.c replays. Only that test checks the wording.
+# Record a state again when `health` sends a new request, or runs a changed script in a pod; the replay fails until then.
+# Record on an idle machine: under load, the servers log timeouts and hold elections, which enlarge the diff.
+# The cure is recorded only if the fault leaves the exit code 0. support/states/normalize.py explains how to read a recording.
 #
 # A state's file names its report. "Adapted": the report is not about Kubernetes, or shows the symptom without this exact cause.
 # It defines make_state, cure, and undo for what it does outside its namespace. It sets these variables (model-labelled):
@@ -73,8 +76,8 @@ record() { # NAME...
 	local responses=("${@/#/$scratch/}") versions
 	versions="Consul ${E2E_IMAGE##*:} on Kubernetes $(kubectl get --raw /version | jq -r .gitVersion)"
 	{
-		RECORDED_FROM=$versions tests/tools/python "$support/recording.py" "${responses[@]/%/.json}" >"tests/cli/fixtures/states/$state.yaml" &&
-			REPLAY_STATE=$state REPLAY_PARTS="$*" "$(dirname "$KUBECTL_CONSUL")/suites/cli" --filter 'states/*'
+		RECORDED_FROM=$versions tests/tools/python -B "$support/recording.py" "${responses[@]/%/.json}" >"tests/cli/fixtures/states/$state.yaml" &&
+			REPLAY_STATE=$state REPLAY_PARTS="$*" "$(dirname "$KUBECTL_CONSUL")/suites/cli" --filter 'states/health_*'
 	} >"$scratch/replay" 2>&1
 }
 records_fault() { shows_it fault && record fault; }

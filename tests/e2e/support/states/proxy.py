@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import urllib.parse
+import zlib
 
 BINARY_FRAME = 2
 TLS_HANDSHAKE = 0x16
@@ -199,8 +200,9 @@ def forward_tunnel(client, server, pod, query):
 
 
 def forward_exec(client, server, pod, query):
-    """The name of a request contains only the first line of a script."""
+    """The name of a request contains only the first line of a script, so the answer has a checksum of all its lines."""
     name = ' '.join([pod, 'exec', *(word.split('\n')[0] for word in query['command'])])
+    script = ''.join(word for word in query['command'] if '\n' in word)
     streams = {1: b'', 2: b''}
     answers.setdefault(name, None)
 
@@ -208,7 +210,8 @@ def forward_exec(client, server, pod, query):
         if channel in streams:
             streams[channel] += data
         elif data:
-            answers[name] = {'stdout': streams[1].decode(), 'stderr': streams[2].decode(), 'result': json.loads(data)}
+            answers[name] = {'stdout': streams[1].decode(), 'stderr': streams[2].decode(), 'result': json.loads(data),
+                             'script': f'crc32:{zlib.crc32(script.encode()):08x}'}
 
     return [client.forward_messages(server, lambda channel, data: False), server.forward_messages(client, from_server)]
 

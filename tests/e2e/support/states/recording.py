@@ -5,7 +5,8 @@ Prints a recording for tests/support/replay.c, made from the files that proxy.py
 
 Each of the two parts has the API server's `date`, the codes of the live `findings`, the `ports` that were forwarded, and the
 `answers` by request. An answer has a `status` (default 200) and `json` or `text`; for exec, it has `stdout`, `stderr` and
-`failure`. It is null if the plugin did not wait for it. Equal values are written once, using YAML anchors.
+`failure`, and `script` is the CRC-32 of the arguments that have several lines. An answer is null if the plugin did not wait
+for it. Equal values are written once, using YAML anchors. normalize.py describes how names, times and logs are written.
 
 Tokens and gossip keys are replaced. Private keys become <key>, and certificates become <certificate N>. The random
 word with which a script separates its outputs becomes <boundary>.
@@ -17,7 +18,7 @@ import os
 import re
 import sys
 
-import yaml
+from normalize import PARTS, TOKEN_PREFIX, UUID, as_yaml, normalize, rewrite
 
 UNREAD_FIELDS = set('''
     allocatedResources blockOwnerDeletion containerID daemonEndpoints defaultMode enableServiceLinks features hostIPs imageID
@@ -36,10 +37,8 @@ UNREAD_LINES = (r'\[INFO\] +agent(?!.*(New leader|serf.lan: serf: EventMember|Re
                 r'Join cluster completed|pipelining|adding server|datacenter CA))')
 # A log keeps this many of the last repetitions of a line, which are at least this far apart.
 REPETITIONS, APART_S = 4, 7
-SHARED_BYTES = 60
 
-UUID = r'[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}'
-certificates, gossip_keys, tokens, shared = {}, {}, {}, {}
+certificates, gossip_keys, tokens = {}, {}, {}
 
 
 def only_decoded(value, words):
@@ -115,7 +114,7 @@ def prune_answer(name, answer, namespace):
         return None
     if 'result' in answer:
         failure = answer['result']['status'] != 'Success' and json.dumps(answer['result'])
-        texts = {'stdout': answer['stdout'], 'stderr': answer['stderr'], 'failure': failure}
+        texts = {'script': answer['script'], 'stdout': answer['stdout'], 'stderr': answer['stderr'], 'failure': failure}
         return {key: text for key, text in texts.items() if text}
     status = {} if answer['status'] == 200 else {'status': answer['status']}
     if '/log?' in name and not status:
@@ -148,7 +147,7 @@ def read_part(capture):
 
 
 def hide_token(token):
-    return tokens.setdefault(token, f'00000000-0000-4000-8000-{len(tokens) + 1:012}')
+    return tokens.setdefault(token, f'{TOKEN_PREFIX}0000-4000-8000-{len(tokens) + 1:012}')
 
 
 def hide_secrets(text):
@@ -161,47 +160,16 @@ def hide_secrets(text):
     return re.sub(UUID, lambda found: tokens.get(found[0], found[0]), text)
 
 
-def finish(value):
-    """Hides the secrets, and makes equal values the same object, for which PyYAML writes an anchor."""
-    if isinstance(value, str):
-        value = hide_secrets(value)
-    elif isinstance(value, list):
-        value = [finish(item) for item in value]
-    elif isinstance(value, dict):
-        value = {hide_secrets(key): finish(item) for key, item in value.items()}
-    text = json.dumps(value)
-    return shared.setdefault(text, value) if len(text) >= SHARED_BYTES else value
+def without_secrets(value, _):
+    if isinstance(value, dict):
+        return {hide_secrets(key): item for key, item in value.items()}
+    return hide_secrets(value) if isinstance(value, str) else value
 
-
-def fits_one_line(value):
-    text = json.dumps(value)
-    return len(text) < 400 and '\\n' not in text
-
-
-class Dumper(yaml.SafeDumper):
-    def ignore_aliases(self, data):
-        return len(json.dumps(data)) < SHARED_BYTES
-
-    def represent_str(self, text):
-        """Quotes the strings that only Kubernetes' YAML would read as a number or a boolean."""
-        style = '|' if '\n' in text.strip() else "'" if re.fullmatch(r'[yYnN]|[\d.+-][\d._eE+-]*', text) else None
-        return self.represent_scalar('tag:yaml.org,2002:str', text, style)
-
-    def represent_dict(self, mapping):
-        return self.represent_mapping('tag:yaml.org,2002:map', mapping.items(), fits_one_line(mapping))
-
-    def represent_list(self, items):
-        return self.represent_sequence('tag:yaml.org,2002:seq', items, fits_one_line(items))
-
-
-Dumper.add_representer(str, Dumper.represent_str)
-Dumper.add_representer(list, Dumper.represent_list)
-Dumper.add_representer(dict, Dumper.represent_dict)
 
 captures = [json.load(open(path)) for path in sys.argv[1:]]
 for found in re.findall(rf'(?i)(?:token|initial_management)\W+(?:value\W+)?({UUID})', json.dumps(captures)):
     hide_token(found)
-parts = finish({name: read_part(capture) for name, capture in zip(('fault', 'cured'), captures)})
+parts = rewrite({name: read_part(capture) for name, capture in zip(PARTS, captures)}, without_secrets)
 print(f'# Recorded by tests/e2e/states/states.sh from {os.environ["RECORDED_FROM"]}.')
 recording = {'namespace': captures[0]['namespace'], **parts, 'certificates': {name: pem for pem, name in certificates.items()}}
-yaml.dump(recording, sys.stdout, Dumper, sort_keys=False, width=1000, allow_unicode=True)
+print(as_yaml(normalize(recording)), end='')

@@ -1,0 +1,60 @@
+/* See replay_clock.h. */
+#include "replay_clock.h"
+
+#include <arpa/inet.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "support/replay.h"
+
+#undef clock_gettime
+#undef poll
+
+/* The replay serves all connections in rounds of one thread. It needs up to one round each to accept, read and write.
+ */
+#define ROUNDS 3
+
+static int64_t now_ms = 1000000;
+
+int replay_clock_gettime(clockid_t clock, struct timespec *ret_now)
+{
+	if (clock == CLOCK_REALTIME)
+		return clock_gettime(clock, ret_now);
+	*ret_now = (struct timespec){ .tv_sec = now_ms / 1000, .tv_nsec = now_ms % 1000 * 1000000 };
+	return 0;
+}
+
+/* Returns when the replay has completed at least one more round. */
+static void wait_for_round(void)
+{
+	static const char request[] = "GET " REPLAY_PING " HTTP/1.1\r\nHost: replay\r\n\r\n";
+	const char *port = getenv("REPLAY_PORT");
+	struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	const int fd = socket(AF_INET, SOCK_STREAM, 0);
+	char byte;
+
+	if (port)
+		address.sin_port = htons((uint16_t)strtol(port, NULL, 10));
+	if (!port || fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
+	    write(fd, request, sizeof(request) - 1) < 0 || read(fd, &byte, 1) != 1) {
+		perror("cannot reach the replay on $REPLAY_PORT");
+		abort();
+	}
+	close(fd);
+}
+
+int replay_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+{
+	int ready = poll(fds, count, timeout_ms);
+
+	for (int i = 0; i < ROUNDS && ready == 0 && timeout_ms > 0; i++) {
+		wait_for_round();
+		ready = poll(fds, count, 0);
+	}
+	if (ready == 0)
+		now_ms += timeout_ms;
+	return ready;
+}
