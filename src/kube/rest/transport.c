@@ -204,7 +204,7 @@ static void apply_proxy(const struct kube_transport *transport, CURL *easy)
 	if (!config->proxy_ca_pem)
 		return;
 	curl->easy_setopt(easy, CURLOPT_PROXY_CAINFO, NULL);
-	curl->easy_setopt(easy, CURLOPT_PROXY_CAPATH, NULL);
+	curl->easy_setopt(easy, CURLOPT_PROXY_CAPATH, TRANSPORT_NO_CA_PATH);
 	blob = (struct curl_blob){ .data = config->proxy_ca_pem,
 		                   .len = strlen(config->proxy_ca_pem),
 		                   .flags = CURL_BLOB_NOCOPY };

@@ -14,6 +14,12 @@
 #include "util/process.h"
 
 /*
+ * This CA directory contains no certificates. In libcurl 8.21, NULL does not disable the default CAs: it selects the
+ * built-in directory, and on macOS the keychain.
+ */
+#define TRANSPORT_NO_CA_PATH "/dev/null"
+
+/*
  * This struct holds the certificates and the key, which are parsed only once. If is_shared is true, every connection
  * uses these objects. Otherwise libcurl parses the PEM text for each connection, which takes a third of the handshake
  * time.

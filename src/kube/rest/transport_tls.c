@@ -228,7 +228,7 @@ void transport_tls_apply(struct transport_tls *tls, const struct kube_config *co
 	/* Trust only the selected CAs. By default, libcurl would also load its own CA bundle. */
 	if (trusted_pem(config) || config->insecure) {
 		curl->easy_setopt(easy, CURLOPT_CAINFO, NULL);
-		curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
+		curl->easy_setopt(easy, CURLOPT_CAPATH, TRANSPORT_NO_CA_PATH);
 	}
 	if (tls->is_shared) {
 		curl->easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context);

@@ -3,6 +3,7 @@
 
 #include <netinet/in.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -166,7 +167,9 @@ Test(transport, certificates_are_shared_unless_a_proxy_would_get_them)
 	struct kube_transport *transport;
 
 	transport = make("https://host");
-	cr_expect(transport->tls.is_shared);
+	/* Parsed certificates can be shared only if libcurl uses the plugin's OpenSSL. */
+	cr_expect_eq(transport->tls.is_shared, strstr(curl->version_info(CURLVERSION_NOW)->ssl_version,
+	                                              OpenSSL_version(OPENSSL_VERSION_STRING)) != NULL);
 	kube_transport_free(transport);
 	config.proxy.kind = KUBE_PROXY_HTTPS;
 	transport = make("https://host");
@@ -174,16 +177,73 @@ Test(transport, certificates_are_shared_unless_a_proxy_would_get_them)
 	kube_transport_free(transport);
 }
 
+/*
+ * A stand-in for libcurl 8.21, which records the CA options. That version uses its built-in directory unless a
+ * directory is set, its bundle unless a blob is set, and the keychain of macOS unless either is set.
+ */
+static struct trust {
+	const char *directory;
+	const char *blob;
+} server_trust, proxy_trust;
+
+static CURLcode record_trust(CURL *easy, CURLoption option, ...)
+{
+	struct trust *trust = option == CURLOPT_CAPATH || option == CURLOPT_CAINFO_BLOB ? &server_trust : &proxy_trust;
+	va_list arguments;
+
+	(void)easy;
+	va_start(arguments, option);
+	if (option == CURLOPT_CAPATH || option == CURLOPT_PROXY_CAPATH)
+		trust->directory = va_arg(arguments, const char *);
+	if (option == CURLOPT_CAINFO_BLOB || option == CURLOPT_PROXY_CAINFO_BLOB)
+		trust->blob = va_arg(arguments, struct curl_blob *)->data;
+	va_end(arguments);
+	return CURLE_OK;
+}
+
+static void expect_trust(struct kube_transport *transport, struct trust *trust, const char *pem)
+{
+	const struct libcurl *real = curl;
+	struct libcurl stand_in = *real;
+
+	stand_in.easy_setopt = record_trust;
+	*trust = (struct trust){ 0 };
+	curl = &stand_in;
+	curl->easy_cleanup(kube_transport_easy(transport));
+	curl = real;
+	cr_expect(str_equal(trust->directory, "/dev/null"));
+	cr_expect_eq(trust->blob, pem);
+}
+
+Test(transport, a_new_libcurl_does_not_fall_back_to_its_default_cas)
+{
+	struct kube_transport *transport;
+
+	config.ca_pem = xasprintf("%s%s", pki_ca(pki), pki_other_ca(pki));
+	transport = make("https://host");
+	transport->tls.is_shared = true;
+	expect_trust(transport, &server_trust, NULL); /* The callback replaces the bundle. */
+	kube_transport_free(transport);
+
+	config.proxy.kind = KUBE_PROXY_HTTPS;
+	config.proxy_ca_pem = xstrdup(pki_other_ca(pki));
+	transport = make("https://host");
+	expect_trust(transport, &server_trust, config.ca_pem);
+	expect_trust(transport, &proxy_trust, config.proxy_ca_pem);
+	kube_transport_free(transport);
+}
+
 Test(transport, all_authorities_are_read_and_other_texts_skipped)
 {
 	struct kube_transport *transport;
-	STACK_OF(X509_OBJECT) * objects;
+	STACK_OF(X509) * certificates;
 
 	config.ca_pem = xasprintf("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n%s# comment\n%s",
 	                          pki_ca(pki), pki_other_ca(pki));
 	transport = make("https://host");
-	objects = X509_STORE_get0_objects(transport->tls.authorities);
-	cr_expect_eq(sk_X509_OBJECT_num(objects), 2);
+	certificates = X509_STORE_get1_all_certs(transport->tls.authorities);
+	cr_expect_eq(sk_X509_num(certificates), 2);
+	sk_X509_pop_free(certificates, X509_free);
 	kube_transport_free(transport);
 }
 
@@ -392,6 +452,15 @@ Test(transport, a_good_server_is_reached)
 	const struct pki_pair *client = pki_client(pki, PKI_CLIENT_GOOD);
 
 	set_client(client->certificate, client->key);
+	expect_outcome(server, "", NULL);
+	apiserver_stop(server);
+}
+
+Test(transport, the_second_ca_of_a_bundle_is_trusted)
+{
+	struct apiserver *server = start_tls(PKI_SERVER_GOOD, CLIENT_CERT_IGNORED);
+
+	replace_string(&config.ca_pem, xasprintf("%s%s", pki_other_ca(pki), pki_ca(pki)));
 	expect_outcome(server, "", NULL);
 	apiserver_stop(server);
 }
