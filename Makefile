@@ -61,7 +61,9 @@ help:
 # What differs on macOS: another linker, dlopen in the C library, and Homebrew's libraries beside the system's.
 ifeq ($(shell uname -s),Darwin)
 BREW          := $(shell brew --prefix)
-KEGS          := $(foreach keg,openssl@3 curl zlib,$(BREW)/opt/$(keg)/lib)
+# The plugin shares parsed certificates with libcurl, so it uses the OpenSSL that Homebrew's curl depends on.
+CURL_OPENSSL  := $(lastword openssl $(filter openssl@%,$(shell brew deps --direct curl)))
+KEGS          := $(foreach keg,$(CURL_OPENSSL) curl zlib,$(BREW)/opt/$(keg)/lib)
 PKG_CONFIG    := PKG_CONFIG_PATH=$(subst $() ,:,$(KEGS:%=%/pkgconfig)) pkg-config
 SYSTEM_CFLAGS := -I$(BREW)/include
 SYSTEM_LIBS   := -L$(BREW)/lib

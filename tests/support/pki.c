@@ -91,16 +91,19 @@ static X509 *issue(struct pki *pki, const struct authority *authority, EVP_PKEY 
 {
 	X509 *certificate = X509_new();
 	X509 *issuer = authority ? authority->certificate : certificate;
+	X509_NAME *subject = X509_NAME_new();
 
-	require(certificate != NULL, "X509_new");
+	require(certificate && subject, "X509_new");
 	X509_set_version(certificate, 2);
 	ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++pki->serial);
 	X509_gmtime_adj(X509_getm_notBefore(certificate), request->from_s);
 	X509_gmtime_adj(X509_getm_notAfter(certificate), request->until_s);
 	X509_set_pubkey(certificate, key);
-	add_name(X509_get_subject_name(certificate), "CN", request->common_name);
+	add_name(subject, "CN", request->common_name);
 	if (request->organization)
-		add_name(X509_get_subject_name(certificate), "O", request->organization);
+		add_name(subject, "O", request->organization);
+	X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
 	X509_set_issuer_name(certificate, X509_get_subject_name(issuer));
 	add_extension(certificate, issuer, NID_basic_constraints, request->usage ? "CA:FALSE" : "critical,CA:TRUE");
 	add_extension(certificate, issuer, NID_key_usage,

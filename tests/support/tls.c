@@ -190,11 +190,14 @@ bool tls_stream_client_verified(const struct tls_stream *stream)
 const char *tls_stream_client_subject(struct tls_stream *stream)
 {
 	X509 *certificate = stream->subject ? NULL : SSL_get1_peer_certificate(stream->ssl);
-	char name[256] = "";
+	const X509_NAME *subject = certificate ? X509_get_subject_name(certificate) : NULL;
+	int at = subject ? X509_NAME_get_index_by_NID(subject, NID_commonName, -1) : -1;
 
-	if (certificate &&
-	    X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, sizeof(name)) > 0)
-		stream->subject = xstrdup(name);
+	if (at >= 0) {
+		const ASN1_STRING *name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
+
+		stream->subject = xstrndup((const char *)ASN1_STRING_get0_data(name), (size_t)ASN1_STRING_length(name));
+	}
 	X509_free(certificate);
 	return stream->subject;
 }

@@ -55,15 +55,19 @@ static bool set_common_name(X509 *certificate, const char *common_name)
 {
 	_cleanup_free_ char *cut = xstrndup(common_name, COMMON_NAME_MAX);
 	_cleanup_free_ char *text = str_utf8(cut);
-	X509_NAME *subject = X509_get_subject_name(certificate);
+	X509_NAME *subject = X509_NAME_new();
+	bool done;
 
 	/*
 	 * If the truncation split a UTF-8 character, its bytes became U+FFFD, which can make the name too long again.
 	 */
 	while (strlen(text) > COMMON_NAME_MAX)
 		text[strlen(text) - strlen("\xef\xbf\xbd")] = '\0';
-	return X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, (const unsigned char *)text, -1, -1,
-	                                  0) == 1;
+	done = subject &&
+	       X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, (unsigned char *)text, -1, -1, 0) &&
+	       X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
+	return done;
 }
 
 static bool add_extension(X509 *certificate, const struct signer *signer, int nid, const char *value)

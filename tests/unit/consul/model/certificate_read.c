@@ -88,6 +88,7 @@ static void make_odd(const char *constraints, const char *usage, const char *ext
 		           { NID_key_usage, usage },
 		           { NID_ext_key_usage, extended } };
 	X509 *certificate = X509_new();
+	X509_NAME *subject = X509_NAME_new();
 	BIO *bio = BIO_new(BIO_s_mem()), *key_bio = BIO_new(BIO_s_mem());
 	char *text;
 	long length;
@@ -97,9 +98,10 @@ static void make_odd(const char *constraints, const char *usage, const char *ext
 	ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1);
 	ASN1_TIME_set(X509_getm_notBefore(certificate), NOW - DAY_S);
 	ASN1_TIME_set(X509_getm_notAfter(certificate), NOW + DAY_S);
-	X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
-	                           (const unsigned char *)"odd", -1, -1, 0);
-	X509_set_issuer_name(certificate, X509_get_subject_name(certificate));
+	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)"odd", -1, -1, 0);
+	X509_set_subject_name(certificate, subject);
+	X509_set_issuer_name(certificate, subject);
+	X509_NAME_free(subject);
 	X509_set_pubkey(certificate, key);
 	for (size_t i = 0; i < ARRAY_SIZE(extensions); i++) {
 		X509_EXTENSION *made;
@@ -326,7 +328,8 @@ Test(certificate_read, a_certificate_is_trusted_by_any_authority_of_the_bundle)
 	cr_expect_eq(certificate_verify(by_one.certificate, authority.certificate, NOW, &err), 0);
 	expect_untrusted(by_one.certificate, other.certificate, NOW, "unable to get local issuer certificate");
 	expect_untrusted(by_one.certificate, bundle, NOW + 366 * DAY_S, "certificate has expired");
-	expect_untrusted(by_one.certificate, bundle, NOW - DAY_S, "certificate is not yet valid");
+	expect_untrusted(by_one.certificate, bundle, NOW - DAY_S,
+	                 X509_verify_cert_error_string(X509_V_ERR_CERT_NOT_YET_VALID));
 	expect_untrusted("", bundle, NOW,
 	                 "certificate: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")");
 	expect_untrusted(by_one.certificate, "x", NOW,

@@ -101,10 +101,11 @@ static char *extension(const char *pem, int nid)
 	long length;
 
 	if (at >= 0) {
-		X509_EXTENSION *found = X509_get_ext(certificate, at);
+		X509_EXTENSION *found = X509_EXTENSION_dup(X509_get_ext(certificate, at));
 
 		buf_adds(&text, X509_EXTENSION_get_critical(found) ? "critical " : "");
 		X509V3_EXT_print(bio, found, 0, 0);
+		X509_EXTENSION_free(found);
 		length = BIO_get_mem_data(bio, &data);
 		cr_assert_eq(buf_add(&text, data, (size_t)length), 0);
 	}
