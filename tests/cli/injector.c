@@ -70,6 +70,8 @@ static bool values_inject_in(const char *namespace_name, const char *message)
 	_cleanup_json_ cJSON *values = parse_yaml(text), *selector = NULL;
 	_cleanup_json_ cJSON *labels = json_object("kubernetes.io/metadata.name", json_string(namespace_name), NULL);
 
+	if (str_starts_with(namespace_name, "openshift-"))
+		json_set(labels, "openshift.io/cluster-monitoring", json_string("true"));
 	if (!json_at(values, "connectInject.namespaceSelector"))
 		return true;
 	selector = parse_yaml(json_string_at(values, "connectInject.namespaceSelector"));
@@ -83,6 +85,14 @@ Test(injector, the_values_exclude_the_namespace_of_the_servers)
 	cr_expect_not(values_inject_in("kube-system", "externalServers"));
 	cr_expect(values_inject_in("shop", "externalServers"));
 	cr_expect_null(json_at(json_get(kept.objects, SET_PATH), "spec.template.metadata.labels.app"));
+}
+
+Test(injector, the_values_keep_the_exclusions_for_gke_and_openshift)
+{
+	deploy(MESH);
+	cr_expect_not(values_inject_in("gmp-system", "externalServers"));
+	cr_expect_not(values_inject_in("gke-managed-cim", "externalServers"));
+	cr_expect_not(values_inject_in("openshift-etcd", "externalServers"));
 }
 
 Test(injector, the_values_exclude_the_namespace_if_the_label_has_another_value)

@@ -441,7 +441,9 @@ static cJSON *other_namespaces(const struct manifest_settings *settings)
 	return json_stringf("matchExpressions:\n"
 			    "  - key: kubernetes.io/metadata.name\n"
 			    "    operator: NotIn\n"
-			    "    values: [\"%s\", kube-system, local-path-storage, openebs]\n",
+			    "    values: [\"%s\", kube-system, local-path-storage, openebs, gmp-system, gke-managed-cim]\n"
+			    "  - key: openshift.io/cluster-monitoring\n"
+			    "    operator: DoesNotExist\n",
 			    settings->namespace_name);
 }
 
