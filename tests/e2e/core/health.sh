@@ -10,8 +10,10 @@ plugin_until 0 health -n "$namespace"
 expect 'health of a healthy cluster' 0 '^HEALTHY' '3/3 voters' 'leader consul-[012]' 'tolerates 1 failure'
 plugin_until 0 health -n "$namespace" --members
 expect 'health --members' 0 'consul-0 .*alive .*server'
-plugin_until 0 health -n "$namespace" -o json
-expect 'health -o json' 0 '"apiVersion": "kubectl-consul/v1"' '"verdict": "HEALTHY"'
+plugin health -n "$namespace" -o json
+expect 'health -o json' 0
+check 'the JSON has the verdict and the servers' jq -e '
+	.apiVersion == "kubectl-consul/v1" and .verdict == "HEALTHY" and [.servers[].name] == ["consul-0", "consul-1", "consul-2"]' <(echo "${out:-null}")
 
 plugin health -n "no-such-namespace-$$"
 expect 'health in a namespace that does not exist' 1 'namespaces "no-such-namespace-[0-9]+" not found' 'hint: '

@@ -303,6 +303,8 @@ Test(dispatch, options_lists_the_global_table)
 {
 	struct outcome outcome = run("options");
 
+	cr_expect_eq(outcome.result, 0, "%s", outcome.err.message);
+	cr_expect_eq(outcome.exit_code, 0);
 	cr_expect_not_null(strstr(outcome.output, "    -n, --namespace='':\n\tIf present, the namespace scope"));
 	cr_expect_not_null(strstr(outcome.output, "    --name='consul':\n"));
 	release(&outcome);

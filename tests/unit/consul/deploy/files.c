@@ -202,7 +202,18 @@ Test(deploy_files, what_is_equal_but_for_defaults_is_sent_as_it_is_there)
 	    "Pending");
 }
 
-Test(deploy_files, several_paths_in_one_and_directories_in_directories)
+static void expect_names(const struct apply_list *list, const char *expected)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	ARRAY_FOR_EACH (object, list->items, list->count)
+		strv_add(&names, json_string_at(object->json, "metadata.name"));
+	text = strv_join(&names, " ", " ");
+	cr_expect_str_eq(text, expected);
+}
+
+Test(deploy_files, reads_paths_in_order_and_subdirectories_only_if_recursive)
 {
 	char directory[] = "/tmp/deploy-test-XXXXXX";
 	_cleanup_strv_ struct strv paths = STRV_INIT;
@@ -215,17 +226,17 @@ Test(deploy_files, several_paths_in_one_and_directories_in_directories)
 	cr_assert_eq(mkdir(inner, 0700), 0);
 	a = add_file(directory, "a.yaml", "{kind: Service, apiVersion: v1, metadata: {name: a}}");
 	b = add_file(inner, "b.yaml", "{kind: Service, apiVersion: v1, metadata: {name: b}}");
-	both = xasprintf("%s,%s", a, b);
+	both = xasprintf("%s,%s", b, a);
 	strv_add(&paths, both);
 	cr_expect_eq(deploy_files_read(&paths, false, "ns", &list, &err), 0, "%s", err.message);
-	cr_expect_eq(list.count, 2);
+	expect_names(&list, "b a");
 	apply_list_release(&list);
 	strv_release(&paths);
 	strv_add(&paths, directory);
 	cr_expect_eq(deploy_files_read(&paths, true, "ns", &list, &err), 0, "%s", err.message);
-	cr_expect_eq(list.count, 2);
+	expect_names(&list, "a b");
 	cr_expect_eq(deploy_files_read(&paths, false, "ns", &flat, &err), 0, "%s", err.message);
-	cr_expect_eq(flat.count, 1);
+	expect_names(&flat, "a");
 	apply_list_release(&list);
 	apply_list_release(&flat);
 	unlink(a);

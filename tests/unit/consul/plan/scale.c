@@ -151,7 +151,7 @@ Test(plan_scale, a_server_that_does_not_leave_by_itself_is_told_to)
 	plan_expect(&snapshot, SCALE(3), "step leave via consul-4: *");
 }
 
-Test(plan_scale, the_replica_goes_when_no_peer_set_has_it)
+Test(plan_scale, lowers_replicas_only_after_the_server_has_left_every_peer_set)
 {
 	struct cluster_state snapshot;
 
