@@ -64,7 +64,7 @@ make_room() {
 	fi
 	{ claim_files && echo "$bytes $name"; } | judge "$name" pending | sort -k 1,1n -k 3,3 |
 		awk -v lacking=$((bytes + 8192 - free)) 'lacking > 0 { lacking -= $2; print $3, $4 } END { exit lacking > 0 }' \
-			>"$TMPDIR/victims" || fail 'the claim has no room for a new snapshot beside those that must stay'
+			>"$TMPDIR/victims" || fail 'the PVC has no room for a new snapshot in addition to the snapshots that must be kept'
 	while read -r old _; do
 		rm -f "$CLAIM/$old"
 		echo "removed $old to make room"
@@ -82,14 +82,14 @@ copy_to_claim() {
 	umask 077
 	partial=$CLAIM/.incoming-$(random_id) marker=${REMOTE:+${JOB:+$CLAIM/.job-$JOB}}
 	if [ -e "$marker" ]; then
-		echo 'the claim has the snapshot of an earlier try'
+		echo 'the PVC already has the snapshot from an earlier attempt'
 		return
 	fi
 	remove_abandoned
 	until said=$(dd if="$saved" of="$partial" bs=1M conv=fsync 2>&1); do
 		case $said in
 		*'o space left on device'* | *'uota exceeded'*) ;;
-		*) rm -f "$partial" && fail "cannot write to the claim: $said" ;;
+		*) rm -f "$partial" && fail "cannot write to the PVC: $said" ;;
 		esac
 		if [ -n "$(other_partials)" ]; then
 			wait_for_other_jobs
@@ -113,7 +113,7 @@ prune_claim() {
 	ls -l "$CLAIM" 2>/dev/null || true
 	size=$((bytes / 1024 + 1)) wanted=$((KEEP + ${KEEP_DAILY:-0} + ${KEEP_WEEKLY:-0} + ${KEEP_MONTHLY:-0}))
 	room=$(claim_files | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
-	[ $((room / size)) -ge $wanted ] || warn "the claim has room for $((room / size)) snapshots of $size KiB, not for $wanted"
+	[ $((room / size)) -ge $wanted ] || warn "the PVC has room for $((room / size)) snapshots of $size KiB, not for $wanted"
 }
 
 # A cluster's ID is the ID of a server in its first snapshot. Each new snapshot inherits that ID, so it remains the same
@@ -161,12 +161,12 @@ store() {
 		find_held
 	fi
 	set +e
-	[ -z "${CLAIM:-}" ] || (set -e && timed 'copy to the claim' copy_to_claim)
+	[ -z "${CLAIM:-}" ] || (set -e && timed 'copy to the PVC' copy_to_claim)
 	status=$?
 	set -e
 	if [ $status != 0 ]; then
 		[ -n "${REMOTE:-}" ] || exit 1
-		warn "the snapshot is not in the claim: $(cat "$MESSAGE_FILE")"
+		warn "the snapshot is not on the PVC: $(cat "$MESSAGE_FILE")"
 	fi
 	if [ -n "${REMOTE:-}" ]; then
 		timed upload upload "$saved" "$name"

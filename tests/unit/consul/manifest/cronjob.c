@@ -180,7 +180,7 @@ Test(schedule, a_chart_that_selects_by_name_and_instance_does_not_select_its_pod
 
 /*
  * Runs the job's scripts with a claim and a remote that have the snapshots of the days 1 to 4. Those up to PROVED are
- * verified, and those up to LARGE are large. FIT files fit in the claim. consul answers at SERVES, or at the
+ * verified, and those up to LARGE are large. FIT files fit in the PVC. consul answers at SERVES, or at the
  * leader, and fails with FAILURE; rclone at the command BROKEN. Prints what is left; the new snapshot is that of day 9.
  */
 static const char scene[] =
@@ -219,7 +219,7 @@ static const char scene[] =
     "echo \"said: $(grep -vx 'held: none (saved 2026-01-09T03:00:00Z) ([0-9]* [^ ]*[.]snap)' $MESSAGE_FILE)\"\n"
     "echo \"exit $code: $(days $CLAIM)${1:+ / $(days $far)}\"";
 
-#define NO_ROOM "the claim has no room for a new snapshot beside those that must stay"
+#define NO_ROOM "the PVC has no room for a new snapshot in addition to the snapshots that must be kept"
 
 static const char *script_of(const cJSON *template, const char *containers)
 {
@@ -274,8 +274,8 @@ Test(schedule, the_newest_verified_snapshot_always_stays)
 Test(schedule, a_job_makes_room_but_keeps_the_last_snapshot)
 {
 	expect_job(NULL, RUN_ARGV("KEEP=2", "FIT=4"), "", "exit 0: 4 9");
-	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=3"),
-	           "warning: the claim has room for 4 snapshots of 20 KiB, not for 7", "exit 0: 3 4 9");
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=3"), "warning: the PVC has room for 4 snapshots of 20 KiB, not for 7",
+	           "exit 0: 3 4 9");
 }
 
 Test(schedule, a_job_removes_no_snapshot_for_one_that_would_not_fit)
@@ -309,7 +309,7 @@ Test(schedule, other_failures_cost_no_snapshot)
 Test(schedule, a_full_claim_does_not_stop_the_upload)
 {
 	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=4", "NEW=100000", "REMOTE=s3:b"),
-	           "warning: the snapshot is not in the claim: " NO_ROOM, "exit 0: 1 2 3 4 / 9");
+	           "warning: the snapshot is not on the PVC: " NO_ROOM, "exit 0: 1 2 3 4 / 9");
 }
 
 Test(schedule, the_last_snapshot_before_the_data_has_shrunk_stays)
@@ -480,7 +480,7 @@ Test(schedule, a_mistyped_bucket_is_not_listed_as_empty)
 	    "error: directory not found\n");
 }
 
-/* The upload of day 2 has failed, so only the claim shows the loss. */
+/* The upload of day 2 has failed, so only the PVC shows the loss. */
 Test(schedule, a_snapshot_that_one_place_holds_stays_in_both)
 {
 	_cleanup_free_ char *script = xasprintf("%s%s", snapshot_script_remote, snapshot_script_store);
