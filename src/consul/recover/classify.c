@@ -628,7 +628,7 @@ static void place_nameless(struct recovery_planner *planner, const struct peer *
 	if (places.returning + leftovers > 0)
 		return;
 	for (size_t i = 0; i < count; i++)
-		add_gone(planner, peers[i], NULL, "no server of this StatefulSet has the data of this Raft peer");
+		add_gone(planner, peers[i], NULL, "this Raft peer matches no server or PVC of the StatefulSet");
 }
 
 /* ------------------------------------------------------------------------------------------------ all */

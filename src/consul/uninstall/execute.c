@@ -62,7 +62,7 @@ int uninstall_execute(const struct uninstall_ops *ops, const struct uninstall_pl
 	if (save_record(ops, plan, &is_recorded, err) < 0 || save_schedule(ops, plan, err) < 0 ||
 	    stop_servers(ops, plan, err) < 0)
 		return -1;
-	/* Without a current record, the revisions may be the best remaining description of the data's settings. */
+	/* If the record was not saved, keep the ControllerRevisions: the next deploy reads its settings there. */
 	if ((is_recorded || plan->request.deletes_data) && ops->delete_revisions(ops->context, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (object, plan->objects, plan->count) {
