@@ -563,3 +563,63 @@ Test(remembered, uninstall_stops_if_it_may_not_change_the_policy)
 	expect_stop_for(403, STATUS_FAILURE(403, "Forbidden", "statefulsets.apps is forbidden"));
 	expect_stop_for(400, STATUS_FAILURE(400, "", "admission webhook \\\"a.example\\\" denied the request: no"));
 }
+
+/* ------------------------------------------------------------------------- the default memory request */
+
+#define DEPLOY_VALUES RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--yes")
+#define GIT_RENDER    RUN_ARGV("deploy", "--secrets=none", "--storage-size=2Gi", "-o", "json", "-n", "consul")
+
+static void expect_memory(const struct kept *kept, const char *memory)
+{
+	const cJSON *pod = json_at(json_get(kept->objects, SET_PATH), "spec.template.spec");
+
+	cr_expect_str_eq(json_string_at(json_first(json_get(pod, "containers")), "resources.requests.memory"), memory);
+}
+
+static void expect_lasting_memory(struct kept *kept, const char *memory)
+{
+	_cleanup_free_ char *values =
+	    kept_output(kept->kubeconfig, RUN_ARGV("deploy", "--show-values=all"), NULL, 0, "");
+
+	expect_memory(kept, memory);
+	kept_expect(kept->kubeconfig, RUN_ARGV("diff", "--values", "-"), values, 0, "no object would change");
+	kept_expect(kept->kubeconfig, DEPLOY_VALUES, values, 0, "statefulset.apps/consul unchanged");
+	cr_expect(has(kept, "--force-conflicts", memory));
+
+	expect_run(kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	kept_expect(kept->kubeconfig, DEPLOY_VALUES, values, 0, "statefulset.apps/consul created");
+	expect_memory(kept, memory);
+
+	/* The cluster returns to its own default when a custom request is removed. */
+	expect_run(kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	kept_expect(kept->kubeconfig, DEPLOY_VALUES, "resources: {requests: {memory: 1Gi}}", 0, "created");
+	expect_memory(kept, "1Gi");
+	cr_expect(has(kept, "--values @values", memory));
+	expect_run(kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	kept_expect(kept->kubeconfig, DEPLOY_VALUES, values, 0, "created");
+	expect_memory(kept, memory);
+}
+
+Test(remembered, a_new_cluster_requests_192_mib)
+{
+	_cleanup_kept_ struct kept kept = { 0 };
+
+	begin(&kept, "--storage-size 2Gi");
+	expect_lasting_memory(&kept, "192Mi");
+}
+
+/* The render for Git has the StatefulSet of the earlier releases. */
+Test(remembered, a_cluster_with_the_former_default_keeps_128_mib)
+{
+	_cleanup_kept_ struct kept kept = { .lists = true, .merges = true };
+	_cleanup_free_ char *render = kept_output(NULL, GIT_RENDER, NULL, 0, "the servers request only 128Mi");
+
+	cr_expect_null(strstr(render, "default-memory"));
+	kept_start(&kept);
+	expect_run(&kept, "deploy --secrets=only --wait=false", 0, "created");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "-f", "-", "--wait=false", "--skip-preflight"), render, 0,
+	            "created");
+	add_claims(&kept, 3);
+	expect_run(&kept, "deploy --wait=false --skip-preflight", 0, "statefulset.apps/consul unchanged");
+	expect_lasting_memory(&kept, "128Mi");
+}

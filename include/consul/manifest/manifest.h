@@ -54,6 +54,11 @@
 #define MANIFEST_REPLICAS     3
 #define MANIFEST_REPLICAS_MAX 100
 
+/* A StatefulSet records its default memory request in this annotation. Without it, the former default applies. */
+#define MANIFEST_ANNOTATION_MEMORY "kubectl-consul/default-memory"
+#define MANIFEST_MEMORY            "192Mi"
+#define MANIFEST_FORMER_MEMORY     "128Mi"
+
 /*
  * This enum selects which names of Consul settings are used, because Consul has renamed some settings. A server fails
  * to start if its version does not know a setting, and logs a warning for a deprecated name. The names therefore depend
@@ -100,6 +105,7 @@ struct manifest_settings {
 	const char *datacenter;
 	const char *storage_size;  /* a Kubernetes quantity, such as "10Gi" */
 	const char *storage_class; /* NULL for the default class, or "" for manually created volumes */
+	const char *memory;        /* the default memory request; NULL for MANIFEST_FORMER_MEMORY */
 	struct manifest_secrets secrets;
 	const char *bundle; /* ca.crt from NAME-tls, for the ConfigMap NAME-ca; NULL omits that ConfigMap */
 	/*

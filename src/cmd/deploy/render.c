@@ -68,6 +68,11 @@ static void warn_of_render(const struct deploy_run *run, const struct deploy_rou
 		if (!run->request.given.image)
 			cmd_notify(context, "Warning: no image is specified, so a different version of this plugin may "
 			                    "print a different image");
+		if (!json_get(round->wanted.settings.values, "resources"))
+			cmd_notify(context,
+			           "Warning: the values have no \"resources\", so the servers request only %s of "
+			           "memory, and a sync restarts servers that request another amount",
+			           MANIFEST_FORMER_MEMORY);
 		return;
 	}
 	if (has_keys)

@@ -151,7 +151,8 @@ static cJSON *container(const struct manifest_settings *settings)
 				    container_port("dns-udp", PORT_DNS, "UDP")),
 		"readinessProbe", readiness_probe(settings),
 		"resources", json_object(
-			"requests", json_object("cpu", json_string("100m"), "memory", json_string("128Mi"), NULL),
+			"requests", json_object("cpu", json_string("100m"),
+						"memory", json_string(settings->memory ? settings->memory : MANIFEST_FORMER_MEMORY), NULL),
 			NULL),
 		"securityContext", pod_container_security(),
 		"volumeMounts", json_array(pod_mount("data", "/consul/data", false),
@@ -341,6 +342,7 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 
 	json_set(metadata, "annotations", json_object(
 		MANIFEST_ANNOTATION_TLS, json_string(manifest_tls_name(settings->tls_wanted)),
+		MANIFEST_ANNOTATION_MEMORY, json_string(settings->memory),
 		MANIFEST_ANNOTATION_BACK, json_string(settings->going_back_to),
 		HOST_PORTS_ANNOTATION_FORMER, json_string(former_ports),
 		NULL));

@@ -44,7 +44,7 @@ first=$(leader) term=$(term_of "$first") memory=$(memory_kib "$first") snapshots
 on_terminal top
 expect 'one command names the prefix, the check and the workload' 0 "^  $leases +30,000 " \
 	'Data: 6[0-9]Mi in a new snapshot' 'check +[^ ]+/queue-depth' 'key +web/counter' 'sender +deployment/web via agent ' \
-	'Vault stores 30,000 leases' "^$first +leader +[0-9]+m +[0-9]+Mi +128Mi "
+	'Vault stores 30,000 leases' "^$first +leader +[0-9]+m +[0-9]+Mi +192Mi "
 check 'the output fits 80 columns and 25 lines' fits_the_screen
 after=$(memory_kib "$first")
 echo "# the leader's memory went from $memory to $after KiB"
@@ -78,7 +78,7 @@ ours top --sample 0
 expect 'a damaged snapshot is reported instead of analyzed' 0 'Data: unknown' "of $reader: .*does not match its checksum"
 
 ours health --deep
-expect 'health reports memory far above the request, and points to top' 0 'CON140 .* of memory' '128Mi' \
+expect 'health reports memory far above the request, and points to top' 0 'CON140 .* of memory' '192Mi' \
 	"kubectl.consul top -n $namespace"
 
 role_for viewer portforward

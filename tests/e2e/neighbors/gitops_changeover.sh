@@ -15,6 +15,7 @@ keeps_token() { "$@" && token_works; } # COMMAND...
 
 new_namespace gitops-changeover
 cat >"$file" <<END
+resources: {requests: {cpu: 100m, memory: 192Mi}}
 replicas: 1
 image: $E2E_IMAGE
 acls: true

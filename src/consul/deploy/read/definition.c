@@ -110,6 +110,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 	const cJSON *pod = json_at(existing->set, "spec.template.spec");
 	const int64_t replicas = existing->set ? json_int_at(existing->set, "spec.replicas", 1) : definition.replicas;
 	const enum manifest_tls tls = definition.tls == TRISTATE_YES ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
+	const bool is_new = !existing->set && existing->data.servers == 0 && !request->is_for_git;
+	const char *memory = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_MEMORY);
 
 	return (struct manifest_settings){
 		.namespace_name = request->namespace_name,
@@ -118,6 +120,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.datacenter = definition.datacenter,
 		.storage_size = definition.storage_size,
 		.storage_class = definition.storage_class,
+		.memory = is_new ? MANIFEST_MEMORY : memory,
 		.license_secret = definition.license_secret,
 		.tls = tls,
 		.tls_wanted = tls,

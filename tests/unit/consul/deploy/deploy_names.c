@@ -103,6 +103,7 @@ Test(deploy_names, servers_of_an_earlier_deploy_are_not_restarted)
 	expect_template(&world, true);
 	set = cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH);
 	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
+	json_set(json_member(json_member(set, "metadata"), "annotations"), MANIFEST_ANNOTATION_MEMORY, NULL);
 	remove_newer_file(&world);
 	expect_template(&world, false);
 	fixture_deploy(&world, &usual);
@@ -130,6 +131,7 @@ Test(deploy_names, the_probe_of_an_earlier_deploy_goes_with_the_next_rollout)
 	cr_expect(has_present_probe(&world));
 	set = cJSON_GetObjectItemCaseSensitive(world.store.objects, SET_PATH);
 	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
+	json_set(json_member(json_member(set, "metadata"), "annotations"), MANIFEST_ANNOTATION_MEMORY, NULL);
 	fixture_deploy(&world, &usual);
 	cr_expect_not(has_present_probe(&world));
 	request.given.image = "hashicorp/consul:1.16.6";
