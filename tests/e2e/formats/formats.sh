@@ -45,7 +45,8 @@ agent_writes() { in_pod daemonset/consul-agent consul kv put agent yes; }
 uses_http() { in_pod consul-0 consul members -http-addr "consul-0.consul.$namespace.svc:8500"; }
 is_still_paused() { is_still "$server" server && pause_mark | grep . && until_true 120 uses_http && until_true 120 agent_writes; }
 
-release_creates paused --no-tls --replicas 1
+size=1
+release_creates paused --no-tls
 check "$form: agents run" apply_agents "$released" --keep-registrations=false
 agents=$(agents) values=$(all_values)
 check "$form: the agents' manifest is applied again" apply_agents "$KUBECTL_CONSUL" --keep-registrations=false

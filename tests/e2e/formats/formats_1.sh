@@ -8,17 +8,19 @@ source "$(dirname "$0")/../support/formats/lib.sh"
 the_rest_is_long 'clusters of format 1'
 use_release 3058987 || exit 0
 
+size=1
 release_creates tls
 remember
 stays_unchanged --image "$E2E_IMAGE" --storage-size 1Gi
 takes_values
-is_scaled
 is_upgraded
 drop_namespace
 
+size=3
 release_creates acls --acls
 remember
 stays_unchanged --image "$E2E_IMAGE" --storage-size 1Gi --acls
+is_scaled
 is_upgraded
 drop_namespace
 

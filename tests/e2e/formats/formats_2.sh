@@ -48,7 +48,7 @@ roles() {
 	expect "the Role of $release: recover finds the leader" 4 'nothing to recover'
 	may scheduler snapshot schedule --storage-size 100Mi
 	may restorer snapshot restore "$scratch/roles.snap" --yes
-	may scaler scale 5 --yes --timeout 9m
+	may scaler scale 4 --force --yes --timeout 9m
 	may scaler scale 3 --yes --delete-claims --timeout 9m
 	may restarter restart consul-1 --yes --timeout 9m
 	may driller failover --yes --timeout 9m
@@ -64,6 +64,20 @@ roles() {
 }
 
 options=(--set-config "$scratch/debug.json" --mesh --values "$scratch/values.yaml")
+
+size=1
+cp "$scratch/values.yaml" "$file"
+release_creates values --acls "${options[@]}"
+remember
+stays_unchanged
+sed -i 's/team: a/team: b/' "$file"
+deploy_again --values "$file" --set-config "$scratch/debug.json"
+expect "$form: a stored value is changed" 0 'service/consul-client configured' 'HEALTHY'
+check "$form: no server has restarted for the value" no_restart
+is_upgraded
+drop_namespace
+
+size=3
 release_creates left --acls --datacenter north "${options[@]}"
 release_schedules
 remember

@@ -7,6 +7,7 @@ source "$(dirname "$0")/../support/formats/lib.sh"
 
 the_rest_is_long 'clusters of format 3'
 use_release 9fb4f92 || exit 0
+size=1
 
 keeps_its_snapshots() {
 	check "$form: a job runs" job_completes first

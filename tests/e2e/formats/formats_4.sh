@@ -7,6 +7,7 @@ source "$(dirname "$0")/../support/formats/lib.sh"
 
 the_rest_is_long 'clusters of format 4'
 use_release 584a66e || exit 0
+size=1
 
 # Without rclone this ends the file, so it is the last case.
 its_remote() {
@@ -14,7 +15,7 @@ its_remote() {
 	# shellcheck source=tests/e2e/support/backup/lib.sh
 	source tests/e2e/support/backup/lib.sh
 	new_namespace remote
-	check "release $release deploys" release_deploys --acls --replicas 1 --yes
+	check "release $release deploys" release_deploys --acls --yes
 	read_token
 	check "$form: keys are written" write_keys
 	write_secret right

@@ -8,6 +8,7 @@ source "$(dirname "$0")/../support/formats/lib.sh"
 
 the_rest_is_long 'clusters of format 5'
 use_release 4ae1c030 || exit 0
+size=1
 
 new_certificate() { # NAME SUBJECT [OPTION...]
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$2" \
@@ -63,10 +64,10 @@ check "$form: a job runs after that loss" job_completes second
 check "$form: the release's snapshot is held because of its counts" snapshots_are 'length == 2 and any(.held and .keys == 3)'
 check "$form: keys are written again" write_keys
 
-is_scaled
 comes_back_with_record
 check "$form: the NetworkPolicies are back" policies_stay
 remember
+takes_values
 is_upgraded
 drop_namespace
 

@@ -11,7 +11,7 @@ roll_back() { plugin upgrade --rollback -n "$namespace" --timeout 15m "$@"; }
 all_values() { "$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all; }
 has_first_values() { is_still "$(<"$file")" all_values && "$KUBECTL_CONSUL" diff -n "$namespace" --values "$file"; }
 template() { kube get statefulset consul -o 'jsonpath={.spec.template}'; }
-restarted() { first_three | grep -cvxF "$servers"; }
+restarted() { server_pods | grep -cvxF "$servers"; }
 rolls_back() { # WHAT [OPTION]
 	roll_back "${@:2}"
 	expect "$1 is rolled back" 0
@@ -35,7 +35,8 @@ check 'the keys are kept' until_true 120 has_keys
 
 # One server is enough for the rest, and restarts faster.
 drop_namespace
-release_creates rollback-one --no-tls --replicas 1
+size=1
+release_creates rollback-one --no-tls
 all_values >"$file" || exit 1
 check 'the release enables TLS' "$released" deploy -n "$namespace" --tls --metrics --timeout 15m
 roll_back

@@ -2,7 +2,10 @@
 # What the tests of released formats share, after lib.sh. A released program creates a cluster, and the current program reads,
 # changes and upgrades it. Data, objects and settings must stay, and no server may restart without need.
 #
-# $form names the case in each check. `remember` stores the state that later checks compare with.
+# $form names the case in each check. `remember` stores the state that later checks compare with. $size is the number of
+# servers. Formats 1, 6 and 7 are upgraded with three servers. What the other formats add does not depend on that number.
+
+size=3
 
 # ------------------------------------------------------------------------------------------ released programs
 
@@ -24,7 +27,7 @@ use_release() { # COMMIT
 	[ -x "$released" ] || exit 1
 }
 
-release_deploys() { KUBECTL_CONSUL=$released deploy_ours "$@"; }
+release_deploys() { KUBECTL_CONSUL=$released deploy_ours --replicas "$size" "$@"; }
 
 # The first release has no uninstall.
 release_uninstalls() {
@@ -68,19 +71,19 @@ objects_stay() { # New objects and keys are allowed.
 	now=$(objects) && [ -n "$objects" ] && prints_nothing comm -23 <(sort <<<"$objects") <(sort <<<"$now")
 }
 
-first_three() { # identities and restarts
-	kube get pods consul-0 consul-1 consul-2 -o \
+server_pods() { # identities and restarts
+	kube get pods -l statefulset.kubernetes.io/pod-name -o \
 		jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid} {.status.containerStatuses[0].restartCount}{"\n"}{end}'
 }
-no_restart() { is_still "$servers" first_three; }
-all_replaced() { [ -n "$servers" ] && lacks "$(cut -d ' ' -f 2 <<<"$servers")" first_three; }
+no_restart() { is_still "$servers" server_pods; }
+all_replaced() { [ -n "$servers" ] && lacks "$(cut -d ' ' -f 2 <<<"$servers")" server_pods; }
 
 keys='released/1:value-1 released/2:value-2 released/3:value-3'
 write_keys() {
 	local i
 	for i in 1 2 3; do consul_in consul-0 kv put "released/$i" "value-$i" || return; done
 }
-has_keys() { [ "$(consul_in "${1:-consul-1}" kv get -recurse released/ | sort | xargs)" = "$keys" ]; } # [POD]
+has_keys() { [ "$(consul_in "${1:-consul-$((size / 2))}" kv get -recurse released/ | sort | xargs)" = "$keys" ]; } # [POD]
 
 # What the cluster is. $ignored: what a newer release adds to a new pod template.
 settings() {
@@ -92,7 +95,7 @@ is_back() { is_still "$settings" settings && until_true 120 has_keys && until_tr
 
 remember() {
 	ignored=.none
-	objects=$(objects) servers=$(first_three) settings=$(settings)
+	objects=$(objects) servers=$(server_pods) settings=$(settings)
 }
 
 # The same image under another name, if it has one: the pod template changes, but the behavior does not.
@@ -135,7 +138,7 @@ printed_file_has_no_difference() {
 
 stays_unchanged() { # [OPTION...] of deploy
 	plugin_until 0 health -n "$namespace"
-	expect "$form: health" 0 '^HEALTHY' '3/3 voters'
+	expect "$form: health" 0 '^HEALTHY' "$size/$size voters"
 	deploy_again "$@"
 	expect "$form: deploy changes no server" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
 	check "$form: its printed file would change nothing" printed_file_has_no_difference
@@ -161,12 +164,12 @@ is_scaled() {
 }
 
 is_upgraded() {
-	servers=$(first_three)
+	servers=$(server_pods)
 	deploy_again "${upgrade[@]}"
-	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' '3/3 voters'
+	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' "$size/$size voters"
 	check "$form: all servers are replaced" all_replaced
 	check "$form: they have the current probe" grep -q 'knows no leader' <(kube get pod consul-0 -o yaml | tr -s ' \n' ' ')
-	check "$form: 3 voters after that" exactly 3
+	check "$form: all servers vote after that" exactly "$size"
 	check "$form: the keys are there" until_true 120 has_keys
 	check "$form: all objects are there, with the same secrets" objects_stay
 }
@@ -207,7 +210,7 @@ comes_back_with_record() {
 	deploy_again
 	expect "$form: deploy brings it back" 0 'HEALTHY'
 	check "$form: settings and keys are there, and a token is needed" is_back
-	servers=$(first_three)
+	servers=$(server_pods)
 	deploy_again
 	expect "$form: the next deploy succeeds" 0
 	check "$form: the next deploy restarts no server" no_restart
