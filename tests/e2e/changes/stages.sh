@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # One values file changes TLS, ACLs, the volumes, the image and the number of servers together. A user with only the printed
-# Role deploys it, and exactly the objects that diff has listed are written.
+# Role deploys it, and exactly the objects that diff has listed are written. A client writes meanwhile: it tries HTTPS
+# first, and plain HTTP where there is none.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -29,8 +30,17 @@ written() { sort <(echo "$before") <(versions) | uniq -u | cut -d ' ' -f 1 | sor
 listed() { sed -nE 's/^ +writes +//p' <<<"$1" | tr -d ',' | tr ' ' '\n' | sort -u; } # OUTPUT
 titles() { sed -nE 's/^ +[0-9]+\. //p' <<<"$1"; }                                     # OUTPUT
 
+address() { kube get pod consul-0 -o jsonpath='{.status.podIP}'; }
+plain() { curl -sS -m 60 --noproxy '*' "http://$(address):8500/v1/status/leader"; }
+encrypted() {
+	curl -sS -m 60 --noproxy '*' --cacert "$scratch/ca.crt" --resolve "server.dc1.consul:8501:$(address)" \
+		https://server.dc1.consul:8501/v1/status/leader
+}
+client_gets_token() { read_token && [ -n "$token" ] && (umask 077 && echo "$token" >"$scratch/late"); }
+
 new_namespace stages
 must_deploy --no-tls
+check 'deploy warns that everybody may write' grep -q '^Warning: anyone who can reach the servers can' "$scratch/deploy"
 check 'a key is stored' until_true 120 consul_in consul-0 kv put kept yes
 
 with_file deploy --as operator --preflight
@@ -51,13 +61,28 @@ expect 'diff shows the objects after the last stage' 1 '^\+ +replicas: 5' '^\+ +
 shown=$out
 check 'diff has written nothing' diff <(echo "$before") <(versions)
 
+measure_start -e -c "$scratch/ca.crt" -t "$scratch/late"
+if [ -n "$writer_pid" ]; then
+	check 'plain HTTP without TLS' plain
+	follow_authority
+	until_true 3600 client_gets_token &
+	at_exit "[ -s '$scratch/late' ] || kill $!"
+fi
+measure_skip
 with_file deploy --as operator --yes
 expect 'deploy needs only the printed Role' 0 'Stage 8 of 8' 'HEALTHY' '5/5 voters'
 check 'deploy shows the same stages' diff <(titles "$shown") <(titles "$err")
 check 'deploy has written exactly the listed objects' diff <(listed "$shown") <(written)
 check 'none of them is printed as unchanged' diff /dev/null <(comm -12 <(written) <(sed -n 's/ unchanged$//p' <<<"$out" | sort -u))
 echo "#   written: $(written | xargs)"
+if [ -n "$writer_pid" ]; then
+	check 'plain HTTP is refused' fails_with '^curl: \(7\)' plain
+	check 'HTTPS with the authority works' encrypted
+fi
+measured 'all stages'
+measure_stop
 read_token
+check '5 voters, nobody failed' exactly 5
 check 'the key is still there' test "$(answer_of consul_in consul-4 kv get kept)" = yes
 with_file diff --as operator
 expect 'afterwards diff is empty' 0

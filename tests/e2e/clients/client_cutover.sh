@@ -16,11 +16,11 @@ follow() { # PATTERN TEXT
 	[ -s "$scratch/steps" ] && bash -exo pipefail "$scratch/steps" </dev/null | tee "$scratch/followed"
 }
 
-# The application writes a key twice a second, whose name is the machine's uptime.
+# The application writes a key every three seconds, whose name is the machine's uptime.
 start_application() { # NAME agent|servers
 	"$KUBECTL_CONSUL" client app "$1" --through "$2" -n "$namespace" &&
 		kube create deployment "$1" --image "$E2E_IMAGE" --dry-run=client -o json -- \
-			sh -c "while sleep 0.5; do read -r now _ </proc/uptime; consul kv put $1/\$now x; done" |
+			sh -c "while sleep 3; do read -r now _ </proc/uptime; consul kv put $1/\$now x; done" |
 		jq --arg secret "consul-app-$1" '.spec.template.spec |= (.terminationGracePeriodSeconds = 1 |
 			.containers[0].envFrom = [{secretRef: {name: $secret}}])' | kube create -f - &&
 		kube rollout status "deployment/$1" --timeout 5m
@@ -64,7 +64,7 @@ scrapes_with_token() { # SCHEME
 new_namespace cutover-scraper
 scraper=$namespace
 new_namespace cutover
-must_deploy --no-tls --metrics
+must_deploy --replicas 1 --no-tls --metrics
 check 'Prometheus is set up in both formats' set_up_prometheus
 start_agents() {
 	"$KUBECTL_CONSUL" client agent -n "$namespace" --keep-registrations=false | kube apply -f - &&
@@ -93,15 +93,15 @@ check 'the PodMonitor and the scrape job use HTTPS' scrapes_with_token https
 check 'plain HTTP is refused' refuses_http
 check 'a request without a token is refused' fails_with 403 in_pod consul-0 consul kv put key value
 applications_write 'with TLS and ACLs'
-for name in web direct; do
-	times_of "$name" | awk -v name="$name" 'NR > 1 && $1 - last > gap { gap = $1 - last } { last = $1 }
-		END { printf "#   %s: %d writes, at most %.1f s apart\n", name, NR, gap }'
-done
 check 'the next backup succeeds' job_completes secured
 ours diff --tls --acl-default-policy deny
 expect 'nothing is left to change' 0
 
 # ------------------------------------------------------------------------------------ a script without --pause
+
+# stages.sh enables TLS on three servers, but no other test disables it on three.
+ours scale 3 --yes
+expect 'the cluster grows' 0
 
 # The Secrets of earlier releases do not record their format.
 kube annotate secret "$namespace-consul-prometheus" kubectl-consul/client-format- >/dev/null || exit 1

@@ -1,40 +1,17 @@
 #!/usr/bin/env bash
-# TLS and then ACLs are enabled on three running servers while a client writes, and no acknowledged write is lost. The client
-# tries HTTPS first, and plain HTTP where there is none. It gets a token before requests without a token are refused.
+# ACLs are enabled on three running servers while a client writes, and no acknowledged write is lost. The client gets a token
+# before requests without a token are refused. stages.sh enables TLS.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-the_rest_is_long 'TLS and ACLs turned on'
+the_rest_is_long 'ACLs turned on'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }
 
-address() { kube get pod consul-0 -o jsonpath='{.status.podIP}'; }
-plain() { curl -sS -m 60 --noproxy '*' "http://$(address):8500/v1/status/leader"; }
-encrypted() {
-	curl -sS -m 60 --noproxy '*' --cacert "$scratch/ca.crt" --resolve "server.dc1.consul:8501:$(address)" \
-		https://server.dc1.consul:8501/v1/status/leader
-}
 anonymous() { in_pod consul-0 consul kv put anonymous "$1"; }
 
 new_namespace security-on
-must_deploy --no-tls
-check 'deploy warns that everybody may write' grep -q '^Warning: anyone who can reach the servers can' "$scratch/deploy"
-check 'plain HTTP without TLS' plain
-
-# -------------------------------------------------------------------------------------------------------- TLS
-
-measure_start -e -c "$scratch/ca.crt" -t "$scratch/late"
-follow_authority
-measure_skip
-plugin deploy -n "$namespace" --tls --timeout 10m
-expect 'deploy --tls' 0 'HEALTHY' '3/3 voters'
-check '3 voters, nobody failed' exactly 3
-check 'plain HTTP is refused' fails_with '^curl: \(7\)' plain
-check 'HTTPS with the authority works' encrypted
-measured 'TLS is turned on'
-kill "$follower_pid"
-follower_pid=''
-
-# ------------------------------------------------------------------------------------------------------- ACLs
+must_deploy
+measure_start -t "$scratch/late"
 
 one_second=1000
 client_gets_token() {
