@@ -32,11 +32,12 @@ rollout() {
 
 	given apply_foreign 'pod.terminationGracePeriodSeconds = 30' '-hcl=leave_on_terminate = true' '-hcl=performance { raft_multiplier = 1 }'
 	given has_rolled_out
+	check 'the settings end CON508' eventually is_healthy_without CON508
+	[ -n "${E2E_TIMED:-}" ] || return 0
 	given start_writer
 	given kube rollout restart statefulset/consul
 	given has_rolled_out
-	check 'the settings end CON508' eventually is_healthy_without CON508
-	[ -z "${E2E_TIMED:-}" ] || check 'the next rollout interrupts writes only briefly' has_short_outages
+	check 'the next rollout interrupts writes only briefly' has_short_outages
 }
 
 signal_agent() { in_pod flapper sh -c "kill -$1 \$(cat /tmp/pid)"; } # SIGNAL

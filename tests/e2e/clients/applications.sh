@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # What applications see of planned changes, with TLS and ACLs. "near" uses a client agent, and "direct" the servers, each of
-# which has a service of one more application. With E2E_TIMED, both also read the catalog ten times a second, and the
-# test prints a line of figures for each change.
+# which has a service of one more application. Both also read the catalog ten times a second, and the test prints a line of
+# figures for each change. applications_kept.sh and patroni.sh have the checks that need no measurement.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/e2e/support/applications/lib.sh
 source "$(dirname "$0")/../support/applications/lib.sh"
 the_rest_is_long 'applications during changes'
+[ -n "${E2E_TIMED:-}" ] || { echo '# only make bench-outages measures applications during changes' && exit 0; }
 
 register() { consul_in "consul-$1" services register -name "shop$1" -address 192.0.2.1 -port 80; }
 is_listed() { consul_in consul-0 catalog services | grep -x "$1"; } # SERVICE
@@ -27,23 +28,21 @@ change() { # LABEL ARGUMENT…
 	near=$(($(lines near) + 1)) direct=$(($(lines direct) + 1))
 	plugin "${@:2}" "${target[@]}" --timeout 15m
 	expect "$1" 0
-	if [ -n "$reads" ]; then
-		until_true 300 has_lines near "$(($(lines near) + 100))"
-		near=$(seen near "$near" near) direct=$(seen direct "$direct" "${shops[@]}")
-		echo "#   $1: reads, failed, lacking a service, locks lost: through an agent $near; directly $direct"
-	fi
+	until_true 300 has_lines near "$(($(lines near) + 100))"
+	near=$(seen near "$near" near) direct=$(seen direct "$direct" "${shops[@]}")
+	echo "#   $1: reads, failed, lacking a service, locks lost: through an agent $near; directly $direct"
 	check_time "$1: through an agent nothing is noticed" test "${near#* }" = '0 0 0'
 	check "$1: the application at the agent works" until_true 300 app_works near
 	check "$1: and that at the servers" until_true 300 app_works direct
 }
 
 set_up() {
-	deploy_ours --acls && read_token && app_start direct "$reads" && agents_start && app_start near "$reads" &&
+	deploy_ours --acls && read_token && app_start direct reads && agents_start && app_start near reads &&
 		register 0 && register 1 && register 2 && until_true 300 app_works near && until_true 300 app_works direct
 }
 
 new_namespace applications
-users=$namespace target=(-n "$namespace") shops=(shop0 shop1 shop2) reads=${E2E_TIMED:+reads}
+users=$namespace target=(-n "$namespace") shops=(shop0 shop1 shop2)
 check 'servers, agents and applications' set_up
 [ "$failures" -eq 0 ] || exit 1
 
@@ -57,6 +56,5 @@ unset 'shops[3]'
 change replace replace consul-1 --yes
 check 'the service of that server is back' until_true 300 is_listed shop1
 
-[ -n "$reads" ] || { echo '# only make bench-outages measures upgrade and rotate certs' && exit 0; }
 change upgrade upgrade "${E2E_IMAGE#docker.io/}"
 change 'rotate certs' rotate certs

@@ -30,6 +30,9 @@ set_up() {
 is_listed() { consul_in consul-0 catalog services | grep -x "$1"; }
 check 'one application before the agents, and one after' set_up
 check 'both work' both_work
+plugin_until 0 restart --dry-run "${target[@]}"
+expect 'the plan of a restart names services and sessions' 0 'consul-[012] has the service direct: missing' \
+	'has 1 session \("direct"\): lost' 'client agent'
 check 'the later one uses the agent' test "$(of_app near CONSUL_HTTP_ADDR)" = "http://consul-agent.$namespace.svc:8500"
 ours client app direct --to-namespace "$users"
 expect 'the earlier one keeps its address' 0 'consul-app-direct unchanged' '--through agent'
@@ -139,7 +142,10 @@ check 'agents without the volume do not get it unasked' kubectl diff -f "$scratc
 # ---------------------------------------------------------------------------------------------- a single server
 
 has_agents() { consul_in consul-0 members | grep 'alive .*client'; }
+consul_in consul-2 services register -name shop -address 192.0.2.1 -port 80 >/dev/null
+check 'the last server has a service' until_true 300 is_listed shop
 ours scale 1 --force --yes
+expect 'the plan of scale names its loss' 0 'consul-2 has the services? .*shop; these registrations will be lost'
 ours restart --yes
 expect 'the only server restarts' 0 'client agents cannot reach a server'
 check 'and has its agents again' until_true 300 has_agents
