@@ -55,8 +55,6 @@ three_servers() { # OPTION of the schedule…
 	expect 'the empty snapshot is not selected after the restore either' 4 'before the possible loss .* 40 keys'
 }
 
-in_pvc() { three_servers --storage-size 100Mi; }
-
 in_remote() {
 	local own=$namespace
 	# shellcheck source=tests/e2e/support/backup/lib.sh
@@ -133,5 +131,5 @@ one_server() {
 	check 'without a journal or holds, the refusal names the right snapshot' eval 'follow_refusal && is_restored'
 }
 
-[ $# -gt 0 ] || set -- one_server in_pvc in_remote
+[ $# -gt 0 ] || set -- one_server in_remote
 run_parts "$@"

@@ -32,6 +32,7 @@ plugin uninstall -n "$namespace" --yes --delete-data --delete-keys
 expect 'all claims and keys are lost' 0 'persistentvolumeclaim/data-consul-2 deleted' 'secret/consul-acl-bootstrap deleted'
 must_deploy --acls
 read_token
+check 'a new installation is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap"
 expect 'restore shows what it replaces, and asks' 1 '^keys +0 +1$' '^ACL tokens +4 +5$' 'nothing was changed'
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --snapshot "$scratch/before.snap"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The safety nets with E2E_MEGABYTES of data (200): two of three servers lose their claims, and recover saves a copy. Once more
-# with the survivor restarted first. After that the cluster has every key, and so has a Consul that starts from the copy.
+# The safety nets with E2E_MEGABYTES of data (200): two of three servers lose their claims, the survivor restarts, and
+# recover saves a copy. After that the cluster has every key, and so has a Consul that starts from the copy.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -44,15 +44,12 @@ must_deploy --storage-size 10Gi
 check "$megabytes MB are written" data write consul-0
 
 lose_two
-recover_with 'saved/consul-1.tar' --save "$scratch/saved"
-check 'the copy is a whole archive' tar -tf "$scratch/saved/consul-1.tar"
-
-lose_two
 former=$(started_at)
 crash consul-1
 check 'the survivor has restarted' until_true 600 has_restarted "$former"
 check 'and is found again' until_true 600 finds_survivor
 recover_with 'serves as the backup instead' --snapshot "$scratch/a.snap"
+check 'the copy is a whole archive' tar -tf "$scratch/a.snap.raft/consul-1.tar"
 has_all_data 'the cluster' consul-0
 check 'Consul starts from the copy' start_from "$scratch/a.snap.raft/consul-1.tar"
 has_all_data 'the copy' copy

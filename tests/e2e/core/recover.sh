@@ -45,6 +45,7 @@ two_of_three() {
 	show_output
 	check 'the copy of the survivor is whole' saved_whole "$scratch/saved/consul-1.tar"
 	recovered first 20 3
+	check 'a recovery is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
 	plugin recover --yes -n "$namespace"
 	expect 'refused on a cluster that has a leader' 4 'lead'
 }

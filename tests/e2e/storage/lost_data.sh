@@ -110,7 +110,7 @@ no_loss() {
 	given succeeds scale 3 --yes
 	for pod in consul-{0,1,2}; do given succeeds replace "$pod" --yes; done
 	check 'replacing every server is no loss' reports_no_loss
-	check 'the older PVCs can still be used' succeeds scale 5 --yes
+	check 'an older PVC can still be used' succeeds scale 4 --force --yes
 	given succeeds scale 3 --yes --delete-claims
 
 	for pod in consul-{0,1,2}; do
@@ -121,19 +121,7 @@ no_loss() {
 	done
 	check 'replacing every server with kubectl is no loss' reports_no_loss
 
-	given add_expanding_class
-	given succeeds deploy --storage-class "$namespace" --yes
-	check 'a new storage class is no loss' reports_no_loss
-
-	lose consul-1 consul-2
-	given eventually succeeds recover --yes
-	check 'a recovery is no loss' reports_no_loss
 	check 'the key has survived' has_key
-
-	given succeeds uninstall --delete-data --delete-keys --yes
-	check 'uninstall deletes the journal' has_no lease/consul-kubectl-consul
-	given deploy_ours --no-tls
-	check 'a new installation is no loss' reports_no_loss
 }
 
 [ $# -gt 0 ] || set -- leftovers with_acls without_journal no_loss

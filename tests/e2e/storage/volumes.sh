@@ -79,6 +79,7 @@ ours "${change[@]}"
 done_well 'the same command replaces the servers'
 check 'volumes and template have the size, and the volumes have the class' test "$(volumes) $(template)" = "2Gi $namespace 2Gi"
 check 'all servers have the data' until_true 120 all_have_key
+check 'that is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
 measured 'another size and class, by replacing'
 
 retention() { kube get statefulset consul -o jsonpath='{.spec.persistentVolumeClaimRetentionPolicy.whenDeleted}'; }
