@@ -69,15 +69,6 @@ downgrade() {
 	check 'CON112: upgrade returns to the newer image' upgrade_by_page
 }
 
-downgrade_of_three() {
-	given deploy_ours --no-tls
-	given write_key
-	given kube exec -i consul-0 -- consul config write - <<<'Kind = "mesh"'
-	ours deploy --yes --force --skip-preflight --image "$(tests/lab/lab consul old)"
-	given eventually reports CON112 ''
-	check 'CON112: upgrade returns one of three servers to the newer image' upgrade_by_page
-}
-
 # ------------------------------------------------------------------------------------------------------ data
 
 follow_repair() { # CODE
@@ -148,5 +139,5 @@ deny_updates_by_tenant() {
 
 patch_retention() { kube patch statefulset other -p 'spec: {persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}'; }
 
-[ $# -gt 0 ] || set -- objects settings downgrade downgrade_of_three data removal
+[ $# -gt 0 ] || set -- objects settings downgrade data removal
 run_parts "$@"

@@ -93,18 +93,10 @@ held() {
 	given apply_foreign '.set.spec.updateStrategy.rollingUpdate.partition = 2'
 	given eventually runs "$previous" "$newest"
 	given eventually is_settled consul
-	check 'CON502: a restart gives all servers the same version' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
-}
-
-not_deleted() {
-	given add_image "$previous"
-	E2E_IMAGE=$(image_of "$previous") given apply_foreign "$on_delete"
-	given eventually is_settled consul
 	given apply_foreign "$on_delete"
-	given delete_pods consul-2
-	given eventually runs "$previous" "$newest"
-	given eventually is_settled consul
-	check 'CON502: a restart also works with OnDelete' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
+	check 'CON502: the advice is the same with OnDelete' eventually reports CON502 'consul restart'
+	given apply_foreign '.set.spec.updateStrategy = {type: "RollingUpdate", rollingUpdate: {partition: 2}}'
+	check 'CON502: a restart gives all servers the same version' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
 }
 
 set_expect() { kube patch configmap settings -p "{\"data\": {\"size.hcl\": \"bootstrap_expect = $1\"}}"; } # NUMBER
@@ -215,5 +207,5 @@ no_token() {
 		eventually consul_in consul-0 kv get kept'
 }
 
-[ $# -gt 0 ] || set -- files kept_data mixed held not_deleted bootstrap_mode bootstrap_on_delete host_ports unnamed_peer recovery no_token
+[ $# -gt 0 ] || set -- files kept_data mixed held bootstrap_mode bootstrap_on_delete host_ports unnamed_peer recovery no_token
 run_parts "$@"

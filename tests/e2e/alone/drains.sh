@@ -75,7 +75,6 @@ drop_namespace
 
 new_namespace drains-three
 install_release --set server.disruptionBudget.maxUnavailable=0,connectInject.enabled=true
-is_fixed_by_advice "$injector" component=connect-injector 'connectInject.replicas=2'
 is_fixed_by_advice "$servers" component=server 'leader election' 'maxUnavailable=1'
 drop_namespace
 

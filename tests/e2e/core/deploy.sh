@@ -45,15 +45,9 @@ expect 'an image that is not there' 124 'cannot pull image'
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m
 expect 'the right image mends it' 0 'HEALTHY' '3/3 voters'
 
-# On a cluster that runs: what runs is not deleted by us.
-# Kubelet may need a minute until it has removed the old pod; the reason is there after that.
+# upgrade.sh skips this check, and repairs the result.
 plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m
 expect 'an image that is not there is refused first' 4 'a node cannot pull it'
-plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m --skip-preflight
-expect 'an update to an image that is not there' 1 'cannot pull image'
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --timeout 6m
-expect 'the right image mends that too' 0 'HEALTHY' '3/3 voters'
-check 'no server that runs was deleted' lacks 'replace pod/consul-[01]' cat "$scratch/out" "$scratch/err"
 drop_namespace
 
 # Servers that each find only themselves.

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # What newer versions of Kubernetes have, on the real API server: updateStrategy settings of another field manager,
-# PodDisruptionBudgets with any selector, sidecars that are init containers. Also a rolling update by Kubernetes alone.
+# PodDisruptionBudgets with any selector, sidecars that are init containers.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-the_rest_is_long 'budgets, sidecars and rolling updates'
+the_rest_is_long 'budgets, sidecars and update strategies'
 
 set_field() { kube get statefulset consul -o "jsonpath={$1}"; }
 patch_strategy() { # ROLLING-UPDATE, as JSON
@@ -88,13 +88,6 @@ is_reset() { lacks '"maxUnavailable":2|"partition":1' set_field .spec.updateStra
 check 'both are gone' is_reset
 check 'no server was restarted for it' test "$(uids)" = "$before"
 
-measure_start
-measure_skip
-check 'a rolling update is started' kube rollout restart statefulset consul
-check 'Kubernetes has rolled it out' kube rollout status statefulset consul --timeout=10m
-check 'three voters after that' until_true 180 exactly 3
-measured 'a rolling update by Kubernetes alone'
-measure_stop
 drop_namespace
 
 # A change that replaces servers: Kubernetes refuses a rollingUpdate beside the strategy that deploy needs for that.

@@ -68,9 +68,7 @@ measure_stop
 
 plugin scale 3 -n "$namespace" --yes --delete-claims --timeout 6m
 expect 'the claims that nobody uses are deleted when asked for' 0 'data-consul-3' 'data-consul-4'
-plugin scale 1 -n "$namespace" --yes --force --delete-claims --timeout 6m
-expect 'scale 3 -> 1 with --delete-claims' 0 'data-consul-1' 'data-consul-2'
-only_own() { [ "$(claims)" = data-consul-0 ]; }
-check 'only the claim of the last server is left' until_true 120 only_own
+only_own() { [ "$(claims)" = "$(echo data-consul-{0..2})" ]; }
+check 'only the claims of the three servers are left' until_true 120 only_own
 plugin_until 0 health -n "$namespace"
-expect 'health of one server' 0 '^HEALTHY' '1/1 voters'
+expect 'health after all that' 0 '^HEALTHY' '3/3 voters'

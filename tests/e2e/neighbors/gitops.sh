@@ -53,6 +53,7 @@ first_keys=$(contents_of "${keys[@]:0:7}")
 write_file 'config: {log_level: debug}'
 commit
 check 'Flux applies a changed render' reconcile_and_roll_out
+check 'three voters after that' until_true 180 exactly 3
 check 'all servers have the new setting' on_all logs_at debug
 check 'the keys are unchanged' test "$(contents_of "${keys[@]:0:7}")" = "${first_keys:-none}"
 check 'the jobs still work' backup_succeeds later
