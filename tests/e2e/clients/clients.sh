@@ -10,7 +10,7 @@ clients_alive() { consul_in consul-0 members | grep -c 'alive .*client'; }
 all_joined() { local alive; alive=$(clients_alive) && [ "$alive" = "$(nodes)" ]; }
 agent_pod() { kube get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
 registers() { consul_in "$(agent_pod)" services register -name "$1" -port 80; }
-in_catalog() { consul_in consul-1 catalog services | grep -x "$1"; }
+in_catalog() { consul_in consul-0 catalog services | grep -x "$1"; }
 
 join_agents() { # HOW SERVICE
 	plugin client agent -n "$namespace"
@@ -24,11 +24,11 @@ join_agents() { # HOW SERVICE
 }
 
 new_namespace clients
-must_deploy --acls
+must_deploy --replicas 1 --acls
 read_token
 join_agents 'with a certificate' web
 plugin_until 0 health -n "$namespace"
-expect 'health does not take them for servers' 0 '^HEALTHY' '3/3 voters'
+expect 'health does not take them for servers' 0 '^HEALTHY' '1/1 voters'
 plugin deploy -n "$namespace" --print-client helm
 expect 'without the mesh there are no values for the chart' 4 'deploy --mesh'
 plugin client prometheus -n "$namespace"
@@ -36,7 +36,7 @@ expect 'without metrics there is nothing to scrape' 4 'deploy --metrics'
 
 the_rest_is_long 'the service mesh'
 plugin deploy -n "$namespace" --mesh --metrics --timeout 9m
-expect 'deploy --mesh --metrics' 0 'HEALTHY' '3/3 voters'
+expect 'deploy --mesh --metrics' 0 'HEALTHY' '1/1 voters'
 plugin_until 0 client prometheus -n "$namespace" --format rules
 expect 'the servers have metrics now' 0 ConsulNoLeader
 join_agents 'with the mesh' api

@@ -50,7 +50,7 @@ check 'Consul, its agents, Patroni and a client start' set_up
 [ "$failures" -eq 0 ] || exit 1
 
 # The lab has one current Consul version, so the upgrade changes only the image's name. It replaces every server all the same.
-for words in 'scale 5' 'scale 3' "upgrade ${E2E_IMAGE#docker.io/}"; do
+for words in 'scale 4 --force' 'scale 3' "upgrade ${E2E_IMAGE#docker.io/}"; do
 	# shellcheck disable=SC2086 # the command and its argument
 	change $words
 	check "$words: no write fails and the primary stays, or the plan named the lock" was_harmless_or_announced

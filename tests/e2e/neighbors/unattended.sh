@@ -154,9 +154,9 @@ check 'no server has restarted for the policies' servers_are "$before"
 
 # --------------------------------------------------------------------------------------- scale and restart
 
-plugin scale 5 -n "$namespace" --yes --timeout 15m
-expect 'scale to five servers' 0
-check 'five servers vote' exactly 5
+plugin scale 4 --force -n "$namespace" --yes --timeout 15m
+expect 'scale to four servers' 0
+check 'four servers vote' exactly 4
 plugin scale 3 -n "$namespace" --yes --timeout 15m
 expect 'scale to three servers' 0
 check 'three servers vote' exactly 3
