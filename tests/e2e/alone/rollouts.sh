@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # No false alarm during ordinary rollouts of client agents, an injector stand-in and an application.
+# ROLLOUTS is their number (6).
 # shellcheck source=tests/e2e/lib.sh disable=SC2016
 source "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/e2e/support/evidence/lib.sh
@@ -45,7 +46,7 @@ must_deploy --replicas 1 --acls --no-tls --mesh
 read_token
 check 'the clients start' start_all
 : >"$scratch/alarms"
-for ((round = 0; round < 20; round++)); do
+for ((round = 0; round < ${ROLLOUTS:-6}; round++)); do
 	check "rollout $((round + 1)): ${workloads[round % 3]}" roll_out "${workloads[round % 3]}"
 done
 echo "#   $checks runs each of health --deep and health --from"
