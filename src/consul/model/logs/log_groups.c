@@ -263,7 +263,9 @@ static void read_information(const char *line, int64_t at, int64_t settled_at, s
 	const struct log_pattern *success = log_pattern_find(LOG_ROLE_SUCCESS, line);
 
 	for (size_t i = 0; success && i < log->group_count; i++)
-		if (log->groups[i].meaning != LOG_OF_CLIENT && str_has_any(log->groups[i].words, success->resolves))
+		if ((log->groups[i].meaning != LOG_OF_CLIENT ||
+		     log->groups[i].request.failure == REQUEST_AGENT_FAULT) &&
+		    str_has_any(log->groups[i].words, success->resolves))
 			log->groups[i].has_ended = !log->groups[i].has_returned;
 	if (at > settled_at)
 		read_member_event(line, at, log);

@@ -125,6 +125,8 @@ static const struct log_pattern signs[] = {
 	ROUTINE("subscribe call failed", "ACL change occurred"),
 	ROUTINE("Rejecting lock of key due to lock-delay", ""),
 	ROUTINE("agent.http: Request ", "context canceled"),
+	/* On each upgrade, the ACL job of HashiCorp's chart tries to create its policies before it updates them. */
+	ROUTINE("Invalid Policy: A Policy with Name", "already exists"),
 	ROUTINE("Retrying RPC to server", ""),
 	ROUTINE("serf: received old query _serf_", ""), /* For these three, see consul/agent/gossip_backlog.h. */
 	ROUTINE("serf: reply for non-running query", ""),
@@ -177,7 +179,7 @@ static const struct log_pattern signs[] = {
 	SUCCESS("Join cluster completed", "Join cluster failed", "couldn't join", "Failed to resolve"),
 	SUCCESS("pipelining replication", "failed to heartbeat to", "failed to appendEntries to", "failed to contact"),
 	SUCCESS("New leader elected", "No cluster leader", "lection timeout reached", "failed to make requestVote"),
-	SUCCESS("adding server", "No servers available", "No known Consul servers"),
+	SUCCESS("adding server", "No servers available", "No known Consul servers", "error getting client"),
 	SUCCESS("datacenter CA ", "Failed to initialize Connect CA", "CA is uninitialized"),
 
 	MEMBER(UDP_FAILS, "memberlist: Was able to connect to "),

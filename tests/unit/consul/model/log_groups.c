@@ -268,6 +268,32 @@ Test(log_groups, a_success_ends_an_error_unless_the_error_has_returned_before)
 	}
 }
 
+Test(log_groups, a_new_server_ends_only_the_requests_that_failed_for_lack_of_one)
+{
+	const struct recent_log *log;
+
+	for (int64_t ago_s = 55; ago_s >= 5; ago_s -= 10) {
+		add(ago_s, "[ERROR] agent.http: Request error: method=GET url=/v1/status/leader from=127.0.0.1:4 "
+		           "error=\"No known Consul servers\"");
+		add(ago_s, "[ERROR] agent.http: Request error: method=PUT url=/v1/kv/a from=10.0.0.7:4 error=\"ACL not "
+		           "found\"");
+	}
+	add(4, "[INFO]  agent.client: adding server: server=consul-0");
+	add(3, "[INFO]  agent: Synced node info");
+	log = read_log(0);
+	cr_expect_not(log_group_is_recent(&log->groups[0], NOW));
+	cr_expect(log_group_goes_on(&log->groups[1], NOW));
+}
+
+Test(log_groups, creating_an_existing_policy_is_routine)
+{
+	add(2, "[ERROR] agent.http: Request error: method=PUT url=/v1/acl/policy from=10.0.0.7:4 error=\"Invalid "
+	       "Policy: A Policy with Name \\\"agent\\\" already exists\"");
+	add(1, "[ERROR] agent.http: Request error: method=PUT url=/v1/acl/policy from=10.0.0.7:4 error=\"Invalid "
+	       "Policy: no Name is set\"");
+	cr_expect_eq(read_log(0)->group_count, 1);
+}
+
 Test(log_groups, two_bursts_do_not_go_on_and_one_pause_does_not_prolong)
 {
 	for (int i = 0; i < 10; i++)
