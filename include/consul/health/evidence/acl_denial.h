@@ -34,4 +34,7 @@ char *acl_denial_cause(const struct diagnosis *diagnosis);
 /* Returns whether the leader runs without ACLs. The servers that have ACLs then know no token at all. */
 bool acl_denial_is_half_enabled(const struct diagnosis *diagnosis);
 
+/* Returns whether the leader accepts a token that another server does not recognize. */
+bool acl_denial_is_local(const struct diagnosis *diagnosis);
+
 #endif

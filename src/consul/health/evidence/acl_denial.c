@@ -48,6 +48,14 @@ bool acl_denial_is_half_enabled(const struct diagnosis *diagnosis)
 	return leader && leader->view.self.acls_enabled == 0 && acl_denial_is_unknown_token(diagnosis);
 }
 
+bool acl_denial_is_local(const struct diagnosis *diagnosis)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+
+	return leader && leader->view.peers_known && !permission_error_first(&leader->view) &&
+	       diagnosis->state->token.source != TOKEN_NONE && acl_denial_is_unknown_token(diagnosis);
+}
+
 bool acl_denial_hides_leader(const struct diagnosis *diagnosis)
 {
 	bool is_refused = false;
@@ -117,14 +125,18 @@ static char *missing_token(const struct diagnosis *diagnosis)
 char *acl_denial_cause(const struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
+	const struct server *leader = diagnosis->assessment->leader;
 
 	if (acl_denial_is_half_enabled(diagnosis))
-		return xasprintf("the leader, %s, runs without ACLs, so it has not created any token",
-		                 diagnosis->assessment->leader->name);
+		return xasprintf("the leader, %s, runs without ACLs, so it has not created any token", leader->name);
 	if (acl_denial_lacks_leader(diagnosis))
 		return xasprintf("there is no leader, and after a server starts, it cannot verify %s or any other "
 		                 "token until it has had a leader",
 		                 token);
+	if (acl_denial_is_local(diagnosis))
+		return xasprintf("the leader, %s, accepts %s; another server cannot verify the token until it has "
+		                 "rejoined the cluster and caught up",
+		                 leader->name, token);
 	if (diagnosis->state->token.source == TOKEN_FOUND)
 		return xasprintf(
 		    "Consul does not recognize %s: the ACL setup is incomplete, or the ACLs were reset%s; the denied "

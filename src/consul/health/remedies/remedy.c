@@ -598,7 +598,8 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
-	if (acl_denial_lacks_leader(diagnosis) || acl_denial_is_half_enabled(diagnosis))
+	if (acl_denial_lacks_leader(diagnosis) || acl_denial_is_half_enabled(diagnosis) ||
+	    acl_denial_is_local(diagnosis))
 		remedy_errors(finding);
 	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))

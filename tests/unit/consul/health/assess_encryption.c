@@ -522,6 +522,19 @@ Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 	               "kubectl consul deploy --reset-acls -n ns", "HEALTHY acl-limited");
 }
 
+Test(assess_encryption, a_token_that_the_leader_accepts_needs_no_reset)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	snapshot.token.source = TOKEN_FOUND;
+	sample_silence(&snapshot, 2, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
+	expect_finding(&snapshot, "acl-denied", NULL,
+	               "the leader, consul-0, accepts the token in secret/consul-acl-bootstrap; another server cannot "
+	               "verify the token until it has rejoined the cluster and caught up",
+	               "kubectl consul logs --errors -n ns", "DEGRADED acl-denied");
+}
+
 /* Deployed without a recovery token. */
 Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 {
