@@ -2,6 +2,8 @@
 
 #include "cmd/screen/health.h"
 #include "consul/health/machine_symptoms.h"
+#include "consul/model/owners/owner_advice.h"
+#include "consul/observe/helm_release.h"
 #include "consul/observe/inventory.h"
 #include "util/clock.h"
 
@@ -43,23 +45,35 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 	       questions->instances || questions->checks;
 }
 
+/* A Helm command needs the chart's version, which the observation of healthy servers does not read. */
+static bool needs_chart_version(const struct cluster_state *state, const struct findings *findings)
+{
+	ARRAY_FOR_EACH (finding, findings->items, findings->count)
+		if (finding->kind->severity > SEVERITY_INFO)
+			return state->owner.is_chart && owner_takes_helm(state) && !state->owner.chart_version;
+	return false;
+}
+
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
             struct err *err)
 {
 	struct client_questions questions = { 0 };
-	bool of_servers, of_clients;
+	bool of_servers, of_clients, of_release;
 	int status = 0;
 
 	assess(state, ret_assessment);
 	of_servers = is_wrong(ret_assessment);
 	of_clients = find_questions(state, &ret_assessment->findings, &questions);
-	if (!of_servers && !of_clients)
+	of_release = needs_chart_version(state, &ret_assessment->findings);
+	if (!of_servers && !of_clients && !of_release)
 		return 0;
 	assessment_release(ret_assessment);
 	if (of_servers)
 		status = cluster_investigate(cluster, state, err);
 	if (status == 0 && of_clients)
 		status = cluster_investigate_clients(cluster, &questions, state, err);
+	if (status == 0 && of_release)
+		status = helm_release_read(cluster->client, state, cluster_deadline(cluster, ANSWERS_MS), err);
 	if (status == 0)
 		assess(state, ret_assessment);
 	strv_release(&questions.addresses);

@@ -66,7 +66,7 @@ check 'the advice for the ServiceAccount runs' run_printed "$(advice front token
 check 'the mesh pod logs in' settle deployment/front
 kube exec deployment/front -- sh -c 'consul services register -token-file /tmp/token -name front -address "$IP"' >/dev/null
 expect_soon 'a denied upstream is named' front 3 '^service +failed +the intentions deny .* users'
-cli intention create front users >/dev/null
+check 'the printed intention is created' run_printed "$(advice front service)"
 expect_soon 'an intention ends that' front 0 '^OK'
 
 for each in injector edge; do

@@ -223,7 +223,16 @@ static void judge_upstreams(const struct judge *judge)
 	if (judge->app->denied_upstreams.count == 0)
 		return;
 	step_set(judge, APP_FAILED, "the intentions deny the pod's connections to %s", denied);
-	step_cause(judge, "Add an intention that allows %s to connect.", app_mesh_service(judge->app));
+	step_cause(judge,
+	           "Add an intention that allows %s to connect. If a ServiceIntentions resource or a config entry "
+	           "defines the upstream's intentions, add it there instead of using the command.",
+	           app_mesh_service(judge->app));
+	ARRAY_FOR_EACH (upstream, judge->app->denied_upstreams.items, judge->app->denied_upstreams.count) {
+		_cleanup_free_ char *source = shell_quote(app_mesh_service(judge->app)), *name = shell_quote(*upstream);
+
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- intention create -replace %s %s", source,
+		          name);
+	}
 }
 
 void judge_service(const struct judge *judge)

@@ -10,16 +10,25 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/logs/log_patterns.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/model/parse.h"
 #include "util/mem.h"
 
 static void take_sign(const struct diagnosis *diagnosis, const struct log_pattern *sign, struct finding *finding)
 {
+	const struct cluster_state *state = diagnosis->state;
+	/* The lines with a cure are about the server's token. The chart's ACL job sets it, unless there is a partition.
+	 */
+	const bool has_job = state->token.source == TOKEN_FOUND && state->set.partition == 0;
+	_cleanup_free_ char *upgrade = sign->cure && has_job ? owner_advice_reapply(state) : NULL;
+
 	if (sign->is_guess && finding->basis == CAUSE_GUESS_PROXY)
 		return;
 	finding_put_cause(finding, sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", sign->cause);
 	if (sign->cure && statefulset_is_ours(&diagnosis->state->set))
 		remedy_plugin(diagnosis, sign->cure, finding);
+	else if (upgrade)
+		finding_set_command(finding, "%s", upgrade);
 	else
 		remedy_errors(finding);
 }

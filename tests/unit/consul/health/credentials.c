@@ -255,3 +255,18 @@ Test(credentials, lists_failed_requests_under_the_lost_token)
 	cr_assert_not_null(finding);
 	cr_expect(finding_is(findings_root(&assessment.findings, finding), FINDING_LOGIN_TOKEN_LOST));
 }
+
+Test(credentials, advises_the_charts_acl_job_for_a_server_without_a_token)
+{
+	state.owner = (struct owner){ .kind = OWNER_HELM,
+		                      .is_chart = true,
+		                      .title = xstrdup("Helm release m"),
+		                      .release = xstrdup("m"),
+		                      .chart_version = xstrdup("1.4.0") };
+	state.token.source = TOKEN_FOUND;
+	log_repeatedly(&state.servers[1].diagnostics.log, "[WARN]  agent: Coordinate update blocked by ACLs");
+	cr_expect_str_eq(find("log-errors")->command,
+	                 "helm upgrade m hashicorp/consul -n ns --version 1.4.0 --reuse-values");
+	state.set.partition = 3;
+	cr_expect(strstr(find("log-errors")->command, "logs --errors"));
+}
