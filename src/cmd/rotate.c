@@ -152,8 +152,10 @@ static int check_chart(struct rotate_run *run, const struct cluster_state *state
 /* Observes the cluster. For the chart's servers, also reads and checks their Secrets. */
 static int read_state(struct rotate_run *run, struct cluster_state *ret_state, struct err *err)
 {
-	if (cluster_observe(run->cluster, OBSERVE_RELEASE | (changes_ca(run) ? CA_NOTES_WANTS : 0), CLUSTER_OBSERVE_MS,
-	                    ret_state, err) < 0)
+	const unsigned wants = OBSERVE_RELEASE | (run->rotation->gossip_key ? OBSERVE_INVENTORY : 0);
+
+	if (cluster_observe(run->cluster, wants | (changes_ca(run) ? CA_NOTES_WANTS : 0), CLUSTER_OBSERVE_MS, ret_state,
+	                    err) < 0)
 		return -1;
 	if (!run->is_chart)
 		return 0;
@@ -270,6 +272,12 @@ static int run_gossip_key(struct rotate_run *run, struct cluster_state *state, s
 {
 	struct consul_cluster *cluster = run->cluster;
 
+	if (inventory_read_agent_pods(cluster->client, state, run->deadline_ms, err) < 0) {
+		if (err->kind != ERR_FORBIDDEN)
+			return -1;
+		cmd_notify(run->context, "Warning: %s", err->message);
+		err_release(err);
+	}
 	if (inventory_read_machines(cluster->client, state, run->deadline_ms, err) < 0)
 		return -1;
 	return rotate_gossip_key(cluster->client, state, &cluster->access,

@@ -10,7 +10,9 @@
 #include "consul/agent/gossip_backlog.h"
 #include "consul/agent/gossip_keys.h"
 #include "consul/agent/http.h"
+#include "consul/model/inventory/membership.h"
 #include "consul/model/labels.h"
+#include "consul/model/owners/secret_owner.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
@@ -570,6 +572,15 @@ static int mark_leftovers(const struct rotation *rotation, struct err *err)
 	return 0;
 }
 
+static void warn_of_manifest(const struct rotation *rotation)
+{
+	if (secret_is_applied(rotation->secret))
+		progress_notify(rotation->progress,
+		                "Warning: secret/%s was written by `kubectl apply`. Put the new key in its manifest, "
+		                "because applying the old key again keeps new agents from joining.",
+		                rotation->name);
+}
+
 static int rotate(struct rotation *rotation, struct err *err)
 {
 	enum keyring_step_kind last = KEYRING_STEP_DONE;
@@ -584,6 +595,8 @@ static int rotate(struct rotation *rotation, struct err *err)
 		    keyring_next(&rotation->ring, rotation->current, rotation->next, rotation->begun, rotation->used);
 		if (step.kind == KEYRING_STEP_DONE)
 			return 0;
+		if (last == KEYRING_STEP_DONE && step.kind != KEYRING_STEP_CONFLICT && !incomplete_pool(rotation))
+			warn_of_manifest(rotation);
 		if (last == KEYRING_STEP_DONE)
 			rotation->resumed = step.kind != KEYRING_STEP_PREPARE;
 		same = step.kind == last ? same + 1 : 0;
@@ -648,6 +661,27 @@ static void notify_machines(const struct rotation *rotation)
 		    PLURAL(members.count), names, members.count == 1 ? "s" : "", members.count == 1 ? "s" : "");
 }
 
+static void notify_outsiders(const struct rotation *rotation, const struct inventory_workload *workload)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *names = NULL, *command = NULL;
+
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (membership_is_expected(workload, pod) && !membership_is_alive(&rotation->server->view, pod))
+			strv_add(&pods, pod->name);
+	if (pods.count == 0)
+		return;
+	names = list_names(&pods);
+	command = membership_restart_command(workload, &pods, cluster_state_target(rotation->state));
+	progress_notify(
+	    rotation->progress,
+	    "Warning: only gossip members get the new key, and no member has the address of %s. After the rotation, "
+	    "delete serf/local.keyring if the agent's data outlives its pod, and replace the pod%s%s",
+	    names, PLURAL(pods.count), command ? ":" : ".");
+	if (command)
+		progress_notify(rotation->progress, "  %s", command);
+}
+
 static const struct server *first_that_answers(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -682,8 +716,11 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 	if (read_secret(&rotation, err) < 0)
 		return -1;
 	status = rotate(&rotation, err);
-	if (status == 0 || (progress->would_write && *progress->would_write))
+	if (status == 0 || (progress->would_write && *progress->would_write)) {
 		notify_machines(&rotation);
+		ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+			notify_outsiders(&rotation, workload);
+	}
 	if (status < 0)
 		return -1;
 	if (rotation.resumed)

@@ -2,6 +2,8 @@
 #ifndef CONSUL_MODEL_SECRET_OWNER_H
 #define CONSUL_MODEL_SECRET_OWNER_H
 
+#include <stdbool.h>
+
 #include <cjson/cJSON.h>
 
 /*
@@ -9,5 +11,8 @@
  * Returns NULL if only a user, the plugin or a job of HashiCorp's chart has written the key.
  */
 char *secret_owner(const cJSON *secret, const char *key) __attribute__((warn_unused_result));
+
+/* Returns whether `kubectl apply` has written the Secret, so that a manifest of the Secret probably exists. */
+bool secret_is_applied(const cJSON *secret);
 
 #endif

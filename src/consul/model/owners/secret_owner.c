@@ -72,3 +72,15 @@ char *secret_owner(const cJSON *secret, const char *key)
 		return xstrdup(managed_by);
 	return other_writer(secret, key);
 }
+
+bool secret_is_applied(const cJSON *secret)
+{
+	JSON_FOR_EACH (entry, json_at(secret, "metadata.managedFields")) {
+		const char *manager = json_string_at(entry, "manager");
+
+		if (str_equal(manager, "kubectl-client-side-apply") ||
+		    (str_equal(manager, "kubectl") && str_equal(json_string_at(entry, "operation"), "Apply")))
+			return true;
+	}
+	return json_at(secret, "metadata.annotations|kubectl.kubernetes.io/last-applied-configuration") != NULL;
+}

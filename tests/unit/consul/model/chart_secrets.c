@@ -77,6 +77,26 @@ Test(chart_secrets, recognizes_the_owner_of_a_secret)
 	}
 }
 
+Test(chart_secrets, recognizes_both_kinds_of_kubectl_apply)
+{
+	static const struct {
+		const char *metadata;
+		bool is_applied;
+	} rows[] = {
+		{ "{managedFields: [{manager: kubectl-client-side-apply, operation: Update}]}", true },
+		{ "{managedFields: [{manager: kubectl, operation: Apply}]}", true },
+		{ "{annotations: {kubectl.kubernetes.io/last-applied-configuration: x}}", true },
+		{ "{managedFields: [{manager: kubectl, operation: Update}]}", false },
+		{ "{managedFields: [{manager: kubectl-consul, operation: Apply}]}", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_json_ cJSON *secret = json_object("metadata", parsed_yaml(rows[i].metadata), NULL);
+
+		cr_expect_eq(secret_is_applied(secret), rows[i].is_applied, "%s", rows[i].metadata);
+	}
+}
+
 Test(chart_secrets, refuses_files_from_vault)
 {
 	bool only_loads;
