@@ -18,12 +18,4 @@
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			 const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Tells the servers to join the client agents that are missing from their member lists. This is needed after all
- * servers have left the cluster, because an agent uses retry_join only at startup, and a server that has left forgets
- * all members. Problems are reported as a warning to progress. Fails only if it is interrupted.
- */
-int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
-	__attribute__((warn_unused_result));
-
 #endif

@@ -16,9 +16,9 @@
 #include "consul/health/assess.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/observe/applications.h"
+#include "consul/run/agents_rejoin.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
-#include "consul/security/client_agents.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -449,13 +449,15 @@ static int report(struct change_run *run, struct err *err)
 	const struct cmd_context *context = run->context;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct progress progress = plain_progress(context, run->cluster);
+	/* A brief change is a stage of `deploy`, which waits for the agents after its last stage. */
+	const bool awaits_agents = run->change->goal.kind == GOAL_ROLLOUT && !run->change->brief;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	/* Clear the deadline, so that the result is reported even after the timeout has expired. */
 	run->cluster->deadline_ms = 0;
 	if (run->ops.observe(run->ops.context, &state, err) < 0 || check_services(run, &state, err) < 0)
 		return err_wrap(err, "%s finished, but the final check failed", run->change->label);
-	if (cluster_state_size(&state) == 1 && client_agents_join(run->cluster, &progress, err) < 0)
+	if (cluster_state_size(&state) == 1 && agents_rejoin(run->cluster, awaits_agents, &progress, err) < 0)
 		return -1;
 	change_screen_goal(&state, &run->change->goal, false, &context->output_term, &out);
 	if (run->change->goal.kind == GOAL_SCALE)

@@ -13,8 +13,8 @@
 #include "cmd/screen/deploy.h"
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/want/exposure.h"
+#include "consul/run/agents_rejoin.h"
 #include "consul/security/acl.h"
-#include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
 #include "pause.h"
 #include "util/json.h"
@@ -181,7 +181,7 @@ static int wait_for_servers(void *context, const struct deploy_round *round, con
 	if (deploy_await_servers(run, options, false, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0)
 		return -1;
 	progress = plain_progress(run->context, run->cluster);
-	return client_agents_join(run->cluster, &progress, err);
+	return agents_rejoin(run->cluster, true, &progress, err);
 }
 
 static int expand(const struct deploy_run *run, const struct deploy_observed *observed, struct err *err)

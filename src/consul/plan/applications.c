@@ -144,7 +144,7 @@ static void note_only_server(const struct cluster_state *state, const struct ser
 		strv_add(
 		    notes,
 		    "while the only server is down, applications that use client agents cannot reach a server and may "
-		    "lose their locks; afterward, you may need to restart agents that the plugin did not deploy");
+		    "lose their locks; afterward, you may need to restart agents that the plugin cannot reconnect");
 }
 
 /* Adds one note for each distinct error that prevented reading a server's registrations. */

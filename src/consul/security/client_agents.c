@@ -1,9 +1,5 @@
 #include "consul/security/client_agents.h"
 
-#include "consul/agent/operation.h"
-#include "consul/model/inventory/client_modes.h"
-#include "consul/model/node_addresses.h"
-#include "consul/model/ports.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
@@ -17,7 +13,7 @@
 #define AGAIN_MS   ((int64_t)2000)
 #define SPREADS_MS ((int64_t)180 * 1000)
 
-enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3, JOIN_TRIES = 3 };
+enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3 };
 
 static int list_pods(struct kube_client *client, struct command_target target, cJSON **ret_list, struct err *err)
 {
@@ -35,114 +31,15 @@ static bool is_running(const cJSON *pod)
 	       json_string_at(pod, "status.podIP");
 }
 
-static void advise_restart(struct command_target target, bool updates, const struct progress *progress)
+static void advise_restart(struct command_target target, const struct progress *progress)
 {
-	_cleanup_free_ char *command =
-	    updates ? client_agents_reset_command(target) : printed_command(target, "restart --agents");
+	_cleanup_free_ char *command = printed_command(target, "restart --agents");
 
 	progress_notify(progress,
 	                "To restart the agents (this invalidates sessions, and erases services that are not stored on "
 	                "the node): %s",
 	                command);
 }
-
-/* ---------------------------------------------------------------------------------------------- gossip */
-
-/*
- * Tells every server to join the agent, twice. One join is not enough, because the agent still gossips that the servers
- * have left. Gossip orders messages by a logical clock (Lamport time). The clocks of the restarted servers are behind,
- * so the old "left" message counts as newer than their first join. That join advances each server's clock, so the
- * second join overrides the message.
- */
-static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
-                    struct err *err)
-{
-	for (int pass = 0; pass < 2; pass++) {
-		ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-			_cleanup_free_ char *address = node_addresses_join_argument(server, ip, port);
-			const struct operation order = { OPERATION_JOIN, address };
-
-			if (server->view.self_known && operation_send(cluster->client, server, &order, &cluster->access,
-			                                              cluster_deadline(cluster, REQUEST_MS), err) < 0)
-				return -1;
-		}
-	}
-	return 0;
-}
-
-/* Returns the agent's gossip port on its node, or 0 if the agent advertises the address of its pod. */
-static int gossip_host_port(const cJSON *pod)
-{
-	const cJSON *ports = json_get(json_named(json_at(pod, "spec.containers"), "consul"), "ports");
-	const int64_t port = json_int_at(json_named(ports, "serf-lan-tcp"), "hostPort", 0);
-
-	return port > 0 && port <= UINT16_MAX ? (int)port : 0;
-}
-
-/*
- * Returns true if the member list in `view` contains the pod's agent. The agent is normally found by its pod IP. An
- * agent with a host port advertises its node's IP address instead. A server or a former agent on that node can have the
- * same address, so in that case only an alive client agent counts as a match.
- */
-static bool lists_agent(const struct agent_view *view, const cJSON *pod)
-{
-	if (gossip_host_port(pod) == 0)
-		return agent_view_member_by_address(view, json_string_at(pod, "status.podIP")) != NULL;
-	ARRAY_FOR_EACH (member, view->members, view->member_count)
-		if (!member->is_server && member->status == MEMBER_ALIVE &&
-		    str_equal(member->address, json_string_at(pod, "status.hostIP")))
-			return true;
-	return false;
-}
-
-/*
- * Makes the servers join one client agent that is missing from the leader's member list. One agent is enough, because
- * the agents still know each other, so the servers learn about the other agents through gossip.
- */
-static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
-{
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_json_ cJSON *pods = NULL;
-	const struct server *leader;
-	int tries = 0;
-
-	if (list_pods(cluster->client, cluster_target(cluster), &pods, err) < 0 ||
-	    (json_first(json_get(pods, "items")) && cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0))
-		return -1;
-	leader = cluster_state_claimed_leader(&state);
-	JSON_FOR_EACH (pod, json_get(pods, "items")) {
-		const int port = gossip_host_port(pod) ? gossip_host_port(pod) : PORT_SERF_LAN;
-
-		if (!leader || !is_running(pod) || lists_agent(&leader->view, pod) || tries++ >= JOIN_TRIES)
-			continue;
-		err_release(err);
-		if (join_all(cluster, &state, json_string_at(pod, "status.podIP"), port, err) == 0) {
-			progress_notify(progress,
-			                "the client agent %s was missing from the servers' member list, so the plugin "
-			                "reconnected the servers to it",
-			                json_string_at(pod, "metadata.name"));
-			return 0;
-		}
-		if (err->kind == ERR_INTERRUPTED)
-			break;
-	}
-	return err_is_set(err) ? -1 : 0;
-}
-
-int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
-{
-	_cleanup_err_ struct err failure = ERR_INIT;
-
-	if (join(cluster, progress, &failure) == 0)
-		return 0;
-	if (failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
-	progress_notify(progress, "Warning: client agents may be disconnected from the servers: %s", failure.message);
-	advise_restart(cluster_target(cluster), true, progress);
-	return 0;
-}
-
-/* ---------------------------------------------------------------------------------------- certificates */
 
 /*
  * This script sends SIGHUP to the agent if its mounted files are up to date, and exits with 3 if they are not. $1 is
@@ -282,7 +179,7 @@ static void report(const struct reload *reload, const struct progress *progress)
 	if (!err_is_set(&reload->reason))
 		return;
 	progress_notify(progress, "Warning: %s may still use old certificates: %s", names, reload->reason.message);
-	advise_restart(cluster_state_target(state), false, progress);
+	advise_restart(cluster_state_target(state), progress);
 }
 
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
