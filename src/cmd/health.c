@@ -14,7 +14,9 @@
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/health/output/monitoring.h"
+#include "consul/run/agents_rejoin.h"
 #include "consul/run/poller.h"
+#include "consul/startcheck/gossip_key.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -135,6 +137,30 @@ static unsigned wants_of(const struct health *health)
 	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP | OBSERVE_HOLDERS : 0);
 }
 
+/* Listing the keyring queries every agent, so repeated checks and the formats for monitoring do not imply it. */
+static bool wants_keyring(const struct health *health, const struct cluster_state *state)
+{
+	if (health->options->watch || health->options->wait)
+		return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ARRAY_FOR_EACH (group, server->diagnostics.log.groups, server->diagnostics.log.group_count)
+			if (strstr(group->words, "keys could decrypt"))
+				return true;
+	return health->options->deep || health->output.format == HEALTH_WIDE;
+}
+
+static int compare_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (startcheck_gossip_key(cluster, state, err) < 0)
+		return -1;
+	if (state->blockers.is_key_unchecked)
+		err_set(&reason, ERR_FAILED, "Consul did not list its keyring");
+	inventory_add_gap(&state->inventory, "the gossip key in the Secret", &reason);
+	return 0;
+}
+
 /*
  * Runs one check. grace_ms limits the observation of the servers, and deadline_ms is the deadline for the whole
  * command.
@@ -152,6 +178,8 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 		return 0;
 	}
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
+		return -1;
+	if (wants_keyring(health, &ret_check->state) && compare_gossip_key(health->cluster, &ret_check->state, err) < 0)
 		return -1;
 	/*
 	 * With --watch and --wait, skip the additional diagnostics of examine(), because they would start processes in
@@ -261,6 +289,7 @@ struct watch_run {
 	char *last; /* The previous summary line, used to print only changes. */
 	bool has_checked;
 	bool healthy;
+	bool awaits_agents; /* The agents depend on a single server. Their readiness lags behind its restart. */
 	int exit_code;
 };
 
@@ -344,6 +373,8 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 		run->has_checked = true;
 		run->exit_code = exit_code_of(health, &check);
 		run->healthy = has_arrived(health, &check);
+		run->awaits_agents =
+		    cluster_state_size(&check.state) == 1 && inventory_first(&check.state.inventory, COMPONENT_AGENT);
 		return show_check(run, &check, err);
 	}
 	if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
@@ -358,6 +389,7 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 	const struct cmd_context *context = health->context;
 	struct poller poller =
 	    poller_on(health->cluster, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, deadline_ms - INTERVAL_MS);
+	const struct progress progress = plain_progress(context, health->cluster);
 	struct watch_run run = { .health = health };
 
 	live_begin(&run.live, health->cluster, context->output, &context->output_term);
@@ -375,7 +407,12 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 	live_end(&run.live, health->cluster);
 	free(run.last);
 	*ret_exit_code = run.exit_code;
-	return err_is_set(err) ? -1 : 0;
+	if (err_is_set(err))
+		return -1;
+	if (!health->options->wait || !run.healthy || !run.awaits_agents)
+		return 0;
+	health->cluster->deadline_ms = deadline_ms;
+	return agents_await(health->cluster, health->options->fail_on == FAIL_ON_CLIENTS, deadline_ms, &progress, err);
 }
 
 static int check_once(struct health *health, int *ret_exit_code, struct err *err)

@@ -114,6 +114,30 @@ Test(installation, restarts_agents_that_have_lost_all_servers)
 	expect_fault("next kubectl delete pod agents-0 -n consul");
 }
 
+Test(installation, wait_asks_the_ready_agents_of_a_single_server)
+{
+	static struct apiserver_route routes[] = {
+		{ .pod = "agents-1", .path = "/v1/status/leader", .answer = { .status = 500, .body = "" } },
+		{ .pod = "agents-*", .path = "/v1/status/leader", .answer.body = "\"10.244.0.1:8300\"" },
+		{ 0 },
+	};
+
+	cluster_stop(cluster);
+	cluster = cluster_start(&(struct cluster_options){ .count = 1, .api.routes = routes });
+	installation_add(cluster, &script);
+	script.workloads = WORKLOADS({ AGENTS });
+	run(RUN_ARGV("health", "--wait"));
+	cli_assert_exit(&result, 0);
+	cli_assert_says(&result, "kubectl delete pod agents-1 -n consul");
+	run(RUN_ARGV("health", "--wait", "--fail-on=clients", "--timeout=10s"));
+	cli_assert_exit(&result, 124);
+
+	routes[0].answer = routes[1].answer;
+	run(RUN_ARGV("health", "--wait", "--fail-on=clients"));
+	cli_assert_exit(&result, 0);
+	cr_assert_not(cli_says(&result, "Warning:"), "%s", result.error_output);
+}
+
 Test(installation, reports_running_agents_that_are_not_members)
 {
 	script.workloads = WORKLOADS({ AGENTS, .is_outside = true });

@@ -63,8 +63,8 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 			return 0;
 	if (ring.entry_count > 0)
 		start_blockers_add(&state->blockers, BLOCKER_EMPTY,
-		                   "a server that starts without data would use the gossip key in secret/%s, but the "
-		                   "other servers do not have that key",
+		                   "secret/%s has a gossip key that the servers do not use, so a server or client "
+		                   "agent that starts with that key cannot join",
 		                   name)
 		    ->hint = printed_text(
 		    cluster_state_target(state),

@@ -8,6 +8,12 @@ agent_arguments='["agent", "-retry-join=consul", "-retry-interval=2s", "-hcl=dis
 run_agent() { kube run "$1" --image "$E2E_IMAGE" --restart Never -- agent -retry-join=consul '-hcl=disable_update_check = true'; } # POD
 agents_are_ready() { kube rollout status deployment/agents --timeout 8m; }
 
+agents_write() {
+	local pod pods
+	pods=$(kube get pods -l component=client -o name | grep .) || return
+	for pod in $pods; do kube exec "$pod" -- consul kv put key value || return; done
+}
+
 agents() {
 	given apply_single '' '-hcl=leave_on_terminate = true'
 	given run_agent first
@@ -27,6 +33,12 @@ agents() {
 	given eventually has_leader consul-0
 	given kube scale deployment agents --replicas 2
 	check 'CON606: only the agent that has lost the servers restarts' eval 'finding_cures CON606 "delete pod" && agents_are_ready'
+
+	check 'the agents can write as soon as restart ends' eval 'succeeds restart --yes && agents_write'
+	given delete_pods consul-0
+	given eventually succeeds health
+	check 'health --wait prints the cure for agents without a server' \
+		eval 'follow_hint "delete pod" health --wait --timeout 15s && agents_are_ready && eventually agents_write'
 }
 
 # ------------------------------------------------------------------------------------------------------ tokens
@@ -113,10 +125,24 @@ agents_work() {
 	for pod in $(agent_pod); do eventually consul_in "$pod" kv put key value || return; done
 }
 
+reverted_gossip_key() {
+	given eval 'kube get secret consul-gossip -o json | jq ".metadata |= {name}" >"$scratch/gossip.json"'
+	given kube apply -f "$scratch/gossip.json"
+	ours rotate gossip-key
+	expect 'a rotation warns about an applied Secret' 0 'secret/consul-gossip was written by'
+	given kube apply -f "$scratch/gossip.json"
+	check 'CON554: the old key is reported' reports CON554 'rotate gossip-key' --deep
+	given kube delete "$(agent_pod | sed -n 1p)"
+	given eventually hints 'delete pod' rotate gossip-key --dry-run
+	check 'CON554: a rotation repairs the Secret, and its hint repairs the agent' \
+		eval 'follow_hint "delete pod" rotate gossip-key && agents_work && eventually is_healthy_without CON554 --deep'
+}
+
 rebuilds() {
 	local pods
 	given deploy_ours --replicas 1
 	given eval 'succeeds client agent --keep-registrations=false && kube apply -f - <<<"$out" && agents_work'
+	reverted_gossip_key
 	given rebuild
 	check 'after a rebuild, the warning of deploy repairs the agents' eval 'has_hint "consul client agent" && follow && agents_work'
 	given rebuild --acls

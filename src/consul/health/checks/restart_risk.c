@@ -36,6 +36,25 @@ static void check_objects(struct diagnosis *diagnosis)
 	}
 }
 
+static void check_gossip_secret(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
+		struct finding *finding;
+
+		if (blocker->kind != BLOCKER_EMPTY)
+			continue;
+		finding = diagnosis_add(diagnosis, FINDING_GOSSIP_SECRET_DIFFERS, NULL, "%s", blocker->text);
+		finding_guess(finding, "an old manifest of the Secret was applied after a rotation, or only the Secret "
+		                       "or only the keyring was changed");
+		if (statefulset_is_ours(&state->set) || state->owner.is_chart)
+			remedy_plugin(diagnosis, "rotate gossip-key", finding);
+		else
+			remedy_explain(finding);
+	}
+}
+
 static void add_rotation(struct diagnosis *diagnosis, const char *what, const char *cause, const char *words)
 {
 	struct finding *finding = diagnosis_add(diagnosis, FINDING_ROTATION_UNFINISHED, NULL,
@@ -92,5 +111,9 @@ static void check_injector(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check restart_risk_checks[] = {
-	{ .cluster = check_objects }, { .cluster = check_rotations }, { .cluster = check_injector }, { 0 }
+	{ .cluster = check_objects },
+	{ .cluster = check_gossip_secret },
+	{ .cluster = check_rotations },
+	{ .cluster = check_injector },
+	{ 0 },
 };
