@@ -302,7 +302,7 @@ static void get_pod(void *context, const struct apiserver_request *request, stru
 		_cleanup_free_ char *prefix = xasprintf("/pods/%s-", workload->name);
 		const char *found = strstr(request->path, prefix);
 
-		if (!found)
+		if (!found || str_ends_with(request->path, "/portforward"))
 			continue;
 		if (str_ends_with(request->path, "/log"))
 			respond_with_log(workload, request, answer);

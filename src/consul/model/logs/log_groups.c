@@ -257,15 +257,22 @@ static void read_member_event(const char *line, int64_t at, struct recent_log *l
 	}
 }
 
+/* Returns whether the agent causes the lines. Its own success says nothing about a client's mistake. */
+static bool is_of_agent(const struct log_group *group)
+{
+	_cleanup_(failed_request_release) struct failed_request request = { 0 };
+
+	failed_request_read(group->words, &request);
+	return group->meaning != LOG_OF_CLIENT || request.failure == REQUEST_AGENT_FAULT;
+}
+
 /* Processes a line that is neither a warning nor an error. */
 static void read_information(const char *line, int64_t at, int64_t settled_at, struct recent_log *log)
 {
 	const struct log_pattern *success = log_pattern_find(LOG_ROLE_SUCCESS, line);
 
 	for (size_t i = 0; success && i < log->group_count; i++)
-		if ((log->groups[i].meaning != LOG_OF_CLIENT ||
-		     log->groups[i].request.failure == REQUEST_AGENT_FAULT) &&
-		    str_has_any(log->groups[i].words, success->resolves))
+		if (str_has_any(log->groups[i].words, success->resolves) && is_of_agent(&log->groups[i]))
 			log->groups[i].has_ended = !log->groups[i].has_returned;
 	if (at > settled_at)
 		read_member_event(line, at, log);

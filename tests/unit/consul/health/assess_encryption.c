@@ -532,7 +532,7 @@ Test(assess_encryption, a_token_that_the_leader_accepts_needs_no_reset)
 	expect_finding(&snapshot, "acl-denied", NULL,
 	               "the leader, consul-0, accepts the token in secret/consul-acl-bootstrap; another server cannot "
 	               "verify the token until it has rejoined the cluster and caught up",
-	               "kubectl consul logs --errors -n ns", "DEGRADED acl-denied");
+	               "kubectl consul logs --errors -n ns", "DEGRADED acl-denied(consul-2)");
 }
 
 /* Deployed without a recovery token. */
