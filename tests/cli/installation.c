@@ -121,9 +121,11 @@ Test(installation, wait_asks_the_ready_agents_of_a_single_server)
 		{ .pod = "agents-*", .path = "/v1/status/leader", .answer.body = "\"10.244.0.1:8300\"" },
 		{ 0 },
 	};
+	static const struct apiserver_port ports[] = { { .pod = "agents-*", .kind = PORT_HTTP }, { 0 } };
 
 	cluster_stop(cluster);
-	cluster = cluster_start(&(struct cluster_options){ .count = 1, .api.routes = routes });
+	cluster = cluster_start(&(struct cluster_options){ .count = 1 });
+	apiserver_add(cluster_api(cluster), routes, NULL, ports);
 	installation_add(cluster, &script);
 	script.workloads = WORKLOADS({ AGENTS });
 	run(RUN_ARGV("health", "--wait"));

@@ -360,6 +360,11 @@ void cluster_refuse_upgrade(void *context, const struct apiserver_request *reque
 	int index = pod ? cluster_find(&cluster->state, pod) : -1;
 	enum cluster_way way;
 
+	/* The test itself serves the ports of client agents (installation.h). */
+	if (!is_exec && pod && str_starts_with(pod, "agents-")) {
+		answer->status = HTTP_PASS;
+		return;
+	}
 	if (index < 0 || cluster->state.servers[index].no_pod) {
 		answer_not_found(answer, "pods", pod ? pod : "");
 		return;
