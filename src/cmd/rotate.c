@@ -491,6 +491,21 @@ static int refuse_owned(const struct rotate_run *run, const struct cluster_state
 	return owner_refuse(state, "a rotation", &way, err);
 }
 
+static void warn_of_manifests(const struct rotate_run *run)
+{
+	const struct chart_secret *const secrets[] = { &run->chart.ca, &run->chart.ca_key, &run->chart.certificate };
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++)
+		if (secrets[i]->is_applied)
+			strv_add_once(&names, secrets[i]->source.name);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		cmd_notify(run->context,
+		           "Warning: secret/%s was written by `kubectl apply`. Update its manifest after the rotation. "
+		           "If you apply the old manifest again, new pods cannot connect.",
+		           *name);
+}
+
 /*
  * Finds the servers, and refuses if another tool must perform the rotation. This runs before the Lease is acquired, so
  * that no Lease is left behind in a namespace without servers.
@@ -509,6 +524,8 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 	cluster_state_release(&state);
 	if (read_state(run, &state, err) < 0)
 		return -1;
+	if (changes_chart_ca(run))
+		warn_of_manifests(run);
 	return run->is_chart ? 0 : refuse_owned(run, &state, err);
 }
 

@@ -11,7 +11,7 @@ openssl ecparam -name prime256v1 -genkey -noout -out "$scratch/ca-key.pem"
 openssl req -x509 -new -key "$scratch/ca-key.pem" -days 3650 -subj /CN=own -out "$scratch/ca.pem"
 store_ca_key() { kube create secret generic signer --from-file=pem="$scratch/ca-key.pem" >/dev/null; }
 store_ca_key
-kube create secret generic root --from-file=pem="$scratch/ca.pem" >/dev/null
+kube create secret generic root --from-file=pem="$scratch/ca.pem" --dry-run=client -o json | kube apply -f - >/dev/null
 kube create secret generic shared --from-literal=serf="$(openssl rand -base64 32)" --from-literal=next=unrelated >/dev/null
 install_release --set server.replicas=1,global.domain=example,global.tls.enabled=true \
 	--set global.tls.caCert.secretName=root,global.tls.caCert.secretKey=pem \
@@ -158,7 +158,7 @@ annotate signer reconcile.external-secrets.io/data-hash-
 
 openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=second -keyout "$scratch/new-key.pem" -out "$scratch/new.pem" 2>/dev/null
 plugin rotate ca -n "$namespace" --yes --tls-ca-cert "$scratch/new.pem" --tls-ca-key "$scratch/new-key.pem"
-expect "rotate ca pauses for the machine" 0 '^paused' 'secret/root' 'secret/signer' 'client machine vm1'
+expect "rotate ca pauses for the machine" 0 '^paused' 'secret/root was written by' 'secret/signer' 'client machine vm1'
 follow_ca_steps "$out"
 copy_directory && kill -HUP "$agent_pid"
 check 'the printed command finishes the rotation' run_step "$(grep -o 'kubectl consul rotate ca.*' <<<"$out")"

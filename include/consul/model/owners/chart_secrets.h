@@ -26,6 +26,7 @@ struct chart_secret {
 	struct err unavailable;    /* Why text is NULL. */
 	char *owner;               /* The tool that would revert a write, such as "cert-manager", or NULL. */
 	bool is_immutable;
+	bool is_applied; /* `kubectl apply` has written the Secret. */
 	bool has_next; /* The Secret has the entry that chart_secret_next_entry names. */
 };
 

@@ -169,6 +169,7 @@ void chart_secrets_take(const struct chart_secrets *secrets, struct chart_secret
 	/* Helm recreates such a Secret on each upgrade. Only the server certificate is meant to be replaced then. */
 	if (!secret->owner && hooks && strstr(hooks, "upgrade") && secret != &secrets->certificate)
 		secret->owner = xstrdup("a Helm hook");
+	secret->is_applied = secret_is_applied(object);
 	secret->is_immutable = json_bool_at(object, "immutable", false);
 	secret->has_next = json_get(json_get(object, "data"), next) != NULL;
 	if (!encoded)
