@@ -7,8 +7,22 @@ server:
   logLevel: info     # a setting to change
   resources: {}
   exposeGossipAndRPCPorts: false # the servers advertise their nodes' addresses
+  ports: {serflan: {port: 8301}}
+  bootstrapExpect: 0 # 0 means replicas
+  storageClass: ""
+  extraConfig: "{}"
+  affinity: ""       # YAML in a string, like the next value
+  annotations: ""
 client:
   enabled: false     # client agents; they require TLS, a gossip key and a token
+  exposeGossipPorts: false
+  join: []
+  dataDirectoryHostPath: ""
+  affinity: ""       # YAML in a string, like the next two
+  annotations: ""
+  updateStrategy: ""
+shiftGossipAndRPCPorts: false # moves 8300 to 8304 into the namespace's block of host ports
+startMemory: ""      # such as 120M: a server needs this much to start, as if it had that much data
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
 dns:
   enabled: false     # the Service RELEASE-consul-dns
@@ -20,6 +34,7 @@ telemetry: false     # as server.extraConfig would
 ui:
   enabled: true      # Consul 1.8 does not know the setting
 global:
+  image: ""          # of all pods but the servers; server.image if empty
   domain: consul
   tls:
     enabled: false   # HTTPS only; each upgrade makes a new certificate for the servers

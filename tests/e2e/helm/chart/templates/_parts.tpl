@@ -2,11 +2,36 @@
 {app: consul, chart: consul-helm, component: server, release: {{ .Release.Name }}}
 {{- end }}
 
+{{- define "image" -}}
+{{ .Values.global.image | default .Values.server.image }}
+{{- end }}
+
+{{- /* Releases share the nodes, so the namespace selects one of 650 blocks of host ports. See README.md. */}}
+{{- define "ports" -}}
+{{- $first := add 11000 (mul 8 (mod (.Release.Namespace | sha256sum | adler32sum) 650)) -}}
+{{- $shift := ternary (sub $first 8300) 0 .Values.shiftGossipAndRPCPorts -}}
+rpc: {{ add 8300 $shift }}
+agentLAN: {{ add 8301 $shift }}
+serverLAN: {{ add .Values.server.ports.serflan.port $shift }}
+wan: {{ add 8302 $shift }}
+hostHTTP: {{ add $first 5 }}
+hostHTTPS: {{ add $first 6 }}
+hostGRPC: {{ add $first 7 }}
+{{- end }}
+
+{{- define "port" -}}{{- /* NAME PROTOCOL NUMBER IS_ON_HOST */ -}}
+{name: {{ index . 0 }}, protocol: {{ index . 1 }}, containerPort: {{ index . 2 }}{{ if last . }}, hostPort: {{ index . 2 }}{{ end }}}
+{{- end }}
+
 {{- define "settings" -}}
+{{- $ports := include "ports" . | fromYaml -}}
 {{- $n := int .Values.server.replicas -}}
-{{- $s := dict "server" true "bootstrap_expect" $n "client_addr" "0.0.0.0" "data_dir" "/consul/data"
+{{- $expect := int (.Values.server.bootstrapExpect | default $n) -}}
+{{- if lt $expect $n }}{{ fail "server.bootstrapExpect is below server.replicas" }}{{ end -}}
+{{- $s := dict "server" true "bootstrap_expect" $expect "client_addr" "0.0.0.0" "data_dir" "/consul/data"
     "domain" .Values.global.domain "disable_update_check" true "log_level" .Values.server.logLevel
-    "retry_join" (list (printf "%s-consul-server.%s.svc:8301" .Release.Name .Release.Namespace)) -}}
+    "ports" (dict "server" $ports.rpc "serf_lan" $ports.serverLAN "serf_wan" $ports.wan)
+    "retry_join" (list (printf "%s-consul-server.%s.svc:%v" .Release.Name .Release.Namespace $ports.serverLAN)) -}}
 {{- $s = merge $s (dict "leave_on_terminate" true "autopilot" (dict "min_quorum" (add1 (div $n 2)))) -}}
 {{- if .Values.ui.enabled -}}
 {{- $s = set $s "ui_config" (dict "enabled" true) -}}

@@ -2,6 +2,9 @@
 {{- $labels := printf "{app: consul, chart: consul-helm, component: client, release: %s}" .Release.Name }}
 {{- $auto := .Values.global.tls.enableAutoEncrypt }}
 {{- $domain := .Values.global.domain }}
+{{- $ports := include "ports" . | fromYaml }}
+{{- $exposed := .Values.client.exposeGossipPorts }}
+{{- $servers := print .Release.Name "-consul-server" }}
 # Each new pod signs its own certificate with the CA's key and the first certificate in the CA's Secret. With enableAutoEncrypt,
 # it asks the servers for one instead. In both cases, it verifies the servers with the mounted CA.
 apiVersion: apps/v1
@@ -9,11 +12,26 @@ kind: DaemonSet
 metadata: {name: {{ .Release.Name }}-consul-client, labels: {{ $labels }}}
 spec:
   selector: {matchLabels: {{ $labels }}}
+  {{- with .Values.client.updateStrategy }}
+  updateStrategy: {{ fromYaml . | toJson }}
+  {{- end }}
   template:
-    metadata: {labels: {{ $labels }}}
+    metadata:
+      labels: {{ $labels }}
+      {{- with .Values.client.annotations }}
+      annotations: {{ fromYaml . | toJson }}
+      {{- end }}
     spec:
+      terminationGracePeriodSeconds: 10
+      {{- with .Values.client.affinity }}
+      affinity: {{ fromYaml . | toJson }}
+      {{- end }}
       volumes:
+      {{- with .Values.client.dataDirectoryHostPath }}
+      - {name: data, hostPath: {path: {{ . }}, type: DirectoryOrCreate}}
+      {{- else }}
       - {name: data, emptyDir: {}}
+      {{- end }}
       - {{ include "caVolume" . }}
       {{- if not $auto }}
       - {name: cert, emptyDir: {}}
@@ -21,7 +39,7 @@ spec:
         secret: {secretName: {{ include "caKeySecret" . }}, items: [{key: {{ .Values.global.tls.caKey.secretKey }}, path: tls.key}]}
       initContainers:
       - name: client-tls-init
-        image: {{ .Values.server.image }}
+        image: {{ include "image" . }}
         workingDir: /consul/tls/client
         env:
         - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
@@ -40,10 +58,10 @@ spec:
       {{- end }}
       containers:
       - name: consul
-        image: {{ .Values.server.image }}
+        image: {{ include "image" . }}
         env:
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-        - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.{{ ternary "hostIP" "podIP" $exposed }}}}}
         {{- if $auto }}
         - {name: CONSUL_HTTP_SSL_VERIFY, value: "false"}
         {{- else }}
@@ -55,7 +73,14 @@ spec:
         - -ec
         - >-
           exec consul agent -node="$NODE" -advertise="$OWN_IP" -client=0.0.0.0 -data-dir=/consul/data -encrypt="${GOSSIP_KEY}"
-          -retry-join={{ .Release.Name }}-consul-server.{{ .Release.Namespace }}.svc:8301 -retry-interval=3s
+          {{- range .Values.client.join }}
+          -retry-join={{ quote . }}
+          {{- else }}
+          {{- range until (int .Values.server.replicas) }}
+          -retry-join="{{ $servers }}-{{ . }}.{{ $servers }}.{{ $.Release.Namespace }}.svc:{{ $ports.serverLAN }}"
+          {{- end }}
+          {{- end }}
+          -retry-interval=3s -serf-lan-port={{ $ports.agentLAN }} -server-port={{ $ports.rpc }}
           -hcl='leave_on_terminate = true' -hcl='disable_update_check = true'
           -domain={{ $domain }} -hcl='ports { https = 8501 }'
           -hcl='tls { defaults { ca_file = "/consul/tls/ca/tls.crt", verify_outgoing = true } }'
@@ -66,9 +91,14 @@ spec:
           -hcl='tls { internal_rpc { verify_incoming = true, verify_server_hostname = true } }'
           {{- end }}
           -hcl='acl { enabled = true, default_policy = "deny", tokens { agent = "{{ .Values.token }}" } }'
-        ports: [{name: http, containerPort: 8500}, {name: https, containerPort: 8501}]
+        ports:
+        - {name: http, containerPort: 8500, hostPort: {{ $ports.hostHTTP }}}
+        - {name: https, containerPort: 8501, hostPort: {{ $ports.hostHTTPS }}}
+        - {name: grpc, containerPort: 8502, hostPort: {{ $ports.hostGRPC }}}
+        - {{ include "port" (list "serflan-tcp" "TCP" $ports.agentLAN $exposed) }}
+        - {{ include "port" (list "serflan-udp" "UDP" $ports.agentLAN $exposed) }}
         readinessProbe:
-          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :8300']}
+          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :{{ $ports.rpc }}']}
           periodSeconds: 5
           timeoutSeconds: 10
         volumeMounts:

@@ -1,20 +1,22 @@
-{{- if .Values.token }}
+{{- if and .Values.token (not .Values.server.updatePartition) }}
 {{- $tls := .Values.global.tls.enabled }}
 {{- $host := printf "%s-consul-server.%s.svc" .Release.Name .Release.Namespace }}
+# A stand-in for the chart's ACL job. Helm waits for it, and it waits for a leader.
 # Requests without a token may read nodes and services, so that DNS works. They see the members, but not raft.
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ .Release.Name }}-anonymous
-  annotations: {helm.sh/hook: post-install, helm.sh/hook-delete-policy: hook-succeeded}
+  annotations: {helm.sh/hook: "post-install,post-upgrade", helm.sh/hook-delete-policy: "hook-succeeded,before-hook-creation"}
 spec:
   restartPolicy: OnFailure
+  terminationGracePeriodSeconds: 1
   {{- if $tls }}
   volumes: [{{ include "caVolume" . }}]
   {{- end }}
   containers:
   - name: allow
-    image: {{ .Values.server.image }}
+    image: {{ include "image" . }}
     {{- if $tls }}
     volumeMounts: [{name: ca, mountPath: /ca}]
     env:
@@ -32,5 +34,5 @@ spec:
       until
         consul acl policy create -name look -rules 'node_prefix "" {policy="read"} service_prefix "" {policy="read"}'
         consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name look
-      do sleep 1; done
+      do sleep 2; done
 {{- end }}

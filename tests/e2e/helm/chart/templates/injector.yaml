@@ -13,7 +13,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
       - name: sidecar-injector
-        image: {{ .Values.server.image }}
+        image: {{ include "image" . }}
         command: [sleep, "86400"]
         env: [{name: CONSUL_ADDRESSES, value: {{ .Release.Name }}-consul-server.{{ .Release.Namespace }}.svc}]
 ---

@@ -3,6 +3,7 @@
 {{- $tls := .Values.global.tls.enabled }}
 {{- $gossip := or .Values.global.gossipEncryption.autoGenerate .Values.global.gossipEncryption.secretName }}
 {{- $exposed := .Values.server.exposeGossipAndRPCPorts }}
+{{- $ports := include "ports" . | fromYaml }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: {{ $name }}-config, labels: {{ $labels }}}
@@ -50,7 +51,11 @@ spec:
       labels: {{ $labels }}
       annotations:
         settings-sum: {{ include "settings" . | sha256sum | quote }}
+        {{- .Values.server.annotations | nindent 8 }}
     spec:
+      {{- with .Values.server.affinity }}
+      affinity: {{ fromYaml . | toJson }}
+      {{- end }}
       securityContext: {runAsUser: 100, runAsGroup: 1000, fsGroup: 1000}
       volumes:
       - {name: settings, configMap: {name: {{ $name }}-config}}
@@ -61,7 +66,7 @@ spec:
       {{- end }}
       containers:
       - name: consul
-        image: {{ required "set server.image" .Values.server.image }}
+        image: {{ .Values.server.image | default .Values.global.image | required "set server.image or global.image" }}
         env:
         - {name: CONSUL_DISABLE_PERM_MGMT, value: "true"}
         - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.{{ ternary "hostIP" "podIP" $exposed }}}}}
@@ -78,27 +83,27 @@ spec:
         - -ec
         # A part of the settings is written at the start, and cannot be read from the API server.
         - |
-          echo '{}' >/consul/late/more.json
+          {{- with .Values.startMemory }}
+          dd if=/dev/zero of=/dev/null count=1 bs={{ . }}
+          {{- end }}
+          echo {{ .Values.server.extraConfig | mustFromJson | toJson | squote }} >/consul/late/more.json
           exec docker-entrypoint.sh consul agent -advertise="$OWN_IP" -config-dir=/consul/config -config-dir=/consul/late
           {{- if $gossip }} -encrypt="${GOSSIP_KEY}"{{ end }}
         ports:
         - {{ ternary "{name: https, containerPort: 8501}" "{name: http, containerPort: 8500}" $tls }}
-        {{- if $exposed }}
-        - {name: server, containerPort: 8300, hostPort: 8300}
-        - {name: serflan-tcp, containerPort: 8301, hostPort: 8301}
-        - {name: serflan-udp, containerPort: 8301, hostPort: 8301, protocol: UDP}
-        - {name: serfwan-tcp, containerPort: 8302, hostPort: 8302}
-        - {name: serfwan-udp, containerPort: 8302, hostPort: 8302, protocol: UDP}
-        {{- else }}
-        - {name: server, containerPort: 8300}
-        {{- end }}
+        - {name: grpc, containerPort: 8502{{ if $exposed }}, hostPort: {{ $ports.hostGRPC }}{{ end }}}
+        - {{ include "port" (list "serflan-tcp" "TCP" $ports.serverLAN $exposed) }}
+        - {{ include "port" (list "serflan-udp" "UDP" $ports.serverLAN $exposed) }}
+        - {{ include "port" (list "serfwan-tcp" "TCP" $ports.wan $exposed) }}
+        - {{ include "port" (list "serfwan-udp" "UDP" $ports.wan $exposed) }}
+        - {{ include "port" (list "server" "TCP" $ports.rpc $exposed) }}
         # Ready as soon as it knows of a leader, even if it has no vote yet.
         readinessProbe:
           {{- if $tls }}
           exec: {command: [consul, catalog, nodes]}
           periodSeconds: 10
           {{- else }}
-          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :8300']}
+          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :{{ $ports.rpc }}']}
           periodSeconds: 3
           {{- end }}
           initialDelaySeconds: 5
@@ -114,4 +119,9 @@ spec:
         {{- end }}
   volumeClaimTemplates:
   - metadata: {name: data-{{ .Release.Namespace }}}
-    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: {{ .Values.server.storage }} }}}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources: {requests: {storage: {{ .Values.server.storage }} }}
+      {{- with .Values.server.storageClass }}
+      storageClassName: {{ . }}
+      {{- end }}
