@@ -214,7 +214,8 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 		if (adds)
 			return xasprintf("first add servers through %s: %s%s%s", state->owner.title, way,
 			                 agents ? "\n" : "", agents ? agents : "");
-		return xasprintf("%s manages that setting: %s", state->owner.title, way);
+		return xasprintf("%s manages that setting: %s%s%s", state->owner.title, way, agents ? "\n" : "",
+		                 agents ? agents : "");
 	}
 	if (!place)
 		return xasprintf("bootstrap_expect is set in the servers' configuration or command-line arguments: %s",

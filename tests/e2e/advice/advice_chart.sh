@@ -101,7 +101,11 @@ scale_by_hand() { kube scale statefulset m-consul-server --replicas "$1" && even
 has_voters() { [ "$(voters m-consul-server-0 | wc -w)" = "$1" ]; } # NUMBER
 
 release() {
-	given install_chart tests/e2e/helm/chart m "server.image=$E2E_IMAGE"
+	given install_chart tests/e2e/helm/chart m "server.image=$E2E_IMAGE,server.affinity=podAntiAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+  - topologyKey: kubernetes.io/os
+    labelSelector: {matchLabels: {component: server}}"
+	check 'CON103: Helm removes the anti-affinity, and the pods are replaced' finding_cures CON103 'helm upgrade.*delete pod'
 	given eventually succeeds health
 	given scale_by_hand 4
 	check "CON542: scale returns to Helm's number" page_cures CON542 'consul scale' 'scale=scale 3'

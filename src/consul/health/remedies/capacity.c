@@ -155,7 +155,8 @@ static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *r
 		return remedy_owner(diagnosis, values, field, finding);
 	then = works ? printed_text(cluster_state_target(state), " && kubectl consul restart {set}")
 	             : delete_killed(diagnosis, &state->set);
-	finding_set_command(finding, "%s%s", command, then);
+	/* The chart's hook waits for a leader, so Helm would fail before the pods are deleted. */
+	finding_set_command(finding, "%s%s%s", command, works ? "" : " --no-hooks", then);
 	return true;
 }
 

@@ -168,18 +168,24 @@ void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *findi
 {
 	_cleanup_group_ struct group all = GROUP_INIT;
 	_cleanup_free_ char *deletion = NULL, *then = NULL;
+	/* With --reuse-values, null does not remove a value that the user has set. */
+	_cleanup_free_ char *helm = owner_advice_command(diagnosis->state, "server.affinity=");
 
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && !info->server->other)
 			group_add(&all, info);
 	deletion = replace_repelling(diagnosis, &all);
 	then = deletion ? xasprintf(" && %s", deletion) : xstrdup("");
-	if (!remedy_owner(diagnosis, "server.affinity=null", "a preferred podAntiAffinity", finding))
+	if (helm)
+		finding_set_command(finding, "%s%s", helm, then);
+	else if (!remedy_owner(diagnosis, "server.affinity=null", "a preferred podAntiAffinity", finding))
 		finding_set_command(
 		    finding,
 		    "kubectl patch statefulset %s {namespace} --type=merge -p "
 		    "'{\"spec\":{\"template\":{\"spec\":{\"affinity\":{\"podAntiAffinity\":null}}}}}'%s",
 		    diagnosis->set_word, then);
+	else if (deletion)
+		finding_add_evidence(finding, EVIDENCE_STATE, "existing pods keep the rule until they are deleted");
 	finding->is_lookup = true; /* Not a certain fix, so a later check can suggest a rollback instead. */
 }
 

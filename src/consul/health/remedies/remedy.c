@@ -316,7 +316,7 @@ void remedy_raise_expect(const struct diagnosis *diagnosis, int64_t expect, stru
 {
 	const struct cluster_state *state = diagnosis->state;
 	_cleanup_free_ char *command = raise_expect_flag(state, expect);
-	_cleanup_free_ char *values = xasprintf("server.bootstrapExpect=%" PRId64, expect);
+	_cleanup_free_ char *values = owner_advice_size_values(&state->owner, expect, expect);
 	_cleanup_free_ char *field = xasprintf("bootstrap_expect to %" PRId64, expect);
 
 	if (state->agent.expect_place)

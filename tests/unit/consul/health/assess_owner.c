@@ -99,6 +99,19 @@ Test(assess_owner, advice_names_the_charts_value)
 	              "kubectl consul explain helm");
 }
 
+/* With server.bootstrapExpect alone, Helm would return to the release's single server. */
+Test(assess_owner, bootstrap_mode_is_cured_with_the_number_of_servers)
+{
+	struct cluster_state snapshot;
+
+	init_helm(&snapshot, 3);
+	ARRAY_FOR_EACH (server, snapshot.servers, snapshot.server_count)
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			member->expect = 1;
+	snapshot.agent.expect = 1;
+	expect_advice(&snapshot, "bootstrap-mode", "", HELM_UPGRADE "server.replicas=3,server.updatePartition=3");
+}
+
 Test(assess_owner, more_memory_is_rolled_out_by_restart)
 {
 	struct cluster_state snapshot;
