@@ -4,6 +4,7 @@
  */
 #include "consul/agent/gossip_backlog.h"
 #include "consul/model/owners/chart_secrets.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/observe/helm_release.h"
 #include "consul/observe/inventory.h"
 #include "consul/security/machine_token.h"
@@ -36,6 +37,7 @@ static const struct option machine_option_table[] = {
 
 struct machine_run {
 	struct client_run client;
+	struct cluster_state chart; /* Includes the client agents. Read only for HashiCorp's chart. */
 	const char *name;
 	bool dry_run;
 	struct key_pair authority;
@@ -48,6 +50,7 @@ struct machine_run {
 static void machine_run_release(struct machine_run *run)
 {
 	client_release(&run->client);
+	cluster_state_release(&run->chart);
 	key_pair_release(&run->authority);
 	machine_directory_release(&run->directory);
 	machine_files_release(&run->files);
@@ -210,18 +213,28 @@ static void print_next_step(const struct machine_run *run)
 static void warn_about_network(const struct machine_run *run)
 {
 	const struct cmd_context *context = run->client.context;
-	const char *change =
-	    chart_runs_servers(&run->client.state)
-	        ? "set server.exposeGossipAndRPCPorts=true in the chart's values, which restarts the servers"
-	        : "add \"nodeAddresses: true\" to your values file, run deploy with that file";
+	const struct inventory_workload *agents = owner_unexposed_agents(&run->chart);
+	const bool is_chart = chart_runs_servers(&run->client.state);
+	_cleanup_strv_ struct strv steps = STRV_INIT;
 
 	if (!run->files.joins_nodes)
 		cmd_notify(
 		    context,
 		    "Warning: the servers advertise their pod IP addresses, so the machine needs a route to the "
 		    "pod network. After the pods are replaced, the machine also needs the cluster's DNS to join. "
-		    "If the machine can reach only the nodes, %s, and run this command again with --overwrite.",
-		    change);
+		    "If the machine can reach only the nodes, %s",
+		    is_chart ? "expose the servers as follows."
+		             : "add \"nodeAddresses: true\" to your values file, run deploy with that file, and run "
+		               "this command again with --overwrite.");
+	else if (agents)
+		cmd_notify(context,
+		           "Warning: the client agents of %s advertise their pod IP addresses. If the machine has no "
+		           "route to the pod network, it cannot gossip with them.",
+		           agents->name);
+	if (is_chart && (agents || !run->files.joins_nodes))
+		owner_advice_expose(&run->chart, run->files.joins_nodes, &steps);
+	ARRAY_FOR_EACH (step, steps.items, steps.count)
+		cmd_notify(context, "%s", *step);
 	if (run->files.has_network_policy)
 		cmd_notify(context,
 		           "Warning: the cluster has NetworkPolicies. Whether they allow the machine's traffic "
@@ -274,6 +287,9 @@ static int make_files(struct machine_run *run, struct err *err)
 	};
 
 	if (helm_release_read(client->caller.client, &client->state, client->caller.deadline_ms, err) < 0)
+		return -1;
+	if (chart_runs_servers(&client->state) && cluster_observe(client->cluster, OBSERVE_INVENTORY | OBSERVE_RELEASE,
+	                                                          CLUSTER_OBSERVE_MS, &run->chart, err) < 0)
 		return -1;
 	return machine_files_make(client->caller.client, &request, &client->state, client->self, run->name,
 	                          client->token, client->caller.deadline_ms, &run->files, err);
@@ -360,6 +376,7 @@ static int run_machine(const struct cmd_context *context, int *ret_exit_code, st
 	const struct strv *operands = &context->words->operands;
 	_cleanup_(machine_run_release) struct machine_run run = {
 		.client = { .context = context, .may_lack_servers = options->remove },
+		.chart = CLUSTER_STATE_INIT,
 		.name = operands->items[0],
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 	};

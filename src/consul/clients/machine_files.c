@@ -109,6 +109,7 @@ static int find_join_addresses(const struct making *making, struct err *err)
 	const struct cluster_state *state = making->state;
 	struct machine_files *files = making->files;
 	int64_t port = PORT_SERF_LAN;
+	_cleanup_free_ char *service = NULL;
 	size_t at_pods = 0;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
@@ -123,8 +124,12 @@ static int find_join_addresses(const struct making *making, struct err *err)
 	files->joins_nodes = at_pods == 0 && files->join_addresses.count > 0;
 	if (files->joins_nodes)
 		return add_other_nodes(making, port, err);
-	strv_addf(&files->join_addresses, "%s.%s.svc.%s", state->set.name, state->namespace_name,
-	          making->existing.cluster_domain ? making->existing.cluster_domain : CERTIFICATE_DOMAIN);
+	service = xasprintf("%s.%s.svc.%s", state->set.name, state->namespace_name,
+	                    making->existing.cluster_domain ? making->existing.cluster_domain : CERTIFICATE_DOMAIN);
+	if (port == PORT_SERF_LAN)
+		strv_add(&files->join_addresses, service);
+	else
+		add_address(files, service, port);
 	return 0;
 }
 

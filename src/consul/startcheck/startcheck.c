@@ -368,17 +368,17 @@ static void request_lists(struct start_facts *facts, const struct cluster_state 
 /*
  * Returns whether host port conflicts must be checked, which requires listing the pods of all namespaces. A plain
  * restart needs no such check, because the running servers already hold their host ports. The check is also skipped for
- * a StatefulSet that deploy did not create.
+ * a StatefulSet that deploy did not create, except for HashiCorp's chart, whose template can be ahead of its pods.
  */
-static bool needs_free_ports(const struct start_input *input, bool adds_servers)
+static bool needs_free_ports(const struct start_input *input, bool is_chart, bool adds_servers)
 {
 	_cleanup_strv_ struct strv next = STRV_INIT, present = STRV_INIT, added = STRV_INIT;
 
 	kube_host_ports_of(input->template, &next);
-	if (!adds_servers)
+	if (!adds_servers && !is_chart)
 		kube_host_ports_of(json_at(input->set, "spec.template"), &present);
 	strv_add_except(&added, &next, &present);
-	return added.count > 0 && manifest_is_ours(input->set);
+	return added.count > 0 && (is_chart || manifest_is_ours(input->set));
 }
 
 static cJSON *find_conflicts(const struct start_facts *facts, const struct start_input *input,
@@ -481,7 +481,7 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, b
 	pod_references_start(&needs, state->namespace_name, input.template, deadline_ms);
 	request_lists(&facts, state);
 	policies = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, state->namespace_name, NULL));
-	if (needs_free_ports(&input, adds_servers))
+	if (needs_free_ports(&input, state->owner.is_chart, adds_servers))
 		start_facts_request(&facts, START_ALL_PODS, START_ALL_PODS_MAX);
 	next_set = json_object("spec", json_object("template", cJSON_Duplicate(input.template, true), NULL), NULL);
 	certificates_request(&batch, state, next_set);

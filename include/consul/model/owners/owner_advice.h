@@ -121,4 +121,10 @@ int owner_hint_pause(const struct owner *owner, struct err *err);
  */
 int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err);
 
+/* Returns the client agents of the servers' release if they advertise their pod IPs, or NULL. Needs no owner. */
+const struct inventory_workload *owner_unexposed_agents(const struct cluster_state *state);
+
+/* Adds the next steps of `client machine` that make the chart's servers, and then its agents, advertise node addresses. */
+void owner_advice_expose(const struct cluster_state *state, bool are_servers_exposed, struct strv *lines);
+
 #endif

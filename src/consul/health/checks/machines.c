@@ -1,5 +1,5 @@
 /*
- * Findings 650 to 656 report problems with the machines set up by `client machine`. Machines with the same fault share
+ * Findings 650 to 657 report problems with the machines set up by `client machine`. Machines with the same fault share
  * one finding.
  */
 #include "consul/health/diagnosis.h"
@@ -8,6 +8,7 @@
 
 #include "consul/health/machine_symptoms.h"
 #include "consul/health/remedies/remedy.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/model/ports.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -299,6 +300,20 @@ static void report(struct diagnosis *diagnosis, fault_finder *find, enum fault f
 	free(affected.subject);
 }
 
+/* Servers at their nodes' addresses suggest that the machines have no route to the pod network. */
+static void check_agent_addresses(struct diagnosis *diagnosis)
+{
+	const struct inventory_workload *agents = owner_unexposed_agents(diagnosis->state);
+	const struct server *server = diagnosis->members_of;
+	const struct member *member = server_member_in(&server->view, server);
+
+	if (agents && agents->desired > 0 && diagnosis->state->inventory.machines.count > 0 && member &&
+	    str_equal(member->address, server->pod.host_ip))
+		remedy_explain(diagnosis_add(diagnosis, FINDING_AGENTS_NOT_EXPOSED, NULL,
+		                             "the agents of %s advertise pod IPs, which machines might not reach",
+		                             agents->name));
+}
+
 /*
  * Reports network faults of machines, but only while the servers work. During an outage, a machine's problems are only
  * a consequence.
@@ -309,6 +324,7 @@ static void check_network(struct diagnosis *diagnosis)
 		return;
 	for (enum fault fault = FAULT_SILENT; fault <= FAULT_ABSENT; fault++)
 		report(diagnosis, network_fault, fault);
+	check_agent_addresses(diagnosis);
 }
 
 static void check_credentials(struct diagnosis *diagnosis)

@@ -60,7 +60,7 @@ char *owner_advice_message(const struct cluster_state *state, const char *values
 	const struct owner *owner = &state->owner;
 
 	if (owner->is_chart && values)
-		return xasprintf("set %s in the values of %s", values, owner->title);
+		return xasprintf("set %s in the values of %s", values, owner->title ? owner->title : "the chart");
 	return xasprintf("set %s in the chart or manifests of %s", field, owner->title);
 }
 
@@ -283,4 +283,63 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 	if (release)
 		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
 	return printed_text(cluster_state_target(state), "kubectl consul explain helm");
+}
+
+/* ----------------------------------------------------------------------------------------- machines */
+
+const struct inventory_workload *owner_unexposed_agents(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		const cJSON *agent = json_named(json_at(workload->template, "spec.containers"), "consul");
+		const cJSON *gossip = json_named(json_get(agent, "ports"), "serflan-tcp");
+
+		if (workload->component == COMPONENT_AGENT && workload->release && state->owner.is_chart &&
+		    str_equal(workload->release, state->inventory.release) && !json_get(gossip, "hostPort"))
+			return workload;
+	}
+	return NULL;
+}
+
+static const struct inventory_pod *agent_beside_server(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			ARRAY_FOR_EACH (server, state->servers, state->server_count)
+				if (workload->component == COMPONENT_AGENT && workload->release && pod->node &&
+				    str_equal(pod->node, server->pod.node))
+					return pod;
+	return NULL;
+}
+
+void owner_advice_expose(const struct cluster_state *state, bool are_servers_exposed, struct strv *lines)
+{
+	const struct inventory_pod *rival = agent_beside_server(state);
+	_cleanup_free_ char *values =
+	    xasprintf("server.exposeGossipAndRPCPorts=true,server.updatePartition=%" PRId64, state->set.replicas);
+
+	if (rival) {
+		strv_addf(lines,
+		          "First set the chart value client.affinity so that no client agent runs on a node that the "
+		          "servers use or can move to. Exposed servers need the same host ports as the agents, and pod "
+		          "%s shares node %s with a server. All agents restart, and applications on the servers' nodes "
+		          "lose their agent. Then run this command again with --overwrite.",
+		          rival->name, rival->node);
+		return;
+	}
+	inventory_describe_gaps(&state->inventory, lines);
+	if (!are_servers_exposed) {
+		strv_add(lines, "Each server needs its own node, without a client agent, because of its host ports.");
+		add_way(lines, "1.", state, values, "host ports");
+		strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart {set}"));
+		add_way(lines, "3.", state, NO_PARTITION, "partition: 0");
+		strv_add(lines, "4. Run this command again with --overwrite.");
+		owner_advice_pause(&state->owner, lines);
+	} else {
+		add_way(lines, "Expose the agents, which restarts them:", state, "client.exposeGossipPorts=true",
+		        "host ports");
+	}
+	if (!state->owner.applies)
+		strv_add(lines, "Client-side apply, as in Helm 3, omits the UDP host ports. Directly after you set the "
+		                "value, edit the pod template: give serflan-udp and any serfwan-udp a hostPort that "
+		                "equals its containerPort.");
 }
