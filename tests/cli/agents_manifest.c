@@ -1,4 +1,5 @@
-/* `client agent`: the host port, and what the command says about a rollout. tests/e2e/clients/agents.sh has real agents. */
+/* `client agent`: the host port, and what the command says about a rollout. tests/e2e/clients/agents.sh has real
+ * agents. */
 #include "cli.h"
 
 #include <string.h>

@@ -409,7 +409,8 @@ Test(certificates, running_servers_get_no_secret_of_a_ca_that_they_do_not_trust)
 }
 
 /* ------------------------------------------------------------------------------ an issuer that is not ready
- * cert-manager's objects are written from its API reference. tests/e2e/neighbors/issuer_faults.sh uses the real controllers.
+ * cert-manager's objects are written from its API reference. tests/e2e/neighbors/issuer_faults.sh uses the real
+ * controllers.
  */
 
 #define OWN_ISSUER    "certificateIssuer: {name: ours}"

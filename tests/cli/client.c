@@ -1,4 +1,5 @@
-/* `client`: what it writes to Kubernetes and to Consul, and what it leaves. tests/e2e/clients/client_kinds.sh has real clients.
+/* `client`: what it writes to Kubernetes and to Consul, and what it leaves. tests/e2e/clients/client_kinds.sh has real
+ * clients.
  */
 #include "cli.h"
 #include "kept.h"

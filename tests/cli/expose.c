@@ -1,4 +1,5 @@
-/* The value "ui": its objects, its validation and its warnings. tests/e2e/neighbors/expose.sh connects to the addresses. */
+/* The value "ui": its objects, its validation and its warnings. tests/e2e/neighbors/expose.sh connects to the
+ * addresses. */
 #include "cli.h"
 
 #include "kept.h"

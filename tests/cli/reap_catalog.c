@@ -1,4 +1,5 @@
-/* `reap --services` and `--tokens` when lists fail and entries change. tests/e2e/clients/catalog.sh has a real Consul. */
+/* `reap --services` and `--tokens` when lists fail and entries change. tests/e2e/clients/catalog.sh has a real Consul.
+ */
 #include "cli.h"
 
 #include "scripted.h"

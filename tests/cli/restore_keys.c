@@ -1,4 +1,5 @@
-/* `snapshot restore --key-prefix`: which keys it writes, and how. tests/e2e/backup/restore_keys.sh has a real Consul. */
+/* `snapshot restore --key-prefix`: which keys it writes, and how. tests/e2e/backup/restore_keys.sh has a real Consul.
+ */
 #include "cli.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* `snapshot restore` with a scheduled snapshot. The temporary pod is scripted; tests/e2e/backup/restore_latest.sh has a real
- * one. */
+/* `snapshot restore` with a scheduled snapshot. The temporary pod is scripted; tests/e2e/backup/restore_latest.sh has a
+ * real one. */
 #include "cli.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* `snapshot schedule` on servers that deploy did not make: what it writes. tests/e2e/support/backup*.sh run its jobs. */
+/* `snapshot schedule` on servers that deploy did not make: what it writes. tests/e2e/backup/backup*.sh run its jobs. */
 #include "cli.h"
 #include "consul/model/labels.h"
 #include "kept.h"

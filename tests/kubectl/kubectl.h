@@ -54,7 +54,7 @@ struct kubectl_case {
 	bool in_cluster;            /* a pod's service account is mounted: token "pod", namespace "podns" */
 };
 
-/* ----------------------------------------------------------------------------------------- cases.c */
+/* --------------------------------------------------------------------------------------- cases_*.c */
 
 extern const struct kubectl_case kubectl_cases_files[];
 extern const struct kubectl_case kubectl_cases_users[];

@@ -1,6 +1,6 @@
 /*
- * Servers that answer and store nothing. The lines of a full volume are those of raft-wal (tests/e2e/storage/wal.sh); those of
- * the log verifier are written from Consul's source and documentation.
+ * Servers that answer and store nothing. The lines of a full volume are those of raft-wal (tests/e2e/storage/wal.sh);
+ * those of the log verifier are written from Consul's source and documentation.
  */
 #include <criterion/criterion.h>
 
