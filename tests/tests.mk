@@ -24,7 +24,9 @@ $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 	$(call say,AR,$@)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
+# The folders are prerequisites, so that a deleted test leaves its suite.
 define suite
+$(BUILD)/suites/$(1): $(wildcard $(2)/. $(2)/*/.)
 $(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) $(addprefix tests/support/,no_libgit2.c shuffle.c)) $(3)
 	$$(call say,LINK,$$@)
 	$(Q)mkdir -p $$(@D)
