@@ -29,6 +29,8 @@
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define MARK_MS    ((int64_t)10 * 1000)
 
+#define REMAINING_STEPS "these clients may not have the new CA yet; follow these steps in order:"
+
 extern const struct command cmd_rotate;
 
 static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
@@ -82,6 +84,7 @@ struct rotate_run {
 	bool was_paused;     /* Whether an earlier run paused the rotation. */
 	bool cannot_mark;    /* Setting an annotation failed, so the next run will not detect a pause. */
 	bool has_changed;    /* Whether the current rotation has reported a change. */
+	bool has_warned;     /* Whether the warnings about clients were printed before the confirmation. */
 	bool has_renewed;    /* Whether this run has finished rotating the certificates. */
 	bool would_write;    /* Whether a dry run passed its checks and reached the first write. */
 	int64_t deadline_ms;
@@ -217,7 +220,8 @@ static int find_clients(struct rotate_run *run, const struct cluster_state *stat
 	strv_release(&run->steps);
 	strv_release(&run->secrets);
 	ca_steps_lines(&holders, true, &run->steps);
-	ca_notes_warn_of_gaps(context, state);
+	if (!run->has_warned)
+		ca_notes_warn_of_gaps(context, state);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
 		run->has_own_agents |= workload->is_ours;
 	JSON_FOR_EACH (secret, inventory->secrets)
@@ -233,7 +237,7 @@ static int find_clients(struct rotate_run *run, const struct cluster_state *stat
 	    (holders.secret_count == 0 && run->steps.count == 0 && !(run->is_chart && inventory->gap_count > 0)))
 		return 0;
 	run->prefers_pause = may_pause && (run->is_chart || confirm_is_possible(context));
-	if (!run->prefers_pause && run->rotation->authority)
+	if (!run->prefers_pause && run->rotation->authority && !run->has_warned)
 		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot reconnect until they "
 		                    "restart. Use --pause to restart them before the servers switch to the new CA.");
 	return 0;
@@ -316,8 +320,7 @@ static void print_chart_limit(const struct rotate_run *run)
 {
 	if (changes_chart_ca(run))
 		cmd_print(run->context,
-		          "the plugin cannot find copies of secret/%s elsewhere; give the new CA to the applications "
-		          "that use such copies yourself",
+		          "the plugin cannot find copies of secret/%s elsewhere; update them yourself from that Secret",
 		          run->chart.ca.source.name);
 }
 
@@ -344,7 +347,7 @@ static void print_pause(const struct rotate_run *run)
 static void print_new_ca(const struct rotate_run *run)
 {
 	ca_notes_print(run->context,
-	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
+	               run->was_paused ? REMAINING_STEPS
 	                               : "to give the clients the new CA, follow these steps now, in order:",
 	               &run->steps);
 	print_chart_limit(run);
@@ -368,90 +371,82 @@ static int rotate(const struct cmd_context *context, struct rotate_run *run, str
 	return 0;
 }
 
-static int try_one(struct rotate_run *run, rotate_one *one, const char *what, struct err *err)
+static int try_one(struct rotate_run *run, rotate_one *one, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	run->would_write = false;
 	if ((read_state(run, &state, err) < 0 || one(run, &state, err) < 0) && !run->would_write)
 		return -1;
 	err_release(err);
-	cmd_add_linef(&out, &run->context->output_term, "  ", "%s/%s: %s", state.namespace_name, state.set.name, what);
-	fputs(buf_text(&out), run->context->output);
 	return 0;
+}
+
+static void print_summary(const struct rotate_run *run, const char *text)
+{
+	cmd_print(run->context, "%s/%s: %s", run->cluster->namespace_name, run->cluster->name, text);
 }
 
 static void print_planned_clients(const struct rotate_run *run)
 {
 	const struct cmd_context *context = run->context;
+	const bool has_stages = run->renewed.course != RENEW_REPLACES_EXPIRED;
+	const char *steps_title = has_stages ? "after the first stage, you would have to follow these steps in order:"
+	                                     : "afterward, you would have to follow these steps in order:";
 
-	if (run->was_paused)
-		fputs("the first stage is complete, and the rotation is paused\n", context->output);
-	else
-		ca_notes_print(
-		    context,
-		    "first, these Secrets would be updated to contain both the old CA and the new CA:", &run->secrets);
+	if (!run->was_paused)
+		ca_notes_print(context, "these Secrets would be updated with the new CA:", &run->secrets);
 	if (run->has_own_agents)
-		fputs("the agents created by `client agent` would load the new CA without a restart\n",
-		      context->output);
-	ca_notes_print(context,
-	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
-	                               : "after the first stage, you would have to follow these steps in order:",
-	               &run->steps);
+		cmd_print(context, "the agents created by `client agent` would load the new CA without a restart");
+	ca_notes_print(context, run->was_paused ? REMAINING_STEPS : steps_title, &run->steps);
 	print_chart_limit(run);
 	if (run->is_chart && !run->chart.next_ca)
 		cmd_print(context,
 		          "the new CA would replace all certificates in secret/%s, and its private key would be stored "
 		          "in secret/%s, beside a copy of the old CA and its key",
 		          run->chart.ca.source.name, run->chart.ca_key.source.name);
-	if (run->prefers_pause)
-		cmd_print(context, "the rotation would pause after the first stage so that you can update the clients; "
-		                   "it would not pause if the old CA has expired");
+	if (has_stages && (run->prefers_pause || run->rotation->pauses))
+		cmd_print(context, "the rotation would pause after the first stage for you to update clients");
+	else if (run->renewed.course == RENEW_STARTS_CHANGE)
+		cmd_print(context, "the rotation would not pause for clients, unless you pass --pause");
 }
 
-static const char *describe_certificates(const struct rotate_run *run)
+static void print_planned_certificates(const struct rotate_run *run)
 {
-	const struct rotation *rotation = run->rotation;
+	static const char *const courses[] = {
+		[RENEW_KEEPS_CA] =
+		    "the servers would get a new certificate from the current CA, and reload it one at a time",
+		[RENEW_STARTS_CHANGE] = "the CA would be replaced in three stages:",
+		[RENEW_CONTINUES_CHANGE] = "the unfinished CA rotation would continue",
+		[RENEW_REPLACES_EXPIRED] = "the CA has expired, so it would be replaced at once",
+	};
 
-	if (run->only_loads)
-		return "the servers would load the certificate that is already in their Secret";
-	if (rotation->pauses)
-		return "the rotation would pause as soon as the servers trust both the old CA and the new CA";
-	if (rotation->authority)
-		return "the CA would be replaced in three stages:";
-	if (changes_ca(run))
-		return "the servers would get a new certificate signed by your CA; if that is not the current CA, the "
-		       "cluster would switch to it";
-	return "the servers would get a new certificate, and reload it one at a time";
-}
-
-static int try_certificates(struct rotate_run *run, struct err *err)
-{
-	if (try_one(run, run_certificates, describe_certificates(run), err) < 0)
-		return -1;
-	if (run->rotation->authority && !run->rotation->pauses)
+	print_summary(run, run->only_loads ? "the servers would load the certificate that is already in their Secret"
+	                                   : courses[run->renewed.course]);
+	if (run->renewed.course == RENEW_STARTS_CHANGE)
 		fputs("  1. The servers trust both the old CA and the new CA.\n"
 		      "  2. The servers switch to a certificate signed by the new CA.\n"
 		      "  3. The servers stop trusting the old CA.\n",
 		      run->context->output);
-	return 0;
+	if (run->renewed.course != RENEW_KEEPS_CA)
+		print_planned_clients(run);
 }
 
 /* Runs all checks that come before the first change, and prints what the rotation would do. */
 static int print_plan(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
+	const bool renews = rotation->certificates || rotation->authority;
 
 	run->progress.would_write = &run->would_write;
-	if (((rotation->certificates || rotation->authority) && try_certificates(run, err) < 0) ||
-	    (rotation->gossip_key &&
-	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
-	             err) < 0))
+	if ((renews && try_one(run, run_certificates, err) < 0) ||
+	    (rotation->gossip_key && try_one(run, run_gossip_key, err) < 0))
 		return -1;
-	if (rotation->authority)
-		print_planned_clients(run);
 	run->progress.would_write = NULL;
+	if (renews)
+		print_planned_certificates(run);
+	if (rotation->gossip_key)
+		print_summary(run, "all agents would install and use a new gossip key, and remove the old one");
 	return 0;
 }
 
@@ -470,6 +465,7 @@ static int confirm_chart_ca(struct rotate_run *run, struct err *err)
 
 	if (print_plan(run, err) < 0)
 		return -1;
+	run->has_warned = true;
 	if (confirm_is_possible(run->context))
 		return confirm(run->context, run->deadline_ms, err);
 	replace_string(&words, xasprintf("%s --yes", words));
@@ -536,8 +532,7 @@ static int finish(const struct rotate_run *run, int *ret_exit_code, struct err *
 
 	if (!run->is_chart)
 		return deploy_wait(run->context, run->cluster, &wait, ret_exit_code, err);
-	cmd_print(run->context, "%s/%s: the rotation is complete, and no server was restarted",
-	          run->cluster->namespace_name, run->cluster->name);
+	print_summary(run, "the rotation is complete, and no server was restarted");
 	return 0;
 }
 

@@ -57,7 +57,11 @@ struct renew_request {
 	bool prefers_pause;
 };
 
+/* What a run does with the CA. */
+enum renew_course { RENEW_KEEPS_CA, RENEW_STARTS_CHANGE, RENEW_CONTINUES_CHANGE, RENEW_REPLACES_EXPIRED };
+
 struct renew_result {
+	enum renew_course course; /* also set if the run fails before its first write, as a dry run does */
 	char *bundle;   /* the final ca.crt after a CA change (even a paused one), or else NULL; the caller frees it */
 	bool is_paused; /* the CA change is not finished */
 };
@@ -110,6 +114,7 @@ enum renew_kind {
  */
 struct renew_step {
 	enum renew_kind kind;
+	enum renew_course course;
 	char *bundle;              /* written to NAME-tls, together with `server` */
 	struct key_pair server;
 	struct key_pair authority; /* written to NAME-ca by RENEW_ADOPT */
@@ -129,6 +134,7 @@ struct renew_order {
 	int64_t now_s;
 	bool settled; /* every server presents the certificate in NAME-tls */
 	bool begun;   /* the requested change is already in progress or done, so it must not start again */
+	enum renew_course course; /* set by renew_run, from the latest step */
 };
 
 /*

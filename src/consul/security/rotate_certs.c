@@ -75,14 +75,15 @@ static void facts_release(struct facts *facts)
 }
 
 /*
- * Returns true if `authority` signed the certificate. The certificate may have expired by now, so it is verified for
- * the time at which it became valid.
+ * Returns true if `authority` itself signed the certificate, and not another CA in its chain. The certificate may have
+ * expired by now, so it is verified for the time at which it became valid.
  */
-static bool is_signed_by(const struct certificate *certificate, const char *pem, const char *authority)
+static bool is_signed_by(const struct certificate *certificate, const struct certificate *authority)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
 
-	return certificate_verify(pem, authority, certificate->not_before, &reason) == 0;
+	return str_equal(certificate->issuer, authority->subject) &&
+	       certificate_verify(certificate->pem, authority->pem, certificate->not_before, &reason) == 0;
 }
 
 static int read_next(const struct renew_state *state, struct facts *facts, struct err *err)
@@ -92,9 +93,9 @@ static int read_next(const struct renew_state *state, struct facts *facts, struc
 	if (certificate_read(state->next.certificate, &facts->next, err) < 0 ||
 	    certificate_is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
 		return err_wrap(err, "the next CA");
+	facts->by_next = is_signed_by(&facts->server, &facts->next);
 	/* The next CA's chain can include the current CA, which then stays in the bundle. */
-	facts->trusts_authority &= !certificate_same_bundle(state->bundle, state->next.certificate);
-	facts->by_next = is_signed_by(&facts->server, state->certificate, state->next.certificate);
+	facts->trusts_authority &= !(facts->by_next && certificate_same_bundle(state->bundle, state->next.certificate));
 	return 0;
 }
 
@@ -227,6 +228,7 @@ static int prepare(const struct renew_order *order, const struct facts *facts, s
 	_cleanup_(renew_step_release) struct renew_step trial = RENEW_STEP_INIT;
 
 	step->kind = RENEW_PREPARE;
+	step->course = RENEW_STARTS_CHANGE;
 	if (!given)
 		return certificate_make_authority(name, order->now_s, CERTIFICATE_AUTHORITY_DAYS, &step->next, err);
 	step->next.certificate = xstrdup(given->certificate);
@@ -482,6 +484,10 @@ int renew_next(const struct renew_state *state, const struct renew_order *order,
 	    check_pause(order, &facts, err) < 0 ||
 	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
 		return -1;
+	if (facts.has_expired)
+		step.course = RENEW_REPLACES_EXPIRED;
+	else if (state->next.certificate)
+		step.course = RENEW_CONTINUES_CHANGE;
 	*ret_step = step;
 	step = (struct renew_step)RENEW_STEP_INIT;
 	return 0;
@@ -621,7 +627,7 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 	};
 	_cleanup_free_ char *secret = rows[kind].has ? rows[kind].secret(run->order) : NULL;
 
-	if (secret)
+	if (secret && !(kind == RENEW_ADOPT && run->order->request->chart))
 		progress_notify(run->progress, "secret/%s %s", secret, rows[kind].has);
 }
 
@@ -646,6 +652,7 @@ static int do_one(const struct run *run, const struct renew_state *state, const 
 
 	if (renew_next(state, run->order, &step, err) < 0)
 		return -1;
+	run->order->course = step.course;
 	if (run->ops->publish && (progress_before_write(run->progress, err) < 0 ||
 	                          run->ops->publish(run->ops->context, state->bundle, err) < 0))
 		return -1;
@@ -1094,6 +1101,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		*ret_result = context.result;
 	else
 		free(context.result.bundle);
+	if (ret_result)
+		ret_result->course = order.course;
 	chart_tls_release(&context.chart);
 	strv_release(&context.have_bundle);
 	json_free_secret(context.tls);

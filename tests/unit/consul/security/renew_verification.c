@@ -86,14 +86,39 @@ Test(renew_verification, does_not_start_a_change_to_a_ca_that_cannot_sign_all_na
 	expect_no_write();
 }
 
-Test(renew_verification, finishes_if_the_new_ca_file_also_contains_the_current_ca)
+Test(renew_verification, pauses_and_switches_if_the_new_ca_file_also_contains_the_current_ca)
 {
 	ca = (struct key_pair){ xasprintf("%s%s", fake_other.certificate, fake_authority.certificate),
 		                xstrdup(fake_other.key) };
-	request.new_authority = true;
 	request.authority = &ca;
+	reach_the_pause();
+	request.pauses = false;
 	cr_assert_eq(fake_run(&world, &request, &err), 0, "%s", err.message);
 	cr_expect_str_eq(world.secrets.authority.certificate, ca.certificate);
+	cr_expect_eq(certificate_verify(world.secrets.certificate, fake_other.certificate, FAKE_NOW, &err), 0);
+}
+
+static enum renew_course course_at(int64_t now_s)
+{
+	const struct renew_order order = {
+		.request = &request, .name = "consul", .namespace_name = "demo", .now_s = now_s
+	};
+
+	renew_step_release(&step);
+	cr_assert_eq(renew_next(&world.secrets, &order, &step, &err), 0, "%s", err.message);
+	return step.course;
+}
+
+Test(renew_verification, the_first_step_tells_a_dry_run_what_happens_to_the_ca)
+{
+	request.new_authority = true;
+	request.authority = &fake_authority;
+	cr_expect_eq(course_at(FAKE_NOW), RENEW_KEEPS_CA);
+	request.authority = NULL;
+	cr_expect_eq(course_at(FAKE_NOW), RENEW_STARTS_CHANGE);
+	cr_expect_eq(course_at(FAKE_NOW + 10000 * FAKE_DAY_S), RENEW_REPLACES_EXPIRED);
+	reach_the_pause();
+	cr_expect_eq(course_at(FAKE_NOW), RENEW_CONTINUES_CHANGE);
 }
 
 Test(renew_verification, replaces_an_unusable_certificate_instead_of_loading_it)
