@@ -48,8 +48,10 @@ static void advise_reissue(const struct early_expiry *expiry, const char *reason
 
 static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *cert, struct finding *finding)
 {
-	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set) &&
-	    !diagnosis->state->diagnostics.certs.renewer)
+	const struct cluster_state *state = diagnosis->state;
+
+	if ((cert->uses & 1u << CERT_USE_RPC) && !state->diagnostics.certs.renewer &&
+	    (state->owner.is_chart || encryption_has_our_certificates(&state->set)))
 		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
 	else
 		remedy_describe_certificates(diagnosis, finding);

@@ -346,6 +346,8 @@ Test(conditions, the_authority_that_has_signed_the_servers_certificate_counts)
 
 	trust_two(&snapshot, 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS, -5, 300);
 	expect_finding(&snapshot, "authority-expired", "CN=test CA, ca.crt of secret/s", "describe secret s");
+	snapshot.owner.is_chart = true;
+	expect_finding(&snapshot, "authority-expired", "CN=test CA", "consul rotate ca");
 	sample_expect(&snapshot, "DEGRADED authority-expired");
 }
 
