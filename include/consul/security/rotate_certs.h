@@ -118,7 +118,7 @@ struct renew_step {
 	char *bundle;              /* written to NAME-tls, together with `server` */
 	struct key_pair server;
 	struct key_pair authority; /* written to NAME-ca by RENEW_ADOPT */
-	struct key_pair next;      /* written to NAME-ca by RENEW_PREPARE; also set for RENEW_HAND_OVER */
+	struct key_pair next;      /* written by RENEW_PREPARE; RENEW_HAND_OVER and RENEW_REPLACE give its key to the chart */
 };
 
 #define RENEW_STEP_INIT { 0 }

@@ -103,19 +103,31 @@ static int change(struct chart_tls *tls, const struct chart_secret *secret, cons
 	                    request_deadline(), err);
 }
 
+/* Stores the next CA's key and the bundle. If they share a Secret, one request writes both, so that they always match.
+ */
+static int write_signer(struct chart_tls *tls, const struct renew_step *step, struct err *err)
+{
+	const struct chart_secret *ca = &tls->chart->ca, *ca_key = &tls->chart->ca_key;
+	const struct secret_change pair[] = { { ca_key->source.key, step->next.key },
+		                              { ca->source.key, step->bundle } };
+
+	if (object_of(tls, ca) == object_of(tls, ca_key))
+		return change(tls, ca, pair, ARRAY_SIZE(pair), err);
+	return change(tls, ca_key, &pair[0], 1, err) < 0 ? -1 : change(tls, ca, &pair[1], 1, err);
+}
+
 /*
  * Makes the chart issue certificates from the next CA, and records the time on the CA's Secret. Agents whose pods are
  * older still have a certificate from the previous CA. The time comes from the API server, as the pods' times do.
  */
 static int hand_over(struct chart_tls *tls, const struct renew_step *step, struct err *err)
 {
-	const struct chart_secret *ca = &tls->chart->ca, *ca_key = &tls->chart->ca_key;
+	const struct chart_secret *ca = &tls->chart->ca;
 	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, tls->state->namespace_name, ca->source.name);
 	_cleanup_free_ char *record = NULL;
 	int64_t written_at;
 
-	if (change(tls, ca_key, &(struct secret_change){ ca_key->source.key, step->next.key }, 1, err) < 0 ||
-	    change(tls, ca, &(struct secret_change){ ca->source.key, step->bundle }, 1, err) < 0)
+	if (write_signer(tls, step, err) < 0)
 		return -1;
 	written_at = kube_key_written_at(*object_of(tls, ca), ca->source.key);
 	record = ca_change_text(written_at > 0 ? written_at : clock_wall_s(), step->next.certificate);
@@ -142,7 +154,8 @@ int chart_tls_write(struct chart_tls *tls, const struct renew_step *step, struct
 		return hand_over(tls, step, err);
 	if (step->kind == RENEW_ADOPT)
 		return change(tls, &chart->ca_key, adopted, ARRAY_SIZE(adopted), err);
-	if (step->kind != RENEW_CERTIFICATE && change(tls, &chart->ca, &bundle, 1, err) < 0)
+	if (step->kind != RENEW_CERTIFICATE &&
+	    (step->kind == RENEW_REPLACE ? write_signer(tls, step, err) : change(tls, &chart->ca, &bundle, 1, err)) < 0)
 		return -1;
 	return change(tls, &chart->certificate, server, ARRAY_SIZE(server), err);
 }

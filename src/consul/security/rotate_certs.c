@@ -327,6 +327,7 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
 		if (find_key(&state->next, &facts->next, facts, request, "the next CA", &signer, err) < 0)
 			return -1;
+		step->next.key = xstrdup(signer.key);
 		return make(RENEW_REPLACE, state->next.certificate, NULL, &signer, order, facts, step, err);
 	}
 	if (!facts->trusts_next || (!facts->trusts_authority && !facts->by_next))
