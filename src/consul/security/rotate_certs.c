@@ -149,13 +149,14 @@ static int find_key(const struct key_pair *stored, const struct certificate *is,
 
 /*
  * Checks that the key passed with --tls-ca-key-in-use belongs to the current CA. No server would trust certificates
- * that are signed with a different key.
+ * that are signed with a different key. The key is not needed once the user's new CA is the current one.
  */
-static int check_key_in_use(const struct renew_state *state, const struct renew_order *order, struct err *err)
+static int check_key_in_use(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                            struct err *err)
 {
 	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
 
-	if (!order->request->key_in_use || state->authority.key)
+	if (!order->request->key_in_use || state->authority.key || is_same(&facts->given, &facts->authority))
 		return 0;
 	return certificate_read_authority(state->authority.certificate, "the current CA", order->request->key_in_use,
 	                                  "--tls-ca-key-in-use", order->now_s, &pair, err);
@@ -481,7 +482,7 @@ int renew_next(const struct renew_state *state, const struct renew_order *order,
 	if (order->request->only_loads ||
 	    (state->renewer && !(order->request->overwrites && state->authority.certificate)))
 		return load(state, order, ret_step, err);
-	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
+	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, &facts, err) < 0 ||
 	    check_pause(order, &facts, err) < 0 ||
 	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
 		return -1;

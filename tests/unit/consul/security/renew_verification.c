@@ -98,6 +98,16 @@ Test(renew_verification, pauses_and_switches_if_the_new_ca_file_also_contains_th
 	cr_expect_eq(certificate_verify(world.secrets.certificate, fake_other.certificate, FAKE_NOW, &err), 0);
 }
 
+Test(renew_verification, finishes_a_change_between_two_cas_whose_keys_the_user_keeps)
+{
+	free_secret(TAKE(world.secrets.authority.key));
+	request.new_authority = true;
+	request.authority = &fake_other;
+	request.key_in_use = fake_authority.key;
+	cr_assert_eq(fake_run(&world, &request, &err), 0, "%s", err.message);
+	cr_expect_str_eq(world.secrets.bundle, fake_other.certificate);
+}
+
 static enum renew_course course_at(int64_t now_s)
 {
 	const struct renew_order order = {
