@@ -54,6 +54,42 @@ Test(drains, reports_only_the_budgets_of_the_installation_that_allow_no_eviction
 	}
 }
 
+/* Helm's encoding (gzip, then base64 twice) of a release of the chart consul 1.4.0 with the StatefulSet m-server. */
+static const char releases[] =
+    "{\"items\":[{\"metadata\":{\"name\":\"v1\"},\"data\":{\"release\":"
+    "\"SDRzSUFBQUFBQUFDQXpYTVFRcUVNQXlGNGF1VXQrNkl3cXh5RFU4UU5HSVpHNkdOc3ltNXUzWGg3dkhEK3hxV25ZdUJHcklZcjJ6OGJPVXNJQ3lu"
+    "MXV0QXhGOUtUYWYyTkEzZllZUjdSR1pObTlUK1Jmc2xYU25NeGliYmRjeGlNYndjaGZab0ZQS25TdW1RTy93R3lVMVNabmNBQUFBPQ==\"}}]}";
+
+Test(drains, reads_the_release_of_healthy_servers_only_to_print_a_helm_command)
+{
+	static const struct cluster_server servers[] = { { .node = "n" }, { .node = "n" }, { .node = "o" } };
+	static const char metadata[] = "{\"labels\":{\"chart\":\"consul-helm\"},\"annotations\":{\"meta.helm.sh/"
+	                               "release-name\":\"mesh\",\"meta.helm.sh/"
+	                               "release-namespace\":\"helm\"},\"managedFields\":[{\"manager\":\"helm\","
+	                               "\"fieldsV1\":{\"f:spec\":{\"f:replicas\":{}}}}]}";
+
+	for (int blocks = 0; blocks <= 1; blocks++) {
+		const struct apiserver_route routes[] = {
+			{ .path = "*/helm/secrets", .answer.body = releases },
+			{ .path = "*/poddisruptionbudgets",
+			  .answer.body = blocks ? BUDGET(OF_CHART, "server", "\"maxUnavailable\":0", 3)
+			                        : BUDGET(OF_CHART, "server", "\"maxUnavailable\":1", 3) },
+			{ 0 },
+		};
+		struct cluster *cluster = cluster_start(&(struct cluster_options){
+		    .set = "m-server", .metadata = metadata, .servers = servers, .count = 3, .api.routes = routes });
+		_cleanup_result_ struct run_result result = { 0 };
+
+		cli_run_on(cluster, RUN_ARGV("health", "--name=m-server", "-o", "json"), &result);
+		cli_assert_exit(&result, 0);
+		cli_assert_says(&result,
+		                blocks ? "--version 1.4.0 --reuse-values --set server.disruptionBudget.maxUnavailable=1"
+		                       : "CON503");
+		cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "*/helm/secrets"), (size_t)blocks);
+		cluster_stop(cluster);
+	}
+}
+
 Test(drains, warns_about_a_shared_node_unless_it_is_known_to_be_the_only_one)
 {
 	static const struct cluster_server servers[] = { { .node = "n" }, { .node = "n" }, { .node = "n" } };

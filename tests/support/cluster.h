@@ -106,6 +106,7 @@ struct cluster_options {
 	int leader;            /* server number + 1; NO_LEADER; 0: server 0 */
 	const char *container; /* NULL: "consul" */
 	bool deployed;         /* its pods have the labels of those that `kubectl consul deploy` makes */
+	const char *metadata;  /* a JSON object whose members replace those of the StatefulSet's metadata */
 	bool unlabelled;       /* no labels that tell of Consul */
 	bool not_consul;       /* and neither image nor command */
 	bool no_budget;

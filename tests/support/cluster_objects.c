@@ -278,7 +278,10 @@ cJSON *cluster_statefulset(const struct cluster_state *state, const char *name)
 	cJSON *metadata = json_object("name", json_string(name), "namespace", json_string(state->namespace_name), "uid",
 	                              set_uid(name), "resourceVersion", json_string("950"), "generation", json_int(1),
 	                              "creationTimestamp", ago(DAY_S), "labels", labels(state), NULL);
+	_cleanup_json_ cJSON *given = cJSON_Parse(state->options->metadata);
 
+	JSON_FOR_EACH (member, given)
+		json_set(metadata, member->string, cJSON_Duplicate(member, true));
 	return json_object("kind", json_string("StatefulSet"), "apiVersion", json_string("apps/v1"), "metadata",
 	                   metadata, "spec", set_spec(state), "status", set_status(state), NULL);
 }

@@ -45,12 +45,13 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 	       questions->instances || questions->checks;
 }
 
-/* A Helm command needs the chart's version, which the observation of healthy servers does not read. */
-static bool needs_chart_version(const struct cluster_state *state, const struct findings *findings)
+/* Returns whether a finding could print a Helm command. That needs the chart's version, from the large release. */
+static bool may_advise_helm(const struct findings *findings)
 {
 	ARRAY_FOR_EACH (finding, findings->items, findings->count)
-		if (finding->kind->severity > SEVERITY_INFO)
-			return state->owner.is_chart && owner_takes_helm(state) && !state->owner.chart_version;
+		if (str_equal(finding->command, "kubectl consul explain helm") ||
+		    finding_is(finding, FINDING_LOG_ERRORS) || finding_is(finding, FINDING_LOGINS_FAIL))
+			return true;
 	return false;
 }
 
@@ -64,7 +65,8 @@ int examine(struct consul_cluster *cluster, struct cluster_state *state, struct 
 	assess(state, ret_assessment);
 	of_servers = is_wrong(ret_assessment);
 	of_clients = find_questions(state, &ret_assessment->findings, &questions);
-	of_release = needs_chart_version(state, &ret_assessment->findings);
+	of_release = state->owner.is_chart && owner_takes_helm(state) && !state->owner.chart_version &&
+	             (of_servers || may_advise_helm(&ret_assessment->findings));
 	if (!of_servers && !of_clients && !of_release)
 		return 0;
 	assessment_release(ret_assessment);
