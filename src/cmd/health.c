@@ -154,7 +154,7 @@ static int compare_gossip_key(const struct consul_cluster *cluster, struct clust
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
 
-	if (startcheck_gossip_key(cluster, state, err) < 0)
+	if (startcheck_gossip_key(cluster, state, &reason, err) < 0)
 		return -1;
 	if (state->blockers.is_key_unchecked)
 		err_set(&reason, ERR_FAILED, "Consul did not list its keyring");

@@ -140,6 +140,36 @@ Test(installation, wait_asks_the_ready_agents_of_a_single_server)
 	cr_assert_not(cli_says(&result, "Warning:"), "%s", result.error_output);
 }
 
+Test(installation, a_deep_check_says_when_it_cannot_compare_the_gossip_key)
+{
+	/* The Secret contains {"encrypt":"A"}. */
+	static struct apiserver_route routes[] = {
+		{ .path = "*/secrets/consul-gossip",
+		  .answer.body = "{\"data\":{\"gossip.json\":\"eyJlbmNyeXB0IjoiQSJ9\"}}" },
+		{ .pod = "*",
+		  .path = "/v1/operator/keyring",
+		  .answer.body = "[{\"Datacenter\":\"dc1\",\"Keys\":{\"B\":1},\"NumNodes\":1}]" },
+		{ 0 },
+	};
+
+	cluster_stop(cluster);
+	cluster = cluster_start(&(struct cluster_options){
+	    .count = 1,
+	    .api.routes = routes,
+	    .metadata = "{\"labels\":{\"app.kubernetes.io/managed-by\":\"kubectl-consul\"}}" });
+	run(RUN_ARGV("health", "--deep", "-o", "json"));
+	cli_assert_says(&result, "CON554");
+	cr_assert_not(cli_says(&result, "the gossip key in the Secret ("));
+
+	for (int denied = 1; denied >= 0; denied--) {
+		routes[denied].answer = (struct http_answer)FORBIDDEN("Permission denied");
+		run(RUN_ARGV("health", "--deep", "-o", "json"));
+		cli_assert_exit(&result, 0);
+		cli_assert_says(&result, "the gossip key in the Secret (");
+		cr_assert_not(cli_says(&result, "CON554"));
+	}
+}
+
 Test(installation, reports_running_agents_that_are_not_members)
 {
 	script.workloads = WORKLOADS({ AGENTS, .is_outside = true });

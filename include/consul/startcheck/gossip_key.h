@@ -14,9 +14,9 @@
 
 /*
  * Adds a blocker to state->blockers if the key in the Secret is not in the leader's keyring. Fails only when
- * interrupted.
+ * interrupted. If ret_unread is not NULL, it receives the error of reading the Secret.
  */
-int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
-	__attribute__((warn_unused_result));
+int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *ret_unread,
+			  struct err *err) __attribute__((warn_unused_result));
 
 #endif

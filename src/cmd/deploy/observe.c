@@ -118,7 +118,7 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 	if (startcheck(run->cluster->client, &planned, adds_servers, clock_monotonic_ms() + CLUSTER_OBSERVE_MS,
 	               &round->observed.servers, err) < 0)
 		return -1;
-	return startcheck_gossip_key(run->cluster, &round->observed.servers, err);
+	return startcheck_gossip_key(run->cluster, &round->observed.servers, NULL, err);
 }
 
 static int inspect(void *context, struct deploy_round *round, struct err *err)

@@ -62,7 +62,7 @@ static int ops_check_start(void *context, struct cluster_state *seen, struct err
 	if (startcheck(cluster->client, NULL, cluster->adds_servers, cluster_deadline(cluster, 2 * OBSERVE_MS), seen,
 	               err) < 0)
 		return -1;
-	return startcheck_gossip_key(cluster, seen, err);
+	return startcheck_gossip_key(cluster, seen, NULL, err);
 }
 
 static int ops_read_registrations(void *context, const struct goal *goal, struct cluster_state *seen, struct err *err)

@@ -39,21 +39,22 @@ static int read_key(const struct consul_cluster *cluster, const char *name, cons
 	return 0;
 }
 
-int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *ret_unread,
+                          struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
 	const bool is_ours = statefulset_is_ours(&state->set);
 	const struct kube_env *variable = is_ours ? NULL : find_variable(state->agent.container);
 	_cleanup_free_ char *name = variable ? xstrdup(variable->secret) : xasprintf("%s-gossip", state->set.name);
 	_cleanup_(keyring_release) struct keyring ring = KEYRING_INIT;
-	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	struct err *unread = ret_unread ? ret_unread : &ignored;
 	_cleanup_secret_ char *key = NULL;
 
 	if (!leader || !leader->view.self.gossip_encrypted || (!is_ours && !variable))
 		return 0;
-	/* A missing or unreadable Secret is ignored here, because startcheck has already reported it. */
-	if (read_key(cluster, name, variable, &key, &failure) < 0 || !key)
-		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	if (read_key(cluster, name, variable, &key, unread) < 0 || !key)
+		return unread->kind == ERR_INTERRUPTED ? err_move(err, unread) : 0;
 	if (join_failure_read_ring(cluster->client, &cluster->access, leader, cluster_deadline(cluster, READ_MS), &ring,
 	                           err) < 0)
 		return -1;

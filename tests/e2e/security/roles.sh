@@ -178,6 +178,7 @@ test_read_only() {
 		'could not fully check whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
 		'not checked: volume and memory usage \(no permission to exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
+		'(,| and) the gossip key in the Secret \(permission denied\)'
 		'needed to redact the Secret.s values from the logs\): secrets "[^"]+" is forbidden'
 		"could not check whether the server certificate is due for renewal: no permission to get its Secret"
 		'Not checked: server-side defaults, admission'
