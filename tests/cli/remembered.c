@@ -459,6 +459,7 @@ Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 		cr_expect(has(&kept, "", ACLS_DENY));
 		cr_expect(has(&kept, "", "\"image\": \"hashicorp/consul:1.14.11\""));
 		cr_expect(has(&kept, "", "\"secretName\": \"mine\""));
+		cr_expect(has(&kept, "", "\"memory\": \"192Mi\""), "with_revision: %d", with_revision);
 		cr_expect(has(&kept, "--replicas 3", "\"replicas\": 5"), "Kubernetes would delete two servers at once");
 		cr_expect(has(&kept, "--storage-size 20Gi", "\"storage\": \"20Gi\""));
 		cr_expect(has(&kept, "", with_revision ? "\"type\": \"RollingUpdate\"" : "\"type\": \"OnDelete\""));
@@ -598,6 +599,21 @@ static void expect_lasting_memory(struct kept *kept, const char *memory)
 	expect_run(kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
 	kept_expect(kept->kubeconfig, DEPLOY_VALUES, values, 0, "created");
 	expect_memory(kept, memory);
+
+	/* A recreation was interrupted after it deleted the StatefulSet. */
+	json_set(kept->objects, SET_PATH, NULL);
+	expect_run(kept, "deploy --wait=false --skip-preflight --yes", 0, "statefulset.apps/consul created");
+	expect_memory(kept, memory);
+}
+
+Test(remembered, a_limit_gets_no_default_request_that_could_exceed_it)
+{
+	_cleanup_kept_ struct kept kept = { .lists = true };
+
+	kept_start(&kept);
+	kept_expect(kept.kubeconfig, DEPLOY_VALUES, "resources: {limits: {memory: 150Mi}}", 0, "created");
+	cr_expect(has(&kept, "", "\"memory\": \"150Mi\""));
+	cr_expect_not(has(&kept, "", "\"memory\": \"192Mi\""));
 }
 
 Test(remembered, a_new_cluster_requests_192_mib)

@@ -104,8 +104,9 @@ static bool has_old_pods(const struct left *left, const char *name)
  * Returns a default StatefulSet for a cluster whose settings are not recorded in a ConfigMap. The caller then fills in
  * the pod template from a ControllerRevision or a pod.
  */
-static cJSON *plain_set(const struct deploy_request *request, const struct deploy_data *data)
+static cJSON *plain_set(const struct deploy_request *request, const struct deploy_data *data, const cJSON *pod)
 {
+	const cJSON *requests = json_at(json_named(json_at(pod, "spec.containers"), "consul"), "resources.requests");
 	const struct manifest_settings settings = {
 		.namespace_name = request->namespace_name,
 		.name = request->name,
@@ -113,10 +114,12 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 		.datacenter = MANIFEST_DATACENTER,
 		.storage_size = data->size ? data->size : MANIFEST_STORAGE_SIZE,
 		.storage_class = data->class,
+		.memory = str_equal(json_string_at(requests, "memory"), MANIFEST_MEMORY) ? MANIFEST_MEMORY : NULL,
 	};
 	cJSON *set = manifest_statefulset(&settings);
 
-	json_set(json_member(set, "metadata"), "annotations", NULL);
+	json_set(json_member(set, "metadata"), "annotations",
+	         json_object(MANIFEST_ANNOTATION_MEMORY, json_string(settings.memory), NULL));
 	return set;
 }
 
@@ -235,7 +238,7 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	if (!set && !left->revision && !left->pod)
 		return;
 	if (!set)
-		set = plain_set(request, &existing->data);
+		set = plain_set(request, &existing->data, left->pod);
 	if (left->revision)
 		take_revision(set, left->revision, is_recorded);
 	else if (left->pod)
