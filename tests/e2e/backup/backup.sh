@@ -47,7 +47,7 @@ joins() { kube logs -l component=server --tail -1 | grep -c 'EventMemberJoin'; }
 joins_before=$(joins)
 snapshot verify "$scratch/good.snap"
 expect 'verify restores the file, and counts' 0 '^Consul v[0-9.]+.* restored ' '^time +[0-9.]+ s' '^memory +[0-9.]+ MiB' \
-	'^keys +200 +200$' '^ACL tokens +3 +3$'
+	'^keys +200 +200$' '^ACL tokens +4 +4$'
 tests/e2e/support/backup/spoil.py record <"$scratch/good.snap" >"$scratch/bad.snap"
 snapshot inspect "$scratch/bad.snap"
 expect 'a spoiled file has right checksums' 0 'is complete'

@@ -17,9 +17,7 @@ set_up_acls() {
 	url=http://$(kube get pod "$servers-0" -o 'jsonpath={.status.podIP}'):8500 jwt=$(kube create token default --duration 3h)
 	token=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -er .SecretID) &&
 		kube patch secret m-consul-bootstrap-acl-token -p "{\"stringData\": {\"token\": \"$token\"}}" &&
-		put acl/policy '{"Name": "agent-token", "Rules": "node_prefix \"\" { policy = \"write\" }"}' &&
-		agent=$(put acl/token '{"Description": "Server Token for 10.0.0.1", "Policies": [{"Name": "agent-token"}]}' | jq -er .SecretID) &&
-		put agent/token/agent "{\"Token\": \"$agent\"}" && let_review_tokens &&
+		agent=$(api acl/tokens | jq -er '.[] | select(.Policies[0].Name == "agent-token").SecretID') && let_review_tokens &&
 		put acl/policy "{\"Name\": \"$1\", \"Rules\": \"key \\\"$1\\\" { policy = \\\"write\\\" }\"}" &&
 		put acl/role "{\"Name\": \"$1\", \"Policies\": [{\"Name\": \"$1\"}]}" &&
 		put acl/auth-method "$(kube get configmap kube-root-ca.crt -o json | jq --arg jwt "$jwt" '{Name: "components", Type: "kubernetes",

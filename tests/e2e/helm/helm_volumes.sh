@@ -19,15 +19,21 @@ recovers
 kc_until 0 health
 before=$(pod_uids)
 kube delete statefulset "$servers" --cascade=orphan >/dev/null
-check 'Helm creates the StatefulSet again' set_values server.storage=2Gi
+class=''
+if [ -z "${E2E_KUBECONFIG:-}" ]; then add_expanding_class >/dev/null && class=$namespace || exit 1; fi
+check 'Helm creates the StatefulSet again' set_values "server.storage=2Gi,server.storageClass=$class"
 kc_until 0 health
 check 'no server restarts for that' test "$(pod_uids)" = "${before:?}"
 owned=$(as_owned)
 
 check 'replace --all asks on a terminal, and succeeds' paste "kubectl consul replace --all -n $namespace --timeout 12m"
-sizes() { kube get pvc -o jsonpath='{.items[*].status.capacity.storage}'; }
-check 'all volumes are larger' test "$(sizes)" = '2Gi 2Gi 2Gi'
+of_claims() { kube get pvc -o "jsonpath={.items[*].$1}"; } # FIELD
+check 'all volumes are larger' test "$(of_claims status.capacity.storage)" = '2Gi 2Gi 2Gi'
+[ -z "$class" ] || check 'and have the new class' test "$(of_claims spec.storageClassName)" = "$class $class $class"
 for i in 0 1 2; do check "$servers-$i has the key" test "$(consul_in "$servers-$i" kv get -stale kept)" = yes; done
 check 'the StatefulSet is as Helm left it' diff <(echo "${owned:?}") <(as_owned)
-kc_until 0 health
+
+check 'health reports that the agent tokens went with the volumes' until_true 300 now_says 'CON136 .*next +helm upgrade' health
+check 'the printed command runs the ACL hook' paste "$(grep CON136 <<<"$out" | grep -om 1 'helm upgrade .*--reuse-values')"
+check 'CON136: the servers have their tokens again' until_true 300 eval 'kc_ends_with 0 health && ! says "blocked by ACLs"'
 expect 'the cluster is healthy' 0 '^HEALTHY' '3/3 voters'

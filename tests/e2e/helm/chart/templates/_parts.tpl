@@ -50,7 +50,7 @@ hostGRPC: {{ add $first 7 }}
 {{- end -}}
 {{- if .Values.token -}}
 {{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny" "down_policy" "extend-cache"
-    "tokens" (dict "master" .Values.token)) -}}
+    "enable_token_persistence" true "tokens" (dict "master" .Values.token)) -}}
 {{- end -}}
 {{- toJson $s -}}
 {{- end }}

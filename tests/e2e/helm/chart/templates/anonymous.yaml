@@ -3,6 +3,7 @@
 {{- $host := printf "%s-consul-server.%s.svc" .Release.Name .Release.Namespace }}
 # A stand-in for the chart's ACL job. Helm waits for it, and it waits for a leader.
 # Requests without a token may read nodes and services, so that DNS works. They see the members, but not raft.
+# Each server gets its agent token through the API, and stores it on its volume.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -35,4 +36,13 @@ spec:
         consul acl policy create -name look -rules 'node_prefix "" {policy="read"} service_prefix "" {policy="read"}'
         consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name look
       do sleep 2; done
+      secret=22222222-${CONSUL_HTTP_TOKEN#*-}
+      until consul acl token list | grep -q 'Server Token'; do
+        consul acl policy create -name agent-token -rules 'node_prefix "" {policy="write"} service_prefix "" {policy="read"}'
+        consul acl token create -description 'Server Token for all' -secret $secret -policy-name agent-token || sleep 2
+      done
+      {{- range until (int .Values.server.replicas) }}
+      address={{ ternary "https" "http" $tls }}://{{ $.Release.Name }}-consul-server-{{ . }}.{{ $host }}:{{ ternary 8501 8500 $tls }}
+      until consul acl set-agent-token -http-addr $address -tls-server-name {{ $host }} agent $secret; do sleep 2; done
+      {{- end }}
 {{- end }}
