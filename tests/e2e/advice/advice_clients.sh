@@ -18,9 +18,11 @@ agents() {
 	given apply_single '' '-hcl=leave_on_terminate = true'
 	given run_agent first
 	given run_agent second
+	given eventually eval 'is_member first alive && is_member second alive'
+	sleep 45 # An agent that fails within JOIN_S of its join gets a separate finding, with other advice.
 	given fail_agent first
 	given fail_agent second
-	check 'CON322: the failed agents are removed' finding_cures CON322 force-leave
+	check 'CON322: the failed agents are removed' finding_cures CON322 '^for n in .*force-leave'
 
 	given kube create configmap settings
 	given chart_workload Deployment agents client 'del(.. | .release?, .chart?) | pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
