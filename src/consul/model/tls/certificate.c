@@ -186,31 +186,20 @@ bool certificate_has_name(const struct certificate *certificate, const char *nam
 
 /* --------------------------------------------------------------------------------- verifying */
 
-static X509_STORE *make_store(STACK_OF(X509) * authorities)
+/* Returns X509_V_OK, or the reason why the CAs with the indexes from `first` to before `end` do not verify the chain.
+ */
+static int verify_with(STACK_OF(X509) * chain, STACK_OF(X509) * authorities, int first, int end, int64_t now_s)
 {
-	X509_STORE *store = X509_STORE_new();
+	_cleanup_(X509_STORE_free_pointer) X509_STORE *store = X509_STORE_new();
+	_cleanup_(X509_STORE_CTX_free_pointer) X509_STORE_CTX *context = X509_STORE_CTX_new();
+	int verified;
 
 	if (!store)
 		abort();
 	/* As in Go, every certificate of the bundle is trusted, whether it is a root or not. */
 	X509_STORE_set_flags(store, X509_V_FLAG_TRUSTED_FIRST | X509_V_FLAG_PARTIAL_CHAIN);
-	for (int i = 0; i < sk_X509_num(authorities); i++)
+	for (int i = first; i < end; i++)
 		X509_STORE_add_cert(store, sk_X509_value(authorities, i));
-	return store;
-}
-
-int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now_s, struct err *err)
-{
-	_cleanup_x509s_ STACK_OF(X509) *chain = NULL, *authorities = NULL;
-	_cleanup_(X509_STORE_free_pointer) X509_STORE *store = NULL;
-	_cleanup_(X509_STORE_CTX_free_pointer) X509_STORE_CTX *context = X509_STORE_CTX_new();
-	int verified;
-
-	if (certificate_load(leaf_pem, &chain, err) < 0)
-		return err_wrap(err, "certificate");
-	if (certificate_load(bundle_pem, &authorities, err) < 0)
-		return err_wrap(err, "certificate authority");
-	store = make_store(authorities);
 	if (!context || X509_STORE_CTX_init(context, store, sk_X509_value(chain, 0), chain) != 1)
 		abort();
 	if (now_s == CERTIFICATE_ANY_TIME)
@@ -219,9 +208,28 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 		X509_STORE_CTX_set_time(context, 0, (time_t)now_s);
 	verified = X509_verify_cert(context);
 	ERR_clear_error();
-	if (verified == 1)
+	return verified == 1 ? X509_V_OK : X509_STORE_CTX_get_error(context);
+}
+
+int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now_s, struct err *err)
+{
+	_cleanup_x509s_ STACK_OF(X509) *chain = NULL, *authorities = NULL;
+	int reason, count;
+
+	if (certificate_load(leaf_pem, &chain, err) < 0)
+		return err_wrap(err, "certificate");
+	if (certificate_load(bundle_pem, &authorities, err) < 0)
+		return err_wrap(err, "certificate authority");
+	count = sk_X509_num(authorities);
+	reason = verify_with(chain, authorities, 0, count, now_s);
+	if (reason == X509_V_OK)
 		return 0;
-	return err_set(err, ERR_INVALID, "%s", X509_verify_cert_error_string(X509_STORE_CTX_get_error(context)));
+	/* If several CAs have the same name, Go tries them all. OpenSSL tries only one, and its versions choose
+	 * differently. */
+	for (int i = 0; count > 1 && i < count; i++)
+		if (verify_with(chain, authorities, i, i + 1, now_s) == X509_V_OK)
+			return 0;
+	return err_set(err, ERR_INVALID, "%s", X509_verify_cert_error_string(reason));
 }
 
 /* --------------------------------------------------------------------------------------------- chains */

@@ -454,3 +454,12 @@ Test(ca_holders, scale_warns_only_of_agents_that_join_each_server)
 	json_set(container, "command", cJSON_Parse("[\"consul\",\"agent\",\"-retry-join=m-consul-server\"]"));
 	cr_expect_null(owner_agents_warning(&state));
 }
+
+Test(ca_holders, a_bundle_verifies_both_of_two_cas_with_the_same_name)
+{
+	_cleanup_free_ char *both = xasprintf("%s%s", old_ca.certificate, new_ca.certificate);
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(certificate_verify(old_ca.certificate, both, CERTIFICATE_ANY_TIME, &err), 0, "%s", err.message);
+	cr_assert_eq(certificate_verify(new_ca.certificate, both, CERTIFICATE_ANY_TIME, &err), 0, "%s", err.message);
+}
