@@ -306,9 +306,11 @@ static char *words_to_go_on(const struct rotate_run *run, const struct rotation 
 	return resume_arguments(&context, omitted);
 }
 
+/* The command omits a finished rotation of the certificates, because repeating it could replace the CA again. */
 static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 {
-	_cleanup_free_ char *words = words_to_go_on(run, run->rotation, NULL);
+	_cleanup_free_ char *words =
+	    run->has_renewed ? xstrdup("rotate gossip-key") : words_to_go_on(run, run->rotation, NULL);
 
 	if (err->hint)
 		return -1;

@@ -103,8 +103,7 @@ static int change(struct chart_tls *tls, const struct chart_secret *secret, cons
 	                    request_deadline(), err);
 }
 
-/* Stores the next CA's key and the bundle. If they share a Secret, one request writes both, so that they always match.
- */
+/* Stores the next CA's key and the bundle. If they share a Secret, one request writes both. */
 static int write_signer(struct chart_tls *tls, const struct renew_step *step, struct err *err)
 {
 	const struct chart_secret *ca = &tls->chart->ca, *ca_key = &tls->chart->ca_key;

@@ -61,7 +61,8 @@ expect 'both rotations' 0 'no server was restarted'
 both_are_new 'after one run'
 
 remember
-check 'rotate gossip-key is interrupted' until_true 300 interrupt 'new key is installed' gossip-key
+check 'rotate gossip-key is interrupted' until_true 300 interrupt 'new key is installed' certs gossip-key
+check 'its hint omits the finished part' grep 'kubectl consul rotate gossip-key' "$scratch/interrupted"
 check 'the keyring has two keys' test "$(ring | wc -l)" = 2
 kc health
 check 'the command that health prints resumes it' paste "$(grep -o 'kubectl consul rotate gossip-key.*' <<<"$out")"

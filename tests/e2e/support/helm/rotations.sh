@@ -46,7 +46,7 @@ interrupt() { # LINE ARGUMENT… of rotate
 	while read -r line; do
 		[[ $line != *"$1"* ]] || kill "$pid"
 		echo "$line"
-	done <"$scratch/lines"
+	done <"$scratch/lines" | tee "$scratch/interrupted"
 	wait "$pid"
 	[ $? -gt 128 ]
 }
