@@ -306,8 +306,11 @@ char *pki_replace_key(const char *certificate, const char *key)
 	EVP_PKEY *new_key = PEM_read_bio_PrivateKey(key_bio, NULL, NULL, NULL);
 	char *pem;
 
-	require(copy && new_key && X509_set_pubkey(copy, new_key) && X509_sign(copy, new_key, EVP_sha256()),
-	        "X509_sign");
+	require(copy && new_key, "reading the certificate");
+	/* A CA of formats 1 to 7 can have an empty authority key identifier, which OpenSSL 4 refuses to sign. */
+	if (!X509_get0_authority_key_id(copy))
+		X509_EXTENSION_free(X509_delete_ext(copy, X509_get_ext_by_NID(copy, NID_authority_key_identifier, -1)));
+	require(X509_set_pubkey(copy, new_key) && X509_sign(copy, new_key, EVP_sha256()), "X509_sign");
 	pem = certificate_pem(copy);
 	X509_free(copy);
 	EVP_PKEY_free(new_key);

@@ -90,9 +90,9 @@ static bool add_key_identifiers(X509 *certificate, const struct signer *signer)
 		return false;
 	/*
 	 * The authority key identifier is copied from the CA's subject key identifier, which a CA from another tool
-	 * might lack.
+	 * might lack. A self-signed CA needs none, and OpenSSL 3.0 would give it an empty one, which is invalid.
 	 */
-	if (signer->certificate && !X509_get0_subject_key_id(signer->certificate))
+	if (!signer->certificate || !X509_get0_subject_key_id(signer->certificate))
 		return true;
 	return add_extension(certificate, signer, NID_authority_key_identifier, "keyid");
 }

@@ -149,3 +149,11 @@ Test(renew_verification, the_chart_signs_with_the_new_ca_only_after_all_servers_
 	cr_expect(str_starts_with(step.bundle, world.secrets.next.certificate));
 	cr_expect(certificate_same_bundle(step.bundle, world.secrets.bundle));
 }
+
+Test(renew_verification, a_new_ca_has_no_authority_key_identifier)
+{
+	_cleanup_x509s_ STACK_OF(X509) *chain = NULL;
+
+	cr_assert_eq(certificate_load(fake_authority.certificate, &chain, &err), 0);
+	cr_expect_eq(X509_get_ext_by_NID(sk_X509_value(chain, 0), NID_authority_key_identifier, -1), -1);
+}
