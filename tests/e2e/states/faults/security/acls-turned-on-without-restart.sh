@@ -17,10 +17,11 @@ make_state() {
 
 restart_is_refused() {
 	local pods
-	pods=$(kube get pods -l app=consul -o 'jsonpath={..uid}')
+	pods=$(kube get pods -l app=consul -o 'jsonpath={.items[*].metadata.uid}')
 	plugin restart -n "$namespace" --yes
+	show_last
 	[[ $code != 0 && $err == *'activates the changes to configmap/settings'*'kubectl rollout restart'* ]] &&
-		[ "$(kube get pods -l app=consul -o 'jsonpath={..uid}')" = "$pods" ]
+		[ "$(kube get pods -l app=consul -o 'jsonpath={.items[*].metadata.uid}')" = "$pods" ]
 }
 
 denial_is_consequence() {
