@@ -75,14 +75,15 @@ expect() {
 show_last() { printf '%s\n%s\n' "$out" "$err" | sed 's/^/#   /'; }
 
 # until_true SECONDS COMMAND…: again and again until it succeeds. The only place that sleeps: between two tries, twice as long
-# as a try took, from 0.2 to 1 s. So asking does not take the processors from the servers.
+# as a try took, from 0.2 to 3 s. So asking does not take the processors from the servers.
 until_true() {
 	local end=$((SECONDS + $1)) tried tenths
 	shift
 	while tried=${EPOCHREALTIME//[!0-9]/} && ! "$@" >/dev/null 2>&1; do
 		[ "$SECONDS" -lt "$end" ] || return 1
 		tenths=$(((${EPOCHREALTIME//[!0-9]/} - tried) / 50000))
-		if ((tenths > 9)); then sleep 1; else sleep "0.$((tenths < 2 ? 2 : tenths))"; fi
+		tenths=$((tenths < 2 ? 2 : tenths > 30 ? 30 : tenths))
+		sleep "$((tenths / 10)).$((tenths % 10))"
 	done
 }
 
