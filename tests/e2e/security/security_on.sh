@@ -38,13 +38,20 @@ locally() { PATH=$scratch/bin:$PATH CONSUL_HTTP_ADDR=127.0.0.1:1 CONSUL_HTTP_SSL
 check 'the local consul writes a key' locally consul kv put greeting hello
 check 'and reads it' test "$(locally consul kv get greeting)" = hello
 
-# One program for the whole restart. Consul itself may fail a request when its leader changes: each gets a second try.
+# One program for the whole restart. Consul itself may fail a request when its leader changes: each gets a second try,
+# once there is a leader again.
 cat >"$scratch/rounds" <<'END'
 round=0
 once() { consul kv put round "$round" >/dev/null && [ "$(consul kv get round)" = "$round" ]; }
+await_leader() {
+	for _ in $(seq 40); do
+		sleep 3
+		consul kv get round 2>&1 | grep -q 'response code: 500' || break
+	done
+}
 until [ -e "$1/stop" ]; do
 	round=$((round + 1))
-	once || { echo "again: $round" && sleep 3 && once; } || exit 1
+	once || { echo "again: $round" && await_leader && once; } || exit 1
 	echo "$round" >"$1/round"
 	sleep 1
 done
