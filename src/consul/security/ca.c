@@ -90,7 +90,7 @@ static bool add_key_identifiers(X509 *certificate, const struct signer *signer)
 		return false;
 	/*
 	 * The authority key identifier is copied from the CA's subject key identifier, which a CA from another tool
-	 * might lack. A self-signed CA needs none, and OpenSSL 3.0 would give it an empty one, which is invalid.
+	 * might not have. For a self-signed CA, the extension is optional, and OpenSSL 3.0 would leave it empty.
 	 */
 	if (!signer->certificate || !X509_get0_subject_key_id(signer->certificate))
 		return true;

@@ -17,7 +17,7 @@
 static void take_sign(const struct diagnosis *diagnosis, const struct log_pattern *sign, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
-	/* Lines with a cure are about the server's token. The chart's ACL job sets it, but only at partition 0. */
+	/* A pattern with a fix is about the server's token, which the chart's ACL job sets at partition 0. */
 	const bool has_job = state->token.source == TOKEN_FOUND && state->set.partition == 0;
 	_cleanup_free_ char *upgrade = sign->cure && has_job ? owner_advice_reapply(state) : NULL;
 
