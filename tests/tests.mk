@@ -153,6 +153,8 @@ STEPS         := BEGAN=$(shell date +%s) tests/tools/run steps
 # Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's,
 # but nothing of it is compiled. Unless the caller names a variant, the plugin is not optimized: that compiles in less than half
 # the time. `check`, `e2e` and `test-all` test the optimized and hardened program.
+# The CLI tests mostly wait for time-outs. With fewer jobs, they would end long after the rest.
+test: export CRITERION_JOBS ?= $(shell expr 4 \* $$(getconf _NPROCESSORS_ONLN))
 test: export LAB_COMPILE := none
 test: TESTED := $(if $(filter file,$(origin VARIANT)),debug,$(VARIANT))
 test: deps-test
