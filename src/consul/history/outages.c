@@ -251,6 +251,58 @@ static void bound_by_followers(struct outage *outage)
 		bound_by_new_servers(outage);
 }
 
+/* ------------------------------------------------------------------------------------ a missed election */
+
+/*
+ * A server that restarts can miss an election, and the winner's log may be lost. But a server without a leader
+ * campaigns within the detection time. Returns the start of a longer period without a campaign after a restart, or 0.
+ */
+static int64_t find_calm_period(const struct outage *outage)
+{
+	const int64_t detection_ms = longest_detection(outage->history);
+	const struct witness *restarted = NULL;
+	int64_t from = 0;
+
+	CLUES_BETWEEN (clue, outage->history, outage->down->at, outage->election->at) {
+		if (restarted && clue->at > from + detection_ms &&
+		    spans_cover(&restarted->covered, from, from + detection_ms))
+			return from;
+		if (clue->event == LOG_EVENT_STARTED && clue->is_restart) {
+			restarted = clue->witness;
+			from = later(from, clue->at);
+		} else if (clue->event == LOG_EVENT_TIMED_OUT || clue->event == LOG_EVENT_CAMPAIGNS ||
+		           clue->event == LOG_EVENT_NO_LEADER) {
+			from = later(from, clue->last_at);
+		}
+	}
+	return 0;
+}
+
+/* If the previous leader had a successor that no log names, its end begins an earlier outage of unknown length. */
+static void split_at_missed_election(struct outage *outage)
+{
+	const struct clue *down = outage->down;
+	const int64_t calm_from = down && outage->history->size > 1 ? find_calm_period(outage) : 0;
+	struct incident *incident;
+
+	if (calm_from == 0)
+		return;
+	incident = incidents_add(&outage->history->incidents, INCIDENT_NO_LEADER, down->at, NULL);
+	incident->earliest = ends_process(down) ? down->at : 0;
+	incident->to = down->at + (ends_process(down) ? shortest_detection(outage->history) : 0);
+	incident->is_open = true;
+	incident->previous_leader = xstrdup(outage->old);
+	clue_quote(down, incident);
+	ARRAY_FOR_EACH (wait, outage->all->waits, outage->all->wait_count)
+		if (wait->first->at <= calm_from && wait->to > calm_from) {
+			wait->to = calm_from;
+			wait->end = NULL;
+		}
+	outage->after = calm_from;
+	outage->contact = outage->quorum = outage->down = NULL;
+	outage->old = find_old_leader(outage, NULL);
+}
+
 /* ----------------------------------------------------------------------------------------------- bounds */
 
 static void bound_by_old_leader(struct outage *outage)
@@ -401,6 +453,7 @@ static void explain(struct history *history, struct elections *all, const struct
 	outage.old = find_old_leader(&outage, previous);
 	if (outage.old)
 		follow_old_leader(&outage);
+	split_at_missed_election(&outage);
 	bound_by_followers(&outage);
 	bound_by_old_leader(&outage);
 	if (is_first_election(&outage))

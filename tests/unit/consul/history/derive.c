@@ -114,6 +114,47 @@ Test(history, servers_that_all_restarted_give_only_a_lower_limit)
 	             "  90 consul-0, consul-1 and consul-2 were replaced, all on node-9\nunknown 0 to 101\n");
 }
 
+/* The leader crashes. Later, the other servers are replaced, so their logs are lost. */
+static void lose_the_successors_log(void)
+{
+	exits(0, 100, "OOMKilled");
+	story_replace_pod(1, 150, 152);
+	story_replace_pod(2, 150, 152);
+	LOG(1, { 153, STARTED(50) }, { 161, NEVER_LED }, { 161, WON(5) });
+}
+
+static const char two_outages[] = "50 consul-0 was elected, after at most 15s without a leader\n"
+                                  "100 no leader for at least 5s; no log shows the end\n"
+                                  "  100 consul-0 ran out of memory\n"
+                                  "161 consul-1 was elected, after at most 15s without a leader\n"
+                                  "  150 consul-1 and consul-2 were replaced, both on node-9\n"
+                                  "unknown 105 to 145\n";
+
+Test(history, an_election_that_a_restarted_server_missed_separates_two_outages)
+{
+	lose_the_successors_log();
+	LOG(0, { 0, QUIET }, { 50, WON(3) }, { 99, QUIET }, { 120, STARTED(50) }, { 161, ANNOUNCED(1) });
+	story_expect(two_outages);
+}
+
+Test(history, a_restarted_server_that_stops_campaigning_has_a_leader)
+{
+	lose_the_successors_log();
+	LOG(0, { 0, QUIET }, { 50, WON(3) }, { 99, QUIET }, { 120, STARTED(50) }, { 126, NEVER_LED },
+	    { 161, ANNOUNCED(1) });
+	story_expect(two_outages);
+}
+
+Test(history, a_restarted_server_that_keeps_campaigning_shows_one_outage)
+{
+	lose_the_successors_log();
+	LOG(0, { 0, QUIET }, { 50, WON(3) }, { 99, QUIET }, { 120, STARTED(50) }, { 126, NEVER_LED }, { 135, RETRIES },
+	    { 144, RETRIES }, { 153, RETRIES }, { 161, ANNOUNCED(1) });
+	story_expect("50 consul-0 was elected, after at most 15s without a leader\n"
+	             "100 no leader for 61s, until consul-1 was elected\n  100 consul-0 ran out of memory\n"
+	             "  150 consul-1 and consul-2 were replaced, both on node-9\n");
+}
+
 Test(history, a_wrong_clock_changes_no_duration)
 {
 	LOG(0, { 0, QUIET }, { 50, AGENT("Join", 1, 1) }, { 80, AGENT("Join", 2, 2) }, { 115, WON(3) },
