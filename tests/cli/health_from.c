@@ -119,6 +119,34 @@ Test(health_from, does_not_send_a_token_that_may_belong_to_another_cluster)
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/acl/token/self"), 0);
 }
 
+Test(health_from, does_not_expect_a_registration_of_a_pod_that_stops_meanwhile)
+{
+	static const struct {
+		struct http_answer later;
+		bool has_stopped;
+	} rows[] = {
+		{ { .body = POD("shop", "10.244.0.2:8500") }, false },
+		{ FORBIDDEN("no"), false },
+		{ { .body = "{\"metadata\":{\"uid\":\"u\",\"deletionTimestamp\":\"2026-01-01T00:00:00Z\"}}" }, true },
+		{ { .body = "{\"metadata\":{\"uid\":\"successor\"}}" }, true },
+		{ { .status = 404, .body = STATUS_FAILURE(404, "NotFound", "not found") }, true },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		const struct apiserver_route changes[] = {
+			routes[0],
+			{ .path = "/api/v1/namespaces/web/pods/shop", .answer = row->later },
+			{ 0 },
+		};
+		_cleanup_result_ struct run_result result = { 0 };
+
+		cli_run_with(&(struct cluster_options){ .count = 1, .api = { .routes = changes } },
+		             RUN_ARGV("health", "--from", "pod/shop"), &result);
+		cli_assert_says(&result, "pod/shop in namespace web");
+		cr_expect_eq(cli_says(&result, "stopped during this check"), row->has_stopped, "%s", result.output);
+	}
+}
+
 Test(health_from, quotes_the_event_of_a_workload_without_a_pod)
 {
 	_cleanup_result_ struct run_result result = { 0 };

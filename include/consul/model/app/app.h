@@ -129,6 +129,7 @@ struct app {
 	struct strv service_names; /* The names under which the pod might be registered, most likely first. */
 	cJSON *instances;          /* An array of the entries for these names in /v1/health/service. */
 	struct err instances_err;
+	bool has_stopped; /* The pod was active at first, but no longer after the instances were read. */
 
 	struct app_dns dns;
 };

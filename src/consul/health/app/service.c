@@ -248,6 +248,10 @@ void judge_service(const struct judge *judge)
 		step_set(judge, APP_NOT_CHECKED, "no pod is running");
 		return;
 	}
+	if (app->has_stopped) {
+		step_set(judge, APP_NOT_CHECKED, "the pod was stopped during this check");
+		return;
+	}
 	JSON_FOR_EACH (instance, app->instances) {
 		const char *service = json_string_at(instance, "Service.Service");
 

@@ -24,6 +24,9 @@ int app_read_event(const struct app_observer *observer, struct err *err) __attri
 int app_read_agent_logs(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_log(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
+/* Reads the pod again, and sets app->has_stopped. Defined in pod.c. */
+int app_recheck_pod(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Returns labels as a selector, such as "app=web", or NULL if there are no labels. The caller frees the string. Defined
  * in network.c.

@@ -65,6 +65,26 @@ int app_read_event(const struct app_observer *observer, struct err *err)
 	return 0;
 }
 
+/* Watching the requests takes seconds. A pod that a rollout stops meanwhile deregisters, or fails its checks. */
+int app_recheck_pod(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
+	const struct kube_call *call;
+
+	if (!app->instances || !app_pod_is_active(app->pod))
+		return 0;
+	call = kube_batch_get(&batch, kube_object_path(KUBE_PODS, app->reference.namespace_name, app->status.name));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (err_is_set(&call->err))
+		app->has_stopped = call->err.kind == ERR_NOT_FOUND;
+	else
+		app->has_stopped = !app_pod_is_active(call->json) ||
+		                   !str_equal(json_string_at(call->json, "metadata.uid"), app->status.uid);
+	return 0;
+}
+
 static void learn_secrets(const struct app *app, struct redactor *redactor)
 {
 	_cleanup_secret_ char *token = app->settings.token.text ? str_trim(app->settings.token.text, SIZE_MAX) : NULL;
