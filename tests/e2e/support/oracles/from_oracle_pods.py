@@ -213,9 +213,16 @@ class Application:
         self.spec["volumes"].append({"name": "agent", "projected": {"sources": sources}})
         agent = {"name": "agent", "image": IMAGE, "env": POD_FIELDS, "volumeMounts": [{"name": "agent", "mountPath": "/agent"}],
                  "command": ["consul", "agent", "-config-dir=/agent", "-bind=$(POD_IP)"]}
+        # The application starts either after the agent listens, or so early that it must retry. Otherwise, the machine's speed
+        # would decide the verdict: an application that is silent after its only error may have given up, and is UNKNOWN.
         if self.choice["agent"] == "init":
-            self.spec["initContainers"] = [{**agent, "restartPolicy": "Always"}]
+            probe = {"exec": {"command": ["nc", "127.0.0.1", "8500", "-e", "true"]},
+                     "periodSeconds": 1, "timeoutSeconds": 30, "failureThreshold": 600}
+            self.spec["initContainers"] = [{**agent, "restartPolicy": "Always", "startupProbe": probe}]
         else:
+            # The kubelet starts the next container when this hook has ended.
+            has_retried = f'until [ "$(grep -c failure {RECORD})" -ge 2 ]; do sleep 1; done'
+            self.container["lifecycle"] = {"postStart": {"exec": {"command": ["sh", "-c", has_retried]}}}
             self.spec["containers"].append(agent)
 
     def workload(self):
