@@ -183,6 +183,39 @@ Test(installation, reports_running_agents_that_are_not_members)
 	             "consul.consul.svc");
 }
 
+Test(installation, an_agent_may_leave_if_its_pod_is_deleted_during_the_check)
+{
+	static struct apiserver_route routes[] = { { .path = "*/pods/agents-0" }, { 0 } };
+	static const struct {
+		struct http_answer later;
+		bool is_deleted;
+	} rows[] = {
+		{ { .body = "{\"metadata\":{\"uid\":\"agents-0\"}}" }, false },
+		{ FORBIDDEN("no"), false },
+		{ { .body = "{\"metadata\":{\"uid\":\"agents-0\",\"deletionTimestamp\":\"2026-01-01T00:00:00Z\"}}" },
+		  true },
+		{ { .body = "{\"metadata\":{\"uid\":\"successor\"}}" }, true },
+		{ { .status = 404, .body = STATUS_FAILURE(404, "NotFound", "not found") }, true },
+	};
+	static const char *const leaving_and_left[] = {
+		"[{\"Name\":\"worker-0\",\"Addr\":\"10.9.0.1\",\"Status\":2,\"Tags\":{\"role\":\"node\"}}]",
+		"[{\"Name\":\"worker-0\",\"Addr\":\"10.9.0.1\",\"Status\":3,\"Tags\":{\"role\":\"node\"}}]",
+	};
+
+	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
+	script.workloads = WORKLOADS({ .name = "agents", .component = "client", .desired = 1, .is_outside = true });
+	ARRAY_FOR_EACH (members, leaving_and_left, ARRAY_SIZE(leaving_and_left)) {
+		script.members = *members;
+		ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+			routes[0].answer = row->later;
+			if (row->is_deleted)
+				expect_no_fault(NULL);
+			else
+				expect_fault("1 client agent is running, but missing from the Consul cluster");
+		}
+	}
+}
+
 Test(installation, counts_members_that_have_no_pod)
 {
 	script.workloads = WORKLOADS({ AGENTS });

@@ -67,7 +67,7 @@ int inventory_list_secrets(struct kube_client *client, const struct cluster_stat
 
 /*
  * Adds the newest warning event for each workload that is not ready, and inspects one of its pods. Also finds the
- * workloads whose pods the webhook rejects.
+ * workloads whose pods the webhook rejects, and checks whether the pods of agents that have left are being deleted.
  */
 int inventory_investigate(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));

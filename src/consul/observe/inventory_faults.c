@@ -5,6 +5,7 @@
 
 #include "consul/model/inventory/collect.h"
 #include "consul/model/inventory/events.h"
+#include "consul/model/inventory/membership.h"
 #include "consul/model/parse.h"
 #include "consul/observe/observe.h"
 #include "logs.h"
@@ -51,6 +52,45 @@ static int read_logs(struct kube_batch *batch, struct cluster_state *state, stru
 	return 0;
 }
 
+/* ------------------------------------------------------------------------------------- agents that have left */
+
+/* The pods are listed before the members. If a rollout deletes a pod in between, a running agent seems to have left. */
+static bool may_be_deleted(const struct cluster_state *state, const struct inventory_workload *workload,
+                           const struct inventory_pod *pod)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	return leader && workload->component == COMPONENT_AGENT && !pod->deleting &&
+	       membership_has_left(&leader->view, pod);
+}
+
+static void request_departures(struct kube_batch *batch, const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (may_be_deleted(state, workload, pod))
+				kube_batch_get(batch, kube_object_path(KUBE_PODS, workload->namespace_name, pod->name));
+}
+
+static bool was_deleted(const struct kube_batch *batch, const char *namespace_name, const struct inventory_pod *pod)
+{
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, namespace_name, pod->name);
+	const struct kube_call *call = kube_batch_find(batch, path);
+
+	if (err_is_set(&call->err))
+		return call->err.kind == ERR_NOT_FOUND;
+	return json_string_at(call->json, "metadata.deletionTimestamp") ||
+	       !str_equal(json_string_at(call->json, "metadata.uid"), pod->uid);
+}
+
+static void take_departures(const struct kube_batch *batch, struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (may_be_deleted(state, workload, pod))
+				pod->deleting = was_deleted(batch, workload->namespace_name, pod);
+}
+
 /* ------------------------------------------------------------------------------ workloads that are not ready */
 
 /*
@@ -85,9 +125,13 @@ static bool needs_investigation(const struct cluster_state *state, const struct 
 
 bool inventory_has_questions(const struct cluster_state *state)
 {
-	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		if (needs_investigation(state, workload))
 			return true;
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (may_be_deleted(state, workload, pod))
+				return true;
+	}
 	return state->inventory.unfinished_job.pod || inventory_own_webhook(&state->inventory, state->namespace_name);
 }
 
@@ -211,8 +255,10 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 	const size_t count = request_suspects(&batch, state, suspects);
 	const struct kube_call *job_log = request_job_log(&batch, state);
 
+	request_departures(&batch, state);
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
+	take_departures(&batch, state);
 	if (job_log && cJSON_IsString(job_log->json))
 		container_quote_read(job_log->json->valuestring, &state->inventory.unfinished_job.quote);
 	take_pods(suspects, count, state);

@@ -10,6 +10,9 @@ bool membership_is_expected(const struct inventory_workload *workload, const str
 /* Returns whether `view` has an alive member with the pod's address. */
 bool membership_is_alive(const struct agent_view *view, const struct inventory_pod *pod);
 
+/* Returns whether the members with the pod's address include one that is leaving or has left, and none that is alive. */
+bool membership_has_left(const struct agent_view *view, const struct inventory_pod *pod);
+
 /* Returns the command that replaces these pods of the workload as a new string, or NULL if they would not return. */
 char *membership_restart_command(const struct inventory_workload *workload, const struct strv *pods,
 				 struct command_target target) __attribute__((warn_unused_result));

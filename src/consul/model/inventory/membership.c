@@ -17,6 +17,15 @@ bool membership_is_alive(const struct agent_view *view, const struct inventory_p
 	return false;
 }
 
+bool membership_has_left(const struct agent_view *view, const struct inventory_pod *pod)
+{
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if ((member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT) &&
+		    inventory_pod_is_member(pod, member))
+			return !membership_is_alive(view, pod);
+	return false;
+}
+
 char *membership_restart_command(const struct inventory_workload *workload, const struct strv *pods,
                                  struct command_target target)
 {
