@@ -186,6 +186,10 @@ in_pod() { # POD COMMAND…
 copy_once() { in_pod "$1" cat "$2" >"$3" && [ "$(in_pod "$1" sh -c 'sha256sum <"$0"' "$2")" = "$(sha256sum <"$3")" ]; }
 copy_from_pod() { until_true 600 copy_once "$@"; } # POD PATH FILE
 
+# On a busy machine, the API server occasionally drops an exec that ends right after its input ("websocket: close 1006").
+write_once() { kube exec -i "$1" -- sh -c 'cat >"$0"' "$2" <"$3"; }
+copy_to_pod() { until_true 120 write_once "$@"; } # POD PATH FILE
+
 # The version is a text with a line end in the program: another one of the same length takes its place.
 image_that_reports() { # VERSION: made from $scratch/consul, a copy of the program
 	local file=$scratch/consul-$1 new=${E2E_IMAGE##*:}

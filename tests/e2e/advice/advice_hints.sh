@@ -176,7 +176,8 @@ write_mesh_config() { # END
 		sign mesh "$1" /CN=mesh "$(printf '%s\n' basicConstraints=critical,CA:true "subjectAltName=URI:spiffe://$domain")" \
 			-selfsign -keyfile mesh.key &&
 		jq -n --rawfile RootCert "$scratch/mesh.crt" --rawfile PrivateKey "$scratch/mesh.key" \
-			'{Provider: "consul", Config: {$RootCert, $PrivateKey}}' | kube exec -i consul-0 -- sh -c 'cat >/tmp/mesh.json'
+			'{Provider: "consul", Config: {$RootCert, $PrivateKey}}' >"$scratch/mesh.json" &&
+		copy_to_pod consul-0 /tmp/mesh.json "$scratch/mesh.json"
 }
 
 # ------------------------------------------------------------------------------- a server that deploy did not make

@@ -19,7 +19,7 @@ settings_at() { # PORT
 }
 
 # A second agent beside the server reads the original. It ends with the pod.
-kube exec -i consul-0 -- sh -c 'cat >/tmp/original.hcl' <"$file"
+copy_to_pod consul-0 /tmp/original.hcl "$file"
 in_pod consul-0 sh -c 'consul agent -dev -config-file /tmp/original.hcl -hcl "ports { http = 18500, server = 18300,
 	serf_lan = 18301, serf_wan = -1, dns = -1, grpc = -1, grpc_tls = -1 }" >/tmp/original.log 2>&1 &'
 check 'Consul takes the original' until_true 120 settings_at 18500
