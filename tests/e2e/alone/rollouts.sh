@@ -22,15 +22,34 @@ start_all() {
 	for each in "${workloads[@]}"; do settle "$each" || return; done
 }
 
+# Prints the server's log line for each agent that was a failed member at any moment since TIME.
+failures_since() { # TIME
+	kube logs consul-0 | awk -v since="$1" '
+		/EventMemberFailed/ { failed[$(NF - 1)] = $0 }
+		/EventMember(Join|Leave)/ && $1 < since { delete failed[$(NF - 1)] }
+		END { for (name in failed) print failed[name] }'
+}
+
+# On a busy machine, gossip occasionally marks a replaced agent as failed, and its successor cannot join for about a minute.
+# CON322 and CON606 are then correct.
+server_confirms_alarm() { # TIME
+	local faults
+	faults=$(grep -oE '(fault|reports) CON[0-9]+' <<<"$out") && ! grep -qvE 'CON(322|606)' <<<"$faults" &&
+		failures_since "$1" | grep . >>"$scratch/confirmed"
+}
+
+record_alarm() { server_confirms_alarm "$1" || show_last >>"$scratch/alarms"; } # TIME
+
 # Checks the cluster once, and succeeds if the rollout was over before that.
 check_during() { # WORKLOAD
-	local is_over=''
+	local is_over='' began
+	began=$(date -u +%FT%T)
 	[ ! -e "$scratch/settled" ] || is_over=1
 	checks=$((checks + 1))
 	plugin health -n "$namespace" --deep --fail-on=clients
-	[ "$code" = 0 ] || show_last >>"$scratch/alarms"
+	[ "$code" = 0 ] || record_alarm "$began"
 	plugin health -n "$namespace" --from "$1"
-	[[ $out =~ ^(OK|UNKNOWN) ]] || show_last >>"$scratch/alarms"
+	[[ $out =~ ^(OK|UNKNOWN) ]] || record_alarm "$began"
 	[ -n "$is_over" ]
 }
 
@@ -45,9 +64,10 @@ new_namespace rollouts
 must_deploy --replicas 1 --acls --no-tls --mesh
 read_token
 check 'the clients start' start_all
-: >"$scratch/alarms"
+touch "$scratch/alarms" "$scratch/confirmed"
 for ((round = 0; round < ${ROLLOUTS:-6}; round++)); do
 	check "rollout $((round + 1)): ${workloads[round % 3]}" roll_out "${workloads[round % 3]}"
 done
 echo "#   $checks runs each of health --deep and health --from"
+sort -u "$scratch/confirmed" | sed 's/^/#   the server confirms an alarm: /'
 check 'no false alarm' diff /dev/null "$scratch/alarms"
