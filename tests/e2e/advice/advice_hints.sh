@@ -77,6 +77,7 @@ restores() {
 
 	given succeeds client app web
 	given start_application 'container.envFrom = [{secretRef: {name: "consul-app-web"}}]'
+	sleep 1 # The Secret must be newer than the container, and Kubernetes records both times in whole seconds.
 	given revoke consul-app-web CONSUL_HTTP_TOKEN
 	given kube delete secret consul-app-web
 	given succeeds client app web
