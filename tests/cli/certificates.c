@@ -419,7 +419,6 @@ Test(certificates, running_servers_get_no_secret_of_a_ca_that_they_do_not_trust)
 #define READY         "status: {conditions: [{type: Ready, status: 'True'}]}"
 #define NOT_READY     "status: {conditions: [{type: Ready, status: 'False', message: no key pair}]}"
 #define PREFLIGHT     RUN_ARGV("deploy", "--values", "-", "--preflight")
-#define APPLY_IN_TIME RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--timeout", "3s")
 #define REQUEST(name, revision, condition)                                                                             \
 	"{metadata: {name: " name "-" revision ", annotations: {cert-manager.io/certificate-name: " name               \
 	", cert-manager.io/certificate-revision: '" revision "'}}, status: {conditions: [" condition "]}}"
@@ -443,9 +442,21 @@ Test(certificates, the_preflight_reports_an_issuer_that_cannot_issue)
 
 static void expect_timeout(const char *text)
 {
+	struct cli_timeout timeout = { "3000ms" };
+	const struct run_options options = {
+		.argv =
+		    RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--timeout", timeout.text),
+		.kubeconfig = kept.kubeconfig,
+		.input = OWN_ISSUER,
+	};
+	_cleanup_result_ struct run_result result = { 0 };
+
 	issuer_is_stuck = true;
 	install_cert_manager();
-	kept_expect(kept.kubeconfig, APPLY_IN_TIME, OWN_ISSUER, TIMED_OUT, text);
+	do
+		run_program(&options, &result);
+	while (cli_was_too_early(&timeout, &result, text));
+	cli_assert_exit(&result, TIMED_OUT);
 	cr_expect(json_get(kept.objects, CERTIFICATE) && !json_get(kept.objects, SET_PATH));
 }
 

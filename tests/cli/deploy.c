@@ -444,6 +444,9 @@ Test(deploy, old_pods_that_never_ran_are_deleted)
 	cli_assert_exit(&result, 124);
 }
 
+#define RECREATE_HINT                                                                                                  \
+	"hint: Kubernetes does not replace these pods automatically; to recreate them: kubectl delete pod "
+
 Test(deploy, without_permission_the_command_to_delete_them_is_printed_once)
 {
 	static const struct apiserver_route routes[] = {
@@ -460,8 +463,10 @@ Test(deploy, without_permission_the_command_to_delete_them_is_printed_once)
 	                         "it never ran, and blocks the update: cannot delete pod/consul-1: pods "
 	                         "is forbidden; to delete it: kubectl delete pod consul-1 consul-0 -n consul"));
 	cli_assert_exit(&result, 124);
-	cli_assert_says(&result, "hint: Kubernetes does not replace these pods automatically; to recreate them: "
-	                         "kubectl delete pod consul-1 consul-0 -n consul");
+	/* The order of the pods depends on whether the timeout interrupts the last observation. */
+	cr_assert(cli_says(&result, RECREATE_HINT "consul-1 consul-0 -n consul") ||
+	              cli_says(&result, RECREATE_HINT "consul-0 consul-1 -n consul"),
+	          "%s", result.error_output);
 }
 
 Test(deploy, an_interrupt_leaves_what_was_applied)

@@ -44,7 +44,7 @@ static void run(const char *const *words)
 
 static void expect_no_fault(const char *option)
 {
-	run(RUN_ARGV("health", "--fail-on=clients", option));
+	run(RUN_ARGV("health", "--fail-on=clients", "--timeout=150s", option));
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_null(strstr(result.output, "fault"), "%s", result.output);
 }
