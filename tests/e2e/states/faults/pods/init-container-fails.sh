@@ -21,8 +21,11 @@ make_state() {
 				volumeMounts: [{name: "authority", mountPath: "/authority"}]}]'
 }
 
+# While the kubelet replaces the failed container, its log is briefly unavailable or empty.
+log_shows_error() { grep 'unknown PEM' <<<"$(follow_advice)"; }
+
 cure() {
-	grep 'unknown PEM' <<<"$(follow_advice)" &&
+	until_true 120 log_shows_error &&
 		openssl ec -in "$scratch/locked.key" -passin pass:example -out "$scratch/open.key" &&
 		put_authority "$scratch/open.key" && replace_pods
 }
