@@ -92,6 +92,16 @@ until_true() {
 has_ended_with() { plugin "${@:2}"; [ "$code" = "$1" ]; }
 plugin_until() { until_true 300 has_ended_with "$@" || true; }
 
+# Gossip occasionally applies an old leave message to a server that was replaced or frozen, and lists it as leaving for minutes.
+# Runs `scale` if the last `health -o json` recommends it for that reason, and fails otherwise.
+rejoin_as_advised() {
+	local replicas
+	replicas=$(jq -ren 'first(input.findings[] | select(.code == "CON302" or .code == "CON304") | .command // "" |
+		capture("^kubectl consul scale (?<count>[0-9]+) ").count)' <<<"$out") || return
+	at_exit "echo '# $namespace: ran scale $replicas, as recommended for a server that was listed as leaving'"
+	"$KUBECTL_CONSUL" scale "$replicas" -n "$namespace" --yes --timeout 5m
+}
+
 # Ends the file here, unless the long tests are wanted.
 the_rest_is_long() { # WHAT
 	[ -z "${E2E_LONG:-}" ] || return 0

@@ -78,6 +78,22 @@ joining() {
 	check 'CON401: the manual recovery restores the quorum' recover_by_page
 }
 
+# Only one follower gets the leave message, so the other follower cannot refute it.
+list_as_leaving() {
+	local followers
+	mapfile -t followers < <(consul_in consul-0 operator raft list-peers | awk '$4 == "follower" { print $1 }')
+	[ ${#followers[@]} = 2 ] && drop_between_servers udp 8301 &&
+		consul_in "${followers[0]}" force-leave "${followers[1]}" && remove_rules
+}
+
+stale_leave() {
+	given apply_foreign .
+	given eventually succeeds health
+	given eventually list_as_leaving
+	check 'CON304: scale corrects a member list' \
+		eval 'eventually reports CON304 "consul scale" && rejoin_as_advised && eventually is_healthy_without CON304'
+}
+
 # --------------------------------------------------------------------------------------------------- templates
 
 set_image() { kube set image statefulset/consul "consul=$1"; } # IMAGE
@@ -257,5 +273,5 @@ datacenters() {
 	check 'CON320: the datacenter is forgotten' page_cures CON320 force-leave NODE=consul-0 DATACENTER=dc2
 }
 
-[ $# -gt 0 ] || set -- setup joining templates single leftovers storage without_claims deployment datacenters
+[ $# -gt 0 ] || set -- setup joining stale_leave templates single leftovers storage without_claims deployment datacenters
 run_parts "$@"

@@ -149,12 +149,9 @@ check 'two servers are down: the right alerts fire' until_true 600 answers 'ALER
 	'.metric | .alertname + (.instance // "")' 'ConsulNoLeader ConsulServerDownconsul-1 ConsulServerDownconsul-2'
 for pod in consul-1 consul-2; do check "$pod goes on" signal CONT "$pod"; done
 
-# Gossip can apply the leave message from the restart above to a server that was frozen since. The server is then listed as
-# leaving for minutes. `health` reports that as CON302, and suggests the command that this function runs.
 is_healthy_after_advice() {
-	plugin health -n "$namespace"
-	[[ $out != *CON302*'kubectl consul scale 3'* ]] || "$KUBECTL_CONSUL" scale 3 -n "$namespace" --yes
-	[ "$code" = 0 ]
+	plugin health -n "$namespace" -o json
+	[ "$code" = 0 ] || { rejoin_as_advised && false; }
 }
 check 'the servers recover' until_true 360 is_healthy_after_advice
 healthy_again

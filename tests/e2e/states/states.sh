@@ -60,7 +60,11 @@ shows_it() { # [NAME]
 	[ "$code" = "${says[0]}" ] && judge names_the_cause
 }
 
-is_cured() { ask_health "$@" && [ "$code" = 0 ] && judge is_quiet; } # [NAME]
+is_cured() { # [NAME]
+	ask_health "$@"
+	if rejoin_as_advised; then ask_health "$@"; fi
+	[ "$code" = 0 ] && judge is_quiet
+}
 
 # Runs the command of the first finding, in the answer that shows_it has accepted.
 # shellcheck disable=SC2120 # The files in faults/ pass the argument.

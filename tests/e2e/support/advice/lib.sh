@@ -62,8 +62,11 @@ reports() { # CODE PATTERN [OPTION…]
 		'first(input.findings[] | select(.code == $code) | .command // "" | select(test($pattern)))' <<<"$out")
 }
 
+# The plugin's own commands wait until the servers agree, so only other advice may need a second step.
 is_healthy_without() { # CODE [OPTION…]
-	list_findings "${@:2}" && [ "$code" = 0 ] && jq -en --arg code "$1" 'all(input.findings[]; .code != $code)' <<<"$out"
+	list_findings "${@:2}" || return
+	if [[ $advice != *'kubectl consul '* ]] && rejoin_as_advised; then list_findings "${@:2}"; fi
+	[ "$code" = 0 ] && jq -en --arg code "$1" 'all(input.findings[]; .code != $code)' <<<"$out"
 }
 
 finding_cures() { # CODE PATTERN [OPTION…]

@@ -18,12 +18,4 @@ make_state() {
 		until_true 120 event_has anti-affinity
 }
 
-# The rollout replaces servers while the cluster forms. Occasionally, one server then keeps listing a new pod as leaving, and
-# health recommends a second command.
-has_converged() {
-	is_cured && return
-	jq -e 'any(.findings[]; .code == "CON304" and (.command | startswith("kubectl consul scale 5 ")))' <<<"$out" &&
-		plugin scale 5 -n "$namespace" --yes --timeout 5m && is_cured
-}
-
-cure() { follow_advice && { until_true 360 has_converged || { show_last && false; }; }; }
+cure() { follow_advice; }
