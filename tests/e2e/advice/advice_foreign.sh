@@ -104,26 +104,16 @@ break_and_correct() {
 		set_image "$E2E_IMAGE"
 }
 
-other_servers_are_cured() { # CURED_POD
-	if reports CON112 "^kubectl delete pod (?!$1 )"; then follow || return; fi
-	is_healthy_without CON112
-}
-
-# Without a readiness probe, the rolling update can reach a second server. Each server then has its own finding.
-return_to_image() {
-	eventually reports CON112 'set image .* delete pod' && follow || return
-	local deleted=${advice##*delete pod }
-	eventually other_servers_are_cured "${deleted%% *}"
-}
-
 templates() {
 	given apply_foreign '.set.spec.podManagementPolicy = "OrderedReady" | del(container.readinessProbe) | .set.spec.minReadySeconds = 30'
 	given until_true 600 succeeds health
 	given break_and_correct
 	check 'the hint continues a stuck rolling update' hint_unblocks 'delete pod consul-2' restart --dry-run
 
+	# The old image can run for longer than minReadySeconds before it crashes. The partition protects the other servers.
+	given patch_set 'spec: {updateStrategy: {rollingUpdate: {partition: 2}}}'
 	given set_image "$(tests/lab/lab consul old)"
-	check "CON112: the server returns to the other servers' image" return_to_image
+	check "CON112: the server returns to the other servers' image" finding_cures CON112 'set image'
 }
 
 single() {
