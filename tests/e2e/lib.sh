@@ -98,7 +98,7 @@ rejoin_as_advised() {
 	local replicas
 	replicas=$(jq -ren 'first(input.findings[] | select(.code == "CON302" or .code == "CON304") | .command // "" |
 		capture("^kubectl consul scale (?<count>[0-9]+) ").count)' <<<"$out") || return
-	at_exit "echo '# $namespace: ran scale $replicas, as recommended for a server that was listed as leaving'"
+	at_exit "echo '# $namespace: ran scale $replicas, as CON302 or CON304 recommended'"
 	"$KUBECTL_CONSUL" scale "$replicas" -n "$namespace" --yes --timeout 5m
 }
 

@@ -89,6 +89,7 @@ list_as_leaving() {
 stale_leave() {
 	given apply_foreign .
 	given eventually succeeds health
+	at_exit remove_rules
 	given eventually list_as_leaving
 	check 'CON304: scale corrects a member list' \
 		eval 'eventually reports CON304 "consul scale" && rejoin_as_advised && eventually is_healthy_without CON304'
