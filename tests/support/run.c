@@ -170,6 +170,9 @@ static void open_pipes(struct running *running, struct child_files *files)
 static void become(const struct child_files *files, const char *program, char *const *argv, char *const *environment)
 {
 	setsid();
+	/* A suite that a script starts in the background ignores these signals. */
+	signal(SIGINT, SIG_DFL);
+	signal(SIGQUIT, SIG_DFL);
 	dup2(files->input, 0);
 	dup2(files->output, 1);
 	dup2(files->errors, 2);
