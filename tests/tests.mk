@@ -42,17 +42,17 @@ $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that 
 $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/deploy/keeping_server.o # provides the objects that -o prints
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
-# The plugin that replays recordings: see tests/tools/replay_clock.h.
-REPLAY_CLOCK  := $(BUILD)/replay/clock.o $(BUILD)/replay/loop.o
-$(BUILD)/suites/cli: | $(BUILD)/replay/kubectl-consul
-$(BUILD)/tests/cli/states.o: CPPFLAGS += -DREPLAY_PLUGIN='"$(BUILD)/replay/kubectl-consul"'
+# The plugin that cli_run_untimed runs: see tests/tools/idle_clock.h.
+IDLE_CLOCK    := $(BUILD)/untimed/clock.o $(BUILD)/untimed/loop.o
+$(BUILD)/suites/cli: | $(BUILD)/untimed/kubectl-consul
+$(BUILD)/tests/cli/cli.o: CPPFLAGS += -DUNTIMED_PLUGIN='"$(BUILD)/untimed/kubectl-consul"'
 
-$(REPLAY_CLOCK): $(BUILD)/replay/%.o: src/util/%.c $(BUILD)/flags
+$(IDLE_CLOCK): $(BUILD)/untimed/%.o: src/util/%.c $(BUILD)/flags
 	$(call say,CC,$@)
 	$(Q)mkdir -p $(@D)
-	$(Q)$(COMPILE) -include tests/tools/replay_clock.h -c -o $@ $<
+	$(Q)$(COMPILE) -include tests/tools/idle_clock.h -c -o $@ $<
 
-$(BUILD)/replay/kubectl-consul: $(BUILD)/src/main.o $(BUILD)/tests/tools/replay_clock.o $(REPLAY_CLOCK) $(CMD)
+$(BUILD)/untimed/kubectl-consul: $(BUILD)/src/main.o $(BUILD)/tests/tools/idle_clock.o $(IDLE_CLOCK) $(CMD)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 

@@ -13,6 +13,11 @@
 /* How much of an output a failed assertion shows. */
 #define SHOWN 2000
 
+/* The plugin with the clock of tests/tools/idle_clock.h. tests.mk sets the path for each variant. */
+#ifndef UNTIMED_PLUGIN
+#define UNTIMED_PLUGIN "build/release/untimed/kubectl-consul"
+#endif
+
 /* Nothing but text: no control character, be it of two bytes, nothing that turns the direction, no byte that is not
  * UTF-8.
  */
@@ -58,14 +63,39 @@ void cli_run(const char *kubeconfig, const char *const *words, struct run_result
 	cli_assert_harmless(ret_result);
 }
 
+static void assert_no_complaints(struct cluster *cluster)
+{
+	_cleanup_free_ char *complaints = apiserver_complaints(cluster_api(cluster));
+
+	cr_assert_str_empty(complaints, "%s", complaints);
+}
+
 void cli_run_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result)
 {
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	_cleanup_free_ char *complaints = NULL;
 
 	cli_run(kubeconfig, words, ret_result);
-	complaints = apiserver_complaints(cluster_api(cluster));
-	cr_assert_str_empty(complaints, "%s", complaints);
+	assert_no_complaints(cluster);
+}
+
+void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, const char *const *words,
+                     struct run_result *ret_result)
+{
+	_cleanup_free_ char *port = xasprintf("APISERVER_PORT=%u", apiserver_port(api));
+	const struct run_options options = {
+		.program = UNTIMED_PLUGIN, .argv = words, .kubeconfig = kubeconfig, .environment = RUN_ARGV(port)
+	};
+
+	run_program(&options, ret_result);
+	cli_assert_harmless(ret_result);
+}
+
+void cli_run_untimed_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result)
+{
+	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+
+	cli_run_untimed(cluster_api(cluster), kubeconfig, words, ret_result);
+	assert_no_complaints(cluster);
 }
 
 char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text)

@@ -34,6 +34,14 @@ void cli_run(const char *kubeconfig, const char *const *words, struct run_result
 /* The same against a scripted cluster; the API server must have found nothing to complain about. */
 void cli_run_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result);
 
+/*
+ * Like cli_run and cli_run_on, but computing takes no time on the plugin's clock: see tests/tools/idle_clock.h. Use
+ * them for large responses, because --timeout does not extend the time limits of single steps.
+ */
+void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, const char *const *words,
+                     struct run_result *ret_result);
+void cli_run_untimed_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result);
+
 /* Like cli_run_on, and asserts the exit code and a text. cli_output_on returns standard output as a new string. */
 char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text);
 void cli_expect_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text);

@@ -44,7 +44,8 @@ static void run(const char *const *words)
 
 static void expect_no_fault(const char *option)
 {
-	run(RUN_ARGV("health", "--fail-on=clients", "--timeout=150s", option));
+	run_result_release(&result);
+	cli_run_untimed_on(cluster, RUN_ARGV("health", "--fail-on=clients", option), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_null(strstr(result.output, "fault"), "%s", result.output);
 }

@@ -77,14 +77,13 @@ static size_t plan_restart(struct store *store, struct run_result *ret_result)
 		{ .pod = "*", .path = "/v1/txn", .make = answer_transaction, .context = store },
 		{ 0 },
 	};
-	/* The listing is built in advance, because building it could take longer than the search's time limit. */
 	_cleanup_free_ char *big_listing = list_big_folder(store->big_count);
 	struct cluster *cluster;
 	size_t listings;
 
 	store->big_listing = big_listing;
 	cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
-	cli_run_on(cluster, RUN_ARGV("restart", "--dry-run"), ret_result);
+	cli_run_untimed_on(cluster, RUN_ARGV("restart", "--dry-run"), ret_result);
 	cr_assert_eq(ret_result->exit_code, 0, "%s", ret_result->error_output);
 	listings = apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*");
 	cluster_stop(cluster);

@@ -25,11 +25,6 @@
 #define STATES_MAX   200
 #define SCREEN_LINES 24
 
-/* The plugin with the clock of tests/tools/replay_clock.h. tests.mk sets the path for each variant. */
-#ifndef REPLAY_PLUGIN
-#define REPLAY_PLUGIN "build/release/replay/kubectl-consul"
-#endif
-
 struct state_name {
 	char text[80];
 };
@@ -84,16 +79,11 @@ static char *replay_health(const struct state *state, const char *part, const ch
 	struct replay *replay = replay_start(state->recording, part);
 	_cleanup_free_ char *kubeconfig =
 	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(replay_api(replay)) });
-	_cleanup_free_ char *port = xasprintf("REPLAY_PORT=%u", apiserver_port(replay_api(replay)));
 	const char *words[16] = { "health", "-n", json_string_at(state->recording, "namespace"), "-o", output };
 
 	for (size_t i = 0; i < state->options.count; i++)
 		words[5 + i] = state->options.items[i];
-	run_program(
-	    &(struct run_options){
-	        .program = REPLAY_PLUGIN, .argv = words, .kubeconfig = kubeconfig, .environment = RUN_ARGV(port) },
-	    ret_result);
-	cli_assert_harmless(ret_result);
+	cli_run_untimed(replay_api(replay), kubeconfig, words, ret_result);
 	return replay_stop(replay);
 }
 

@@ -217,10 +217,6 @@ static void answer_http(void *context, const struct apiserver_request *request, 
 	_cleanup_free_ char *name = request_name(request, is_upgrade), *json = NULL;
 	const cJSON *recorded;
 
-	if (str_equal(request->path, REPLAY_PING)) {
-		answer->status = 200;
-		return;
-	}
 	/* An upgrade is recorded only if it was refused. */
 	if (is_upgrade && !json_get(json_get(replay->part, "answers"), name)) {
 		answer->status = HTTP_PASS;

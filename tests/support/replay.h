@@ -12,9 +12,6 @@
 
 #include "apiserver.h"
 
-/* A path that every replay responds to, for tests/tools/replay_clock.c. */
-#define REPLAY_PING "/replay/ping"
-
 struct replay;
 
 /* Serves one part of the recording, such as "fault". The recording is copied. */

@@ -1,5 +1,5 @@
-/* See replay_clock.h. */
-#include "replay_clock.h"
+/* See idle_clock.h. */
+#include "idle_clock.h"
 
 #include <arpa/inet.h>
 #include <stdint.h>
@@ -8,18 +8,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "support/replay.h"
-
 #undef clock_gettime
 #undef poll
 
-/* The replay serves all connections in rounds of one thread. It needs up to one round each to accept, read and write.
- */
+/* The server has one thread, which works in rounds. It needs up to one round each to accept, read and write. */
 #define ROUNDS 3
 
 static int64_t now_ms = 1000000;
 
-int replay_clock_gettime(clockid_t clock, struct timespec *ret_now)
+int idle_clock_gettime(clockid_t clock, struct timespec *ret_now)
 {
 	if (clock == CLOCK_REALTIME)
 		return clock_gettime(clock, ret_now);
@@ -27,11 +24,10 @@ int replay_clock_gettime(clockid_t clock, struct timespec *ret_now)
 	return 0;
 }
 
-/* Returns when the replay has completed at least one more round. */
+/* Returns when the server has completed at least one more round, in which it closes an empty connection. */
 static void wait_for_round(void)
 {
-	static const char request[] = "GET " REPLAY_PING " HTTP/1.1\r\nHost: replay\r\n\r\n";
-	const char *port = getenv("REPLAY_PORT");
+	const char *port = getenv("APISERVER_PORT");
 	struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	const int fd = socket(AF_INET, SOCK_STREAM, 0);
 	char byte;
@@ -39,14 +35,14 @@ static void wait_for_round(void)
 	if (port)
 		address.sin_port = htons((uint16_t)strtol(port, NULL, 10));
 	if (!port || fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
-	    write(fd, request, sizeof(request) - 1) < 0 || read(fd, &byte, 1) != 1) {
-		perror("cannot reach the replay on $REPLAY_PORT");
+	    shutdown(fd, SHUT_WR) < 0 || read(fd, &byte, 1) != 0) {
+		perror("cannot reach the API server on $APISERVER_PORT");
 		abort();
 	}
 	close(fd);
 }
 
-int replay_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+int idle_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
 	int ready = poll(fds, count, timeout_ms);
 
