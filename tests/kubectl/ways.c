@@ -54,8 +54,10 @@ const char *ways_name(const struct ways *ways, size_t index, uint16_t *ret_port)
 
 void ways_mark(struct ways *ways)
 {
-	for (enum way i = WAY_PROXY; i < WAY_COUNT; i++)
+	for (enum way i = WAY_PROXY; i < WAY_COUNT; i++) {
+		proxy_wait_until_idle(ways->proxies[i]);
 		ways->marks[i] = proxy_tunnels(ways->proxies[i]);
+	}
 }
 
 char *ways_taken(const struct ways *ways)

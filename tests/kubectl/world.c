@@ -313,9 +313,9 @@ void world_prepare(struct world *world, const struct kubectl_case *given)
 
 		write_file(world->case_directory, file->path, text, file->executable);
 	}
+	ways_mark(world->ways);
 	for (enum server i = SERVER_A; i < SERVER_COUNT; i++)
 		world->marks[i] = apiserver_request_total(world->servers[i]);
-	ways_mark(world->ways);
 }
 
 /* --------------------------------------------------------------------------------------- what they saw */

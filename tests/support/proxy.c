@@ -21,6 +21,7 @@
 
 #define HEAD_MAX        ((size_t)64 * 1024)
 #define CONNECTIONS_MAX 1024
+#define IDLE_WAIT_MS    180000
 
 struct client {
 	struct proxy *proxy;
@@ -39,7 +40,7 @@ struct proxy {
 	pthread_mutex_t lock; /* of what follows */
 	pthread_t threads[CONNECTIONS_MAX];
 	struct client clients[CONNECTIONS_MAX];
-	unsigned count, tunnels, certificates;
+	unsigned count, ended, tunnels, certificates;
 	char *target;
 	struct buf heads;
 };
@@ -315,6 +316,9 @@ static void *serve(void *context)
 	shutdown(client->fd, SHUT_RDWR);
 	if (client->server >= 0)
 		shutdown(client->server, SHUT_RDWR);
+	pthread_mutex_lock(&client->proxy->lock);
+	client->proxy->ended++;
+	pthread_mutex_unlock(&client->proxy->lock);
 	return NULL;
 }
 
@@ -323,10 +327,14 @@ static void *take_connections(void *context)
 	struct proxy *proxy = context;
 	struct pollfd polled[2] = { { .fd = proxy->listener, .events = POLLIN },
 		                    { .fd = proxy->stop[0], .events = POLLIN } };
-	int fd;
 
-	while (poll(polled, 2, -1) > 0 && !polled[1].revents && (fd = descriptor_accept(proxy->listener)) >= 0) {
+	while (poll(polled, 2, -1) > 0 && !polled[1].revents) {
+		int fd;
+
+		/* With the lock held, is_idle sees each connection either in the listener's queue or in the count. */
 		pthread_mutex_lock(&proxy->lock);
+		fd = descriptor_accept(proxy->listener);
+		require(fd >= 0, "accept");
 		require(proxy->count < CONNECTIONS_MAX, "too many connections");
 		proxy->clients[proxy->count] = (struct client){ .proxy = proxy, .fd = fd, .server = -1 };
 		errno = pthread_create(&proxy->threads[proxy->count], NULL, serve, &proxy->clients[proxy->count]);
@@ -394,6 +402,25 @@ void proxy_stop(struct proxy *proxy)
 uint16_t proxy_port(const struct proxy *proxy)
 {
 	return proxy->port;
+}
+
+static bool is_idle(struct proxy *proxy)
+{
+	struct pollfd queue = { .fd = proxy->listener, .events = POLLIN };
+	bool idle;
+
+	pthread_mutex_lock(&proxy->lock);
+	idle = proxy->ended == proxy->count && poll(&queue, 1, 0) == 0;
+	pthread_mutex_unlock(&proxy->lock);
+	return idle;
+}
+
+void proxy_wait_until_idle(struct proxy *proxy)
+{
+	for (int waited_ms = 0; !is_idle(proxy); waited_ms++) {
+		require(waited_ms < IDLE_WAIT_MS, "a client is still connected");
+		poll(NULL, 0, 1);
+	}
 }
 
 static unsigned locked(struct proxy *proxy, const unsigned *number)

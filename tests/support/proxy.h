@@ -33,6 +33,9 @@ void proxy_stop(struct proxy *proxy); /* NULL is fine */
 
 uint16_t proxy_port(const struct proxy *proxy);
 
+/* Waits until all connections have ended. Until then, a client that has exited can still change the counters. */
+void proxy_wait_until_idle(struct proxy *proxy);
+
 /* Connections taken, and of these the ones that led to the server. */
 unsigned proxy_connections(struct proxy *proxy);
 unsigned proxy_tunnels(struct proxy *proxy);
