@@ -119,20 +119,14 @@ OPTIMIZE      := -O2 $(HARDENING) -g0 -ffunction-sections -fdata-sections
 ifneq ($(filter darwin-%,$(PLATFORM)),)
 OPTIMIZE      := $(filter-out $(SYSTEM_HARDEN),$(OPTIMIZE))
 LINK          := -Wl,-dead_strip -Wl,-S
-FOR_SIZE      := -Oz
 else
 # Nothing unwinds the stack, and the program has no symbols for a debugger. For arm64 gcc needs both flags.
 OPTIMIZE      += -fno-asynchronous-unwind-tables -fno-unwind-tables
-FOR_SIZE      := -Os
 LIBS          += -lmimalloc
 LINK           = -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$@.map
 # Packed relocations take half a megabyte less. The linker of Debian 12 has them only for amd64.
 LINK          += $(if $(filter linux-amd64,$(PLATFORM)),-z pack-relative-relocs)
 endif
-# The executable must stay below 6 MiB, so the commands, which mostly wait for responses, are optimized for size. Code that
-# parses or transfers data stays optimized for speed.
-$(BUILD)/src/cmd/%.o $(BUILD)/src/consul/%.o: OPTIMIZE += $(FOR_SIZE)
-$(foreach folder,agent history model/logs snapshot top,$(BUILD)/src/consul/$(folder)/%.o): OPTIMIZE += -O2
 else
 $(error VARIANT must be release, debug, asan, fuzz or static)
 endif
@@ -230,7 +224,7 @@ $(VERSIONED): $(BUILD)/version
 # them, `sudo make install` would compile everything again.
 .PHONY: always
 $(BUILD)/version: TEXT := $(VERSION)
-$(BUILD)/flags: TEXT := $(STD) $(OPTIMIZE) $(FOR_SIZE) $(DEFINES) $(TEST_OPTIMIZE) $(TEST_INCLUDES) $(LINK) $(LIBRARIES)
+$(BUILD)/flags: TEXT := $(STD) $(OPTIMIZE) $(DEFINES) $(TEST_OPTIMIZE) $(TEST_INCLUDES) $(LINK) $(LIBRARIES)
 $(BUILD)/version $(BUILD)/flags: always
 	$(Q)mkdir -p $(@D)
 	$(Q)echo '$(TEXT)' | cmp -s - $@ || echo '$(TEXT)' > $@

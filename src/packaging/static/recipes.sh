@@ -14,10 +14,6 @@ library_flags() {
 		"-fno-common -ffile-prefix-map=$WORK=. -ffile-prefix-map=$ROOT=."
 }
 
-# The executable must stay below 6 MiB, so OpenSSL and curl are optimized for size. OpenSSL's ciphers and hashes are
-# written in assembler, which this flag does not affect.
-size_flag() { if [[ $PLATFORM == linux-* ]]; then echo -Os; else echo -Oz; fi; }
-
 # The small libraries need no build system: an archive of some files, compiled in parallel.
 archive() { # LIBRARY FLAG... -- FILE...
 	local library=$1 flags=()
@@ -74,7 +70,7 @@ build_openssl() {
 	[[ $PLATFORM == linux-* ]] || declare_macos_random
 	# zig's linker refuses a constant of the assembler among the symbols. One that begins with L is not among them.
 	[[ $PLATFORM != darwin-arm64 ]] || sed -i 's/\bmixin\b/Lmixin/g' crypto/chacha/asm/chacha-armv8-sve.pl
-	CC=$ROOT/bin/cc AR=$ROOT/bin/ar RANLIB="$ROOT/bin/ar s" CFLAGS="$(library_flags) $(size_flag)" \
+	CC=$ROOT/bin/cc AR=$ROOT/bin/ar RANLIB="$ROOT/bin/ar s" CFLAGS=$(library_flags) \
 		./Configure "$target" --prefix=/usr --openssldir=/etc/ssl --libdir=lib no-shared no-module no-dso no-engine \
 		no-legacy no-autoload-config no-filenames no-tests no-dtls no-ssl no-ssl3 no-tls1 no-tls1_1 \
 		no-weak-ssl-ciphers no-comp no-srp no-srtp no-gost no-sm2 no-sm3 no-sm4 no-seed no-idea no-rc2 no-rc4 no-rc5 \
@@ -125,7 +121,7 @@ build_curl() {
 		AUTOCONF=: AUTOMAKE=: ACLOCAL=: AUTOHEADER=: ./configure --host="$TRIPLE" --prefix=/usr \
 		--with-openssl="$ROOT" --with-nghttp2="$ROOT" --with-zlib="$ROOT" --enable-threaded-resolver --enable-ipv6 \
 		--disable-dependency-tracking --enable-proxy --enable-http --enable-static "${off[@]}" LIBS="-lssl -lcrypto -lnghttp2 -lz"
-	archive libcurl.a "$(size_flag)" -DHAVE_CONFIG_H -DBUILDING_LIBCURL -DCURL_STATICLIB -DNGHTTP2_STATICLIB -Iinclude -Ilib -- \
+	archive libcurl.a -DHAVE_CONFIG_H -DBUILDING_LIBCURL -DCURL_STATICLIB -DNGHTTP2_STATICLIB -Iinclude -Ilib -- \
 		lib/*.c lib/*/*.c
 	mkdir -p "$ROOT/include/curl"
 	cp include/curl/*.h "$ROOT/include/curl"

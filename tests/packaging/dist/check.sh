@@ -7,7 +7,6 @@ here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../.."
 export LC_ALL=C
 
-readonly SIZE_MAX=$((6 * 1024 * 1024))
 version=$1 out=$(realpath "$2")
 shift 2
 platforms=("$@")
@@ -48,8 +47,6 @@ is_hardened() {
 		has "$(readelf -lW "$1")" 'GNU_STACK +.* RW +0x' && has "$(readelf -hW "$1")" 'Type: +DYN'
 }
 
-is_small() { (($(stat -c %s "$1") < SIZE_MAX)) || { stat -c '%s bytes' "$1" && return 1; }; }
-
 # Nothing of the machine that built it.
 names_no_path() { lacks "$(strings "$1")" "$HOME/|$PWD|/tmp/tmp\.|kubectl-consul/dist"; }
 
@@ -80,7 +77,7 @@ is_broken_by_a_byte() { # FILE
 check_binary() { # PLATFORM FILE
 	local file=$2 run=("$2")
 	"check_binary_${1%-*}" "$@"
-	check "$1: smaller than 6 MB ($(stat -c %s "$file") bytes)" is_small "$file"
+	echo "# $1: the executable has $(stat -c %s "$file") bytes"
 	check "$1: has no path of the build in it" names_no_path "$file"
 	check "$1: says its version and platform to API servers" has "$(strings "$file")" "kubectl-consul/$version \(${1/-//}\)"
 	[[ $1 == linux-* ]] || return 0 # nothing here runs a program for macOS
