@@ -405,6 +405,39 @@ static int world_sleep(void *context, int64_t milliseconds, struct err *err)
 	return world_dies(sim) ? world_interrupted(err) : 0;
 }
 
+static bool has_pod_changed(const struct pod_wait *wait, const struct pod *before, const struct pod *now)
+{
+	if (now->phase == PHASE_NONE)
+		return before->phase != PHASE_NONE && !wait->has_successor;
+	if (before->phase == PHASE_NONE || before->uid != now->uid)
+		return true;
+	if (before->deleting && now->deleting)
+		return false;
+	return before->deleting != now->deleting || before->ready != now->ready || before->running != now->running ||
+	       before->restarts != now->restarts;
+}
+
+/* A change between the observation and this call goes unnoticed, which is the slowest that a real watch can be. */
+static int world_wait_for_pod(void *context, const struct pod_wait *wait, struct err *err)
+{
+	struct sim_world *sim = context;
+	const struct pod *pod = &sim->model->servers[wait->server->ordinal].pod, before = *pod;
+
+	sim->idle_calls = 0;
+	while (sim->model->now < wait->deadline_ms && !has_pod_changed(wait, &before, pod))
+		model_advance(sim->model, TICK_MS);
+	return world_dies(sim) ? world_interrupted(err) : 0;
+}
+
+/*
+ * In the other seeds, every wait for a pod ends at once, as it does when the pod cannot be read. The planners then see
+ * more of the states between two steps.
+ */
+static bool waits_for_pods(const struct model *model)
+{
+	return model->seed % 7 == 6;
+}
+
 void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, struct cluster_ops *ret_world)
 {
 	*sim = (struct sim_world){ .model = model, .rules = rules };
@@ -421,6 +454,7 @@ void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, 
 		.crash = world_crash,
 		.remove_peers = world_remove_peers,
 		.inspect = world_inspect,
+		.wait_for_pod = waits_for_pods(model) ? world_wait_for_pod : NULL,
 		.now_ms = world_now_ms,
 		.sleep = world_sleep,
 	};

@@ -39,6 +39,7 @@ struct consul_cluster {
 	/* How long a transfer or a wait in deploy may go without progress. 0 for no limit. */
 	int64_t idle_ms;
 	bool is_changing;           /* Whether the command has attempted a change through struct cluster_ops. */
+	bool is_watch_forbidden;    /* Whether the API server has denied a watch of a pod (consul/observe/pod_wait.h). */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
 	/*
 	 * Whether a voter failed to store Raft entries in the last observation made through struct cluster_ops. If so,

@@ -10,6 +10,7 @@
 #include "consul/agent/crash.h"
 #include "consul/model/cluster_state.h"
 #include "consul/observe/data_dir.h"
+#include "consul/observe/pod_wait.h"
 #include "consul/plan/plan.h"
 #include "util/err.h"
 
@@ -88,6 +89,12 @@ struct cluster_ops {
 	 * member may be NULL.
 	 */
 	int (*explain)(void *context, const struct cluster_state *seen, struct decision *decision, struct err *err);
+
+	/*
+	 * Waits until one server's pod changes. See pod_wait (consul/observe/pod_wait.h). The deadline refers to
+	 * now_ms. This member may be NULL.
+	 */
+	int (*wait_for_pod)(void *context, const struct pod_wait *wait, struct err *err);
 
 	int64_t (*now_ms)(void *context); /* Returns the monotonic time. */
 	int (*sleep)(void *context, int64_t milliseconds, struct err *err);

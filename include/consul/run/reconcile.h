@@ -2,6 +2,9 @@
  * consul/run/reconcile.h - changes the cluster until a goal is reached. The loop (consul/run/poller.h) observes the
  * cluster, plans the next step, performs it, and waits until the step takes effect. The functions block.
  *
+ * While a pod stops or starts, the loop mostly watches only that pod (consul/observe/pod_wait.h). Each step is still
+ * planned from a new observation of the whole cluster.
+ *
  * Progress is reported through events. An interrupted run can be restarted, because each step is planned from the
  * observed state.
  */
@@ -28,7 +31,7 @@ int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *s
 enum reconcile_event_kind {
 	RECONCILE_STEP,    /* `step` starts. `number` is its position in this run. */
 	RECONCILE_DONE,    /* `step` took effect, took_ms after it started. */
-	RECONCILE_WAITING, /* The run is waiting for `text`. Sent in every iteration that waits. */
+	RECONCILE_WAITING, /* The run is waiting for `text`. Sent about once per second. */
 	RECONCILE_NOTE,    /* `text` is a notice, such as an error that will be retried. */
 };
 

@@ -92,6 +92,20 @@ bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, con
 	return true;
 }
 
+/*
+ * Returns true if the server's next progress will show in its pod. That is not the case for a server that runs and is
+ * not a Raft peer yet, because it may need a step to join. A stopping server that does not leave by itself can also
+ * need a step (plan_saves_quorum).
+ */
+static bool shows_in_pod(const struct planner *planner, const struct server_info *info)
+{
+	if (!info->running)
+		return true;
+	if (info->server->pod.deleting)
+		return plan_judge_stop(planner, info).leaves_cleanly;
+	return info->peer && !info->server->pod.ready;
+}
+
 bool plan_wait_for(struct planner *planner, const struct server_info *info)
 {
 	const struct server_info *before =
@@ -108,6 +122,7 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 		plan_hint_health(planner, "all servers must be healthy before the next one joins or leaves");
 	} else {
 		plan_wait(planner, info, "%s: %s", info->server->name, not_ready.reason);
+		planner->decision->awaits_pod = shows_in_pod(planner, info);
 	}
 	planner->decision->needs_events = not_ready.needs_events || info->server->pod.deleting;
 	planner->decision->broken = not_ready.broken;

@@ -344,6 +344,13 @@ static int ops_inspect(void *context, const struct cluster_state *seen, struct d
 
 /* --------------------------------------------------------------------------------------------- time */
 
+static int ops_wait_for_pod(void *context, const struct pod_wait *wait, struct err *err)
+{
+	struct consul_cluster *cluster = context;
+
+	return pod_wait(cluster->client, wait, &cluster->is_watch_forbidden, err);
+}
+
 static int64_t ops_now_ms(void *context)
 {
 	(void)context;
@@ -373,6 +380,7 @@ void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops)
 		.remove_peers = ops_remove_peers,
 		.inspect = ops_inspect,
 		.explain = ops_explain,
+		.wait_for_pod = ops_wait_for_pod,
 		.now_ms = ops_now_ms,
 		.sleep = ops_sleep,
 	};

@@ -37,6 +37,8 @@
 /* Kubernetes events are read only after the run has waited for a while, and not in every iteration. */
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
+/* While the run waits for one pod, it observes the whole cluster only this often, to notice other problems. */
+#define POD_WAIT_MS ((int64_t)15 * 1000)
 
 /* A conflict error from Kubernetes is shown to the user only after a step has had this many conflicts. */
 #define CONFLICTS_REPORTED 5
@@ -622,6 +624,38 @@ static int give_up(struct run *run, const struct decision *decision, enum err_ki
 	return decision->subject ? hint_describe(run, decision->subject, err) : -1;
 }
 
+static void repeat_wait(void *context)
+{
+	const struct run *run = context;
+
+	on_wait(context, run->poller.waiting_for, true);
+}
+
+/* Delays the next observation until the named server's pod has changed, or a time limit of the run is reached. */
+static int wait_for_pod(struct run *run, const char *name, struct err *err)
+{
+	const int64_t begun_ms = run_now(run), step_end_ms = run->since_ms + step_limit_ms(run);
+	const struct cluster_state *state = &run->result->last;
+	const struct server *server = cluster_state_server_by_name(state, name);
+	struct pod_wait wait = {
+		.namespace_name = state->namespace_name,
+		.server = server,
+		.has_successor = cluster_state_wants(state, server),
+		.deadline_ms = begun_ms + POD_WAIT_MS,
+		.tick = repeat_wait,
+		.context = run,
+	};
+
+	if (step_end_ms < wait.deadline_ms)
+		wait.deadline_ms = step_end_ms;
+	if (run->poller.deadline_ms < wait.deadline_ms)
+		wait.deadline_ms = run->poller.deadline_ms;
+	if (run->ops->wait_for_pod(run->ops->context, &wait, err) < 0)
+		return -1;
+	run->poller.at_once = run_now(run) - begun_ms >= run->poller.interval_ms;
+	return 0;
+}
+
 /* Reports what the plan is waiting for, and fails if the wait has lasted too long. */
 static int wait_for(struct run *run, struct decision *decision, struct err *err)
 {
@@ -637,6 +671,8 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 		return give_up(run, decision, ERR_FAILED, err);
 	if (run_now(run) - run->since_ms >= step_limit_ms(run))
 		return give_up(run, decision, ERR_TIMEOUT, err);
+	if (decision->awaits_pod && !decision->broken && run->ops->wait_for_pod)
+		return wait_for_pod(run, decision->subject, err);
 	return 0;
 }
 
