@@ -18,7 +18,6 @@ static void run(struct cluster *cluster, const char *const *words, const char *f
 
 	cli_run_program(cluster, &(struct run_options){ .argv = words, .environment = first ? environment : NULL },
 	                ret_result);
-	cr_assert_not(ret_result->timed_out);
 	cr_assert_null(strstr(ret_result->output, "b1gs33cr"), "%s", ret_result->output);
 	cr_assert_null(strstr(ret_result->error_output, "b1gs33cr"), "%s", ret_result->error_output);
 }

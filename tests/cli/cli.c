@@ -45,8 +45,6 @@ static void assert_sane(const struct run_result *result)
 
 	for (size_t i = 0; i < ARRAY_SIZE(never); i++)
 		cr_assert_not(strstr(result->error_output, never[i]), "%.*s", SHOWN, result->error_output);
-	cr_assert_not(result->timed_out, "it had to be killed: %.*s%.*s", SHOWN, result->output, SHOWN,
-	              result->error_output);
 	cr_assert_lt(result->exit_code, 131, "ended by signal %d", result->exit_code - 128);
 }
 

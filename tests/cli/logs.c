@@ -69,5 +69,6 @@ Test(logs, follow_with_tail_0_prints_only_new_lines)
 	cr_expect(run_wait_output(running, "first\n", 1, PATIENCE_LONG_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
+	cli_assert_exit(&result, 130);
 	cr_assert_str_eq(result.output, "consul-0 new\nconsul-1 first\n");
 }

@@ -60,7 +60,6 @@ static void run(const char *server, const char *url, const char *const *words, c
 	kubeconfig = kubeconfig_text(&config);
 	run_program(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .environment = environment },
 	            ret_result);
-	cr_assert_not(ret_result->timed_out);
 	cr_assert_null(strstr(ret_result->output, "s3cret"), "%s", ret_result->output);
 	cr_assert_null(strstr(ret_result->error_output, "s3cret"), "%s", ret_result->error_output);
 	cr_assert_null(strstr(ret_result->error_output, "\033"), "%s", ret_result->error_output);

@@ -54,7 +54,6 @@ static void run_on_terminal(const struct cluster_options *options, const char *c
 	    cluster,
 	    &(struct run_options){ .argv = words, .environment = environment, .terminal = true, .columns = columns },
 	    ret_result);
-	cr_assert_not(ret_result->timed_out, "%s", words[0]);
 	cr_assert_lt(ret_result->exit_code, 128);
 }
 
@@ -239,6 +238,7 @@ Test(screen, a_watch_without_utf_8_or_colours_has_none)
 	cr_assert(run_wait_output(running, "DEGRADED", 1, PATIENCE_LONG_MS));
 	run_type(running, "\x03");
 	run_finish(running, &result);
+	cli_assert_exit(&result, 130);
 	assert_ascii(&result, "health --watch");
 	cr_assert_not(strstr(result.output, "\x1b[3"), "%s", result.output);
 }

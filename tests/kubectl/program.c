@@ -108,7 +108,8 @@ char *program_outcome(struct world *world, const struct kubectl_case *given, con
 	run_program(&(struct run_options){ .program = given->in_cluster ? "/usr/bin/unshare" : kubectl,
 	                                   .argv = (const char *const *)argv.items,
 	                                   .environment = (const char *const *)environment.items,
-	                                   .timeout_ms = PROGRAM_MS },
+	                                   .timeout_ms = PROGRAM_MS,
+	                                   .may_time_out = true },
 	            &result);
 	seen = world_seen(world, given->headers);
 	error = first_error(result.error_output);

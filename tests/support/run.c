@@ -34,6 +34,7 @@ struct running {
 	struct buf output;
 	struct buf errors;
 	bool ended;
+	bool may_time_out;
 	bool timed_out;
 	int64_t started_ms;
 	int64_t deadline_ms;
@@ -204,6 +205,7 @@ struct running *run_start(const struct run_options *options)
 		open_pipes(running, &files);
 	files.input = options->terminal && !options->input ? files.output : open_input(running->home, options->input);
 	running->started_ms = clock_monotonic_ms();
+	running->may_time_out = options->may_time_out;
 	running->deadline_ms = running->started_ms + (options->timeout_ms ? options->timeout_ms : RUN_TIMEOUT_MS);
 	running->pid = fork();
 	require(running->pid >= 0, "fork");
@@ -348,6 +350,11 @@ void run_finish(struct running *running, struct run_result *ret_result)
 	int status = 0;
 
 	wait_for_end(running);
+	if (running->timed_out && !running->may_time_out) {
+		fprintf(stderr, "run: the program had to be killed. It printed:\n%.2000s\n%.2000s\n",
+		        buf_text(&running->output), buf_text(&running->errors));
+		abort();
+	}
 	queued_ms = read_queued_ms(running->pid);
 	require(wait4(running->pid, &status, 0, &usage) == running->pid, "wait4");
 	*ret_result = (struct run_result){

@@ -33,6 +33,7 @@ struct run_options {
 	bool terminal;                  /* standard output and error are one terminal (and input, when input is NULL) */
 	unsigned short columns, rows;   /* of the terminal; 0: 100 and 40 */
 	int timeout_ms;                 /* 0: RUN_TIMEOUT_MS; then it is killed */
+	bool may_time_out;              /* the caller checks timed_out; otherwise, run_finish aborts the test */
 };
 
 struct run_result {
