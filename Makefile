@@ -31,8 +31,8 @@ Build
   make demo         start Kubernetes on this machine, and deploy Consul in it
   make lab-down     stop that cluster, and delete its data
 Test
-  make test         before a commit: the quick tests, and a tour on a cluster
-  make tour         only that tour; compiles Kubernetes if it must
+  make test         before a commit: the quick tests, and a short tour
+  make tour         the main commands on a cluster; may compile Kubernetes
   make unit, cli    one kind of them; ONLY='scale/*' chooses tests
   make check        all tests that need no cluster
   make e2e          tests on a cluster; FILES=scale, E2E_LONG=1
@@ -234,9 +234,10 @@ $(BUILD)/version $(BUILD)/flags: always
 # -------------------------------------------------------------------------------------- installing
 
 # What the build needs: installed where we know how, named where we do not. Tests, lint and fuzzing ask for their own.
+# sudo runs only if the user has named one of these targets.
 .PHONY: deps deps-test deps-lint deps-fuzz
 deps deps-test deps-lint deps-fuzz:
-	$(Q)src/packaging/deps $(patsubst deps-%,%,$(filter deps-%,$@))
+	$(Q)src/packaging/deps $(if $(filter $@,$(MAKECMDGOALS)),,--implied) $(patsubst deps-%,%,$(filter deps-%,$@))
 
 # For targets that call make: all processors and one job more, since tests mostly wait; or the caller's number. What a target
 # prints comes whole.
