@@ -27,9 +27,10 @@
 #define FIFTH_RELEASE   "tests/cli/fixtures/4ae1c030/"
 #define SIXTH_RELEASE   "tests/cli/fixtures/998cf7e5/"
 #define SEVENTH_RELEASE "tests/cli/fixtures/fe68de94/"
+#define EIGHTH_RELEASE  "tests/cli/fixtures/11991bd8/"
 
-static const char *const releases[] = { CLI_RELEASED,  SECOND_RELEASE, THIRD_RELEASE,  FOURTH_RELEASE,
-	                                FIFTH_RELEASE, SIXTH_RELEASE,  SEVENTH_RELEASE };
+static const char *const releases[] = { CLI_RELEASED,  SECOND_RELEASE, THIRD_RELEASE,   FOURTH_RELEASE,
+	                                FIFTH_RELEASE, SIXTH_RELEASE,  SEVENTH_RELEASE, EIGHTH_RELEASE };
 
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
@@ -261,6 +262,11 @@ Test(released_programs, every_command_line_of_the_seventh_release_ends_as_it_did
 	run_lines(SEVENTH_RELEASE, for_clients, without_data);
 }
 
+Test(released_programs, every_command_line_of_the_eighth_release_ends_as_it_did, .timeout = 300)
+{
+	run_lines(EIGHTH_RELEASE, for_clients, without_data);
+}
+
 /* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
 static bool line_has(const char *line, const char *usage)
 {
@@ -327,7 +333,7 @@ Test(released_programs, health_has_the_members_that_it_had)
 	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json",
 	                 THIRD_RELEASE "health.schema.json", FOURTH_RELEASE "health.schema.json",
 	                 FIFTH_RELEASE "health.schema.json", SIXTH_RELEASE "health.schema.json",
-	                 SEVENTH_RELEASE "health.schema.json");
+	                 SEVENTH_RELEASE "health.schema.json", EIGHTH_RELEASE "health.schema.json");
 }
 
 static void run_with_catalog(const char *const *words, struct run_result *ret_result)
@@ -348,7 +354,8 @@ Test(released_programs, service_instances_have_the_released_metrics_and_json)
 	run_with_catalog(RUN_ARGV("health", "--deep", "-o", "json"), &result);
 	cli_assert_says(&result, "\"serviceInstances\"");
 	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json",
-	                 SIXTH_RELEASE "health.schema.json", SEVENTH_RELEASE "health.schema.json");
+	                 SIXTH_RELEASE "health.schema.json", SEVENTH_RELEASE "health.schema.json",
+	                 EIGHTH_RELEASE "health.schema.json");
 	run_result_release(&result);
 	run_with_catalog(RUN_ARGV("reap", "--services", "--tokens", "--only-cluster", "--dry-run", "-o", "json"),
 	                 &result);
@@ -373,7 +380,7 @@ Test(released_programs, clients_have_the_released_metrics_and_json)
 	cli_assert_says(&result, "\"clients\": {");
 	cli_assert_says(&result, "\"clientFault\": true");
 	cli_assert_valid(&result, "json-and-more", SIXTH_RELEASE "health.schema.json",
-	                 SEVENTH_RELEASE "health.schema.json");
+	                 SEVENTH_RELEASE "health.schema.json", EIGHTH_RELEASE "health.schema.json");
 }
 
 Test(released_programs, top_has_the_released_json)
