@@ -236,7 +236,7 @@ struct decision {
 	char *text;         /* the reason for a wait ("consul-3: joined, not voting yet") or a refusal, or NULL */
 	char *hint;         /* for a refusal: what the user should do; may be NULL */
 	bool needs_events; /* the Kubernetes events for `subject` might contain more details */
-	bool awaits_pod;     /* for a wait: no step is expected until the pod of `subject` has stopped, started or is ready */
+	bool awaits_pod;     /* no step is expected until the pod of `subject` has stopped, started or is ready */
 	bool broken;         /* waiting is unlikely to help, for example because the image cannot be pulled */
 };
 

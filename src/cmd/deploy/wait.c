@@ -22,6 +22,9 @@
 #include "util/str.h"
 
 #define INTERVAL_MS 1000
+/* If the servers' status has not changed for QUIET_MS, deploy observes them only every QUIET_INTERVAL_MS. */
+#define QUIET_MS          10000
+#define QUIET_INTERVAL_MS 3000
 /* This is the timeout for bootstrapping ACLs and creating the servers' tokens. */
 #define ACL_TIMEOUT_MS 30000
 /* deploy fails if a server is stuck for this long, for example because its image cannot be pulled. */
@@ -43,6 +46,7 @@ struct set_wait {
 	bool existed;
 	bool answered; /* A server has reported a leader in at least one observation. */
 	int64_t started_ms;
+	int64_t changed_ms;   /* When the summary last changed. */
 	struct poller poller; /* Its waiting_for member holds the summary of the last observation. */
 	int64_t most_steps;   /* The highest progress score of any observation so far; see note_progress. */
 	uint64_t least_lag;
@@ -100,7 +104,9 @@ static void show_progress(struct set_wait *wait, const struct deploy_progress *p
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		buf_addf(&block, "  %s: %s\n", progress->waiting[i].server, progress->waiting[i].reason);
 	live_show(&wait->live, buf_text(&block), progress->summary);
-	poller_wait(&wait->poller, progress->summary);
+	if (poller_wait(&wait->poller, progress->summary))
+		wait->changed_ms = clock_monotonic_ms();
+	wait->poller.interval_ms = clock_monotonic_ms() - wait->changed_ms < QUIET_MS ? INTERVAL_MS : QUIET_INTERVAL_MS;
 }
 
 static void show_failure(struct set_wait *wait, const struct err *failure)

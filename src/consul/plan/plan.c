@@ -122,8 +122,8 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 		plan_hint_health(planner, "all servers must be healthy before the next one joins or leaves");
 	} else {
 		plan_wait(planner, info, "%s: %s", info->server->name, not_ready.reason);
-		planner->decision->awaits_pod = shows_in_pod(planner, info);
 	}
+	planner->decision->awaits_pod = shows_in_pod(planner, info);
 	planner->decision->needs_events = not_ready.needs_events || info->server->pod.deleting;
 	planner->decision->broken = not_ready.broken;
 	return true;

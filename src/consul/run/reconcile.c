@@ -631,23 +631,27 @@ static void repeat_wait(void *context)
 	on_wait(context, run->poller.waiting_for, true);
 }
 
-/* Delays the next observation until the named server's pod has changed, or a time limit of the run is reached. */
-static int wait_for_pod(struct run *run, const char *name, struct err *err)
+/*
+ * If the decision only waits for a pod, delays the next observation until that pod has changed. The wait ends at
+ * until_ms at the latest, when the run would give up.
+ */
+static int wait_for_pod(struct run *run, const struct decision *decision, int64_t until_ms, struct err *err)
 {
-	const int64_t begun_ms = run_now(run), step_end_ms = run->since_ms + step_limit_ms(run);
+	const int64_t begun_ms = run_now(run);
 	const struct cluster_state *state = &run->result->last;
-	const struct server *server = cluster_state_server_by_name(state, name);
 	struct pod_wait wait = {
 		.namespace_name = state->namespace_name,
-		.server = server,
-		.has_successor = cluster_state_wants(state, server),
 		.deadline_ms = begun_ms + POD_WAIT_MS,
 		.tick = repeat_wait,
 		.context = run,
 	};
 
-	if (step_end_ms < wait.deadline_ms)
-		wait.deadline_ms = step_end_ms;
+	if (!decision->awaits_pod || !run->ops->wait_for_pod)
+		return 0;
+	wait.server = cluster_state_server_by_name(state, decision->subject);
+	wait.has_successor = cluster_state_wants(state, wait.server);
+	if (until_ms < wait.deadline_ms)
+		wait.deadline_ms = until_ms;
 	if (run->poller.deadline_ms < wait.deadline_ms)
 		wait.deadline_ms = run->poller.deadline_ms;
 	if (run->ops->wait_for_pod(run->ops->context, &wait, err) < 0)
@@ -671,9 +675,7 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 		return give_up(run, decision, ERR_FAILED, err);
 	if (run_now(run) - run->since_ms >= step_limit_ms(run))
 		return give_up(run, decision, ERR_TIMEOUT, err);
-	if (decision->awaits_pod && !decision->broken && run->ops->wait_for_pod)
-		return wait_for_pod(run, decision->subject, err);
-	return 0;
+	return decision->broken ? 0 : wait_for_pod(run, decision, run->since_ms + step_limit_ms(run), err);
 }
 
 /*
@@ -695,7 +697,7 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 		return -1;
 	if (decision->is_transient && run_now(run) - run->refused_since_ms < grace_ms) {
 		poller_wait(&run->poller, decision->text);
-		return 0;
+		return wait_for_pod(run, decision, run->refused_since_ms + grace_ms, err);
 	}
 	return begun && decision->broken ? give_up(run, decision, ERR_FAILED, err) : decision_refusal(decision, err);
 }
