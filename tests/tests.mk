@@ -27,7 +27,7 @@ $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 # The folders are prerequisites, so that a deleted test leaves its suite.
 define suite
 $(BUILD)/suites/$(1): $(wildcard $(2)/. $(2)/*/.)
-$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) $(addprefix tests/support/,no_libgit2.c shuffle.c)) $(3)
+$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) $(addprefix tests/support/,no_libgit2.c shuffle.c slow.c)) $(3)
 	$$(call say,LINK,$$@)
 	$(Q)mkdir -p $$(@D)
 	$(Q)$$(CC) $$(OPTIMIZE) $$(LINK) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $(3) $$(TEST_LIBS)
@@ -118,16 +118,18 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 SEEDS         ?= 3000
 DEPLOY_SEEDS  ?= 1000
 YEAR_SEEDS    ?= 500
+CATALOG_SEEDS ?= 6000
 
 $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 sim: $(BUILD)/sim
-	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/tools/run sim $< $(SEEDS) && tests/tools/run script sim-rare tests/sim/rare $<)
+	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/tools/run sim $< $(SEEDS))
+	$(Q)$(if $(SEED)$(filter no,$(SLOW)),,tests/tools/run script sim-rare tests/sim/rare $<)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DEPLOY_SEEDS) deploy)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) year)
-	$(Q)$(if $(SEED),,tests/tools/run script sim-catalog $< --catalog --seeds 6000)
+	$(Q)$(if $(SEED),,tests/tools/run script sim-catalog $< --catalog --seeds $(CATALOG_SEEDS))
 
 # Only the years.
 .PHONY: years
@@ -158,8 +160,8 @@ test: export CRITERION_JOBS ?= $(shell expr 4 \* $$(getconf _NPROCESSORS_ONLN))
 test: export LAB_COMPILE := none
 test: TESTED := $(if $(filter file,$(origin VARIANT)),debug,$(VARIANT))
 test: deps-test
-	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
-		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour'
+	+$(Q)TELL_CONSUL=1 REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
+		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour TOUR=members'
 
 # Before a release or the end of a large change: every group of tests/tools/groups.txt, on the compiled Kubernetes unless
 # LAB_COMPILE says otherwise. RESUME=1 skips the groups that have passed. `make test-NAME` runs one group.
@@ -175,17 +177,19 @@ test-%: e2e-programs
 e2e-programs: deps-test
 	$(Q)$(MAKE) $(JOBS) $(BINARY) $(E2E_TOOLS)
 
-# What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
-# another make: this one has asked for the libraries before they were installed. What waits longest begins first.
+# What needs no cluster: the quick part, which `make test` runs, and the rest. The quick part has a slice of the simulation,
+# and lacks the tests in tests/tools/slow.txt. Each calls another make: this one has asked for the libraries before they were
+# installed. What waits longest begins first.
 CHECK_QUICK   := all cli unit quotations-check
 CHECK_REST    := printed advice kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $$(tests/tools/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60
+	$(Q)$(MAKE) $(JOBS) -k $$(tests/tools/run shuffled $(CHECK_QUICK) sim) SLOW=no \
+		SEEDS=150 DEPLOY_SEEDS=50 YEAR_SEEDS=15 CATALOG_SEEDS=1000
 
 check-rest: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
+	$(Q)$(MAKE) $(JOBS) -k cli unit $(CHECK_REST) SLOW=only
 
 check: deps-test
 	$(Q)$(MAKE) $(JOBS) -k all kubectl-cases $(CHECK_QUICK) $(CHECK_REST)
@@ -209,11 +213,11 @@ $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
 e2e: $(BINARY) $(E2E_TOOLS)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/tools/run e2e $(FILES)
 
-# The main commands on a cluster. Unlike `make test`, it compiles Kubernetes if it must.
+# The main commands on a cluster. TOUR chooses files of tests/tour. Unlike `make test`, it compiles Kubernetes if it must.
 .PHONY: tour cluster
 tour: export LAB_COMPILE := $(or $(LAB_COMPILE),missing)
 tour: $(BINARY)
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/tools/run tour
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/tools/run tour $(TOUR:%=tests/tour/%.sh)
 
 # Starts that cluster, if one can run here.
 cluster:
@@ -295,7 +299,7 @@ bench-backup: $(BINARY) $(BUILD)/bench/measure
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) BENCH_BIN=$(CURDIR)/$(BUILD)/bench E2E_LONG=1 tests/e2e/run tests/bench/backup
 
 # How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
-TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*/*.sh)
+TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) |E2E_TIMED' tests/e2e/*/*.sh) tests/bench/applications
 
 .PHONY: bench-outages
 bench-outages: $(BINARY) $(E2E_TOOLS)

@@ -72,16 +72,26 @@ expect() {
 	ok "$name"
 }
 
+# The last change has succeeded. The verdict may be DEGRADED only because of recent elections (CON415), which servers really
+# hold when the machine is too busy to run them.
+has_succeeded() {
+	[ "$code" = 0 ] || [[ $code = 3 && $(grep -E '^degraded ' <<<"$out"$'\n'"$err" | awk '{ print $2 }' | sort -u) = CON415 ]]
+}
+
+expect_success() { # NAME PATTERN…
+	if has_succeeded; then expect "$1" "$code" "${@:2}"; else expect "$1" 0; fi
+}
+
 show_last() { printf '%s\n%s\n' "$out" "$err" | sed 's/^/#   /'; }
 
-# until_true SECONDS COMMAND…: again and again until it succeeds. The only place that sleeps: between two tries, twice as long
-# as a try took, from 0.2 to 3 s. So asking does not take the processors from the servers.
+# until_true SECONDS COMMAND…: again and again until it succeeds. The only place that sleeps: between two tries, five times as
+# long as a try took, from 0.2 to 3 s. So asking does not take the processors from the servers.
 until_true() {
 	local end=$((SECONDS + $1)) tried tenths
 	shift
 	while tried=${EPOCHREALTIME//[!0-9]/} && ! "$@" >/dev/null 2>&1; do
 		[ "$SECONDS" -lt "$end" ] || return 1
-		tenths=$(((${EPOCHREALTIME//[!0-9]/} - tried) / 50000))
+		tenths=$(((${EPOCHREALTIME//[!0-9]/} - tried) / 20000))
 		tenths=$((tenths < 2 ? 2 : tenths > 30 ? 30 : tenths))
 		sleep "$((tenths / 10)).$((tenths % 10))"
 	done
@@ -93,11 +103,16 @@ has_ended_with() { plugin "${@:2}"; [ "$code" = "$1" ]; }
 plugin_until() { until_true 300 has_ended_with "$@" || true; }
 
 # Gossip occasionally applies an old leave message to a server that was replaced or frozen, and lists it as leaving for minutes.
-# Runs `scale` if the last `health -o json` recommends it for that reason, and fails otherwise.
-rejoin_as_advised() {
+# Prints the number of servers for `scale`, if the last `health -o json` recommends that command for this reason.
+advised_rejoin() {
+	jq -ren 'first(input.findings[] | select(.code == "CON302" or .code == "CON304") | .command // "" |
+		capture("^kubectl consul scale (?<count>[0-9]+) ").count)' <<<"$out"
+}
+
+# Follows that advice, if it was given. This changes the cluster, so call it only after the test has seen its own fault end.
+rejoin_if_advised() {
 	local replicas
-	replicas=$(jq -ren 'first(input.findings[] | select(.code == "CON302" or .code == "CON304") | .command // "" |
-		capture("^kubectl consul scale (?<count>[0-9]+) ").count)' <<<"$out") || return
+	replicas=$(advised_rejoin) || return 0
 	at_exit "echo '# $namespace: ran scale $replicas, as CON302 or CON304 recommended'"
 	"$KUBECTL_CONSUL" scale "$replicas" -n "$namespace" --yes --timeout 5m
 }
@@ -110,17 +125,33 @@ the_rest_is_long() { # WHAT
 	exit 0
 }
 
+# In a namespace whose name starts with "fast-", the lab shortens two of Consul's timers: see tests/lab/short-timers.sh.
+# Call this function first to keep the timers that users have. The tour, the oracles, the tests of timing, and one test of each
+# kind of change do so.
+namespace_prefix=fast
+needs_default_timers() { namespace_prefix=e2e; }
+[ -z "${E2E_TIMED:-}${RECORD:-}" ] || needs_default_timers
+
 new_namespace() { # NAME: a namespace of this run
-	namespace=e2e-$1-$$
+	namespace=$namespace_prefix-$1-$$
 	token=''
 	kubectl create namespace "$namespace" >/dev/null
 	namespaces+=("$namespace")
 }
 
-# An idle cluster takes CPU time from the other files.
-drop_namespace() { kubectl delete namespace "$namespace" --wait=false >/dev/null; }
+# An idle cluster takes CPU time from the other files, and so do servers that take their time to leave.
+end_pods_soon() { kubectl -n "$1" delete pods --all --grace-period=1 --wait=false &>/dev/null || true; } # NAMESPACE
+drop_namespace() { kubectl delete namespace "$namespace" --wait=false >/dev/null && end_pods_soon "$namespace"; }
 
 kube() { kubectl -n "$namespace" "$@"; }
+
+# Prints an object or a list of $namespace as JSON. The proxy of tests/e2e/run needs much less CPU time than a new kubectl.
+fetch() { # RESOURCE[/NAME]
+	local path=/api/v1/namespaces/$namespace/$1
+	if [ -S "${E2E_API:-}" ]; then curl -fsS -m 120 --unix-socket "$E2E_API" "http://localhost$path"; else kubectl get --raw "$path"; fi
+}
+
+pod_field() { fetch "pods/$1" | jq -j "$2 // empty"; } # POD PATH
 
 deploy_ours() { # [OPTION…]: three servers in $namespace
 	"$KUBECTL_CONSUL" deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m "$@"
@@ -186,7 +217,7 @@ role_for() { # USER RESOURCE…: may read the objects, and use only those subres
 	kube create rolebinding "$name-ask" --role="$name-ask" --user="$user" >/dev/null
 }
 
-# ------------------------------------------------------------------------------------- servers, by kubectl only
+# ------------------------------------------------------------------------------------- servers, without the plugin
 
 in_pod() { # POD COMMAND…
 	kube exec "$1" -- "${@:2}"
@@ -200,16 +231,10 @@ copy_from_pod() { until_true 600 copy_once "$@"; } # POD PATH FILE
 write_once() { kube exec -i "$1" -- sh -c 'cat >"$0"' "$2" <"$3"; }
 copy_to_pod() { until_true 120 write_once "$@"; } # POD PATH FILE
 
-# The version is a text with a line end in the program: another one of the same length takes its place.
-image_that_reports() { # VERSION: made from $scratch/consul, a copy of the program
-	local file=$scratch/consul-$1 new=${E2E_IMAGE##*:}
-	LC_ALL=C sed -z "s/${new//./\\.}\\n/$(printf "%-${#new}s" "$1")\\n/" "$scratch/consul" >"$file"
-	chmod +x "$file"
-	tests/lab/lab image consul "$file" && rm "$file"
-}
+image_that_reports() { tests/lab/lab image version "$1"; } # VERSION
 
 # Whoever knows the Secret may do everything: $token is the management token from now on, none where there is no Secret.
-secret_of() { kube get secret "$1" -o "jsonpath={.data.$2}" 2>/dev/null | base64 -d; } # NAME KEY
+secret_of() { fetch "secrets/$1" 2>/dev/null | jq -j --arg key "${2//\\/}" '.data[$key] // empty' | base64 -d; } # NAME KEY
 read_token() { token=$(secret_of consul-acl-bootstrap token); }
 
 consul_in() { # POD ARGUMENT…: consul's own commands there; the token goes over standard input
@@ -226,12 +251,44 @@ consul_in() { # POD ARGUMENT…: consul's own commands there; the token goes ove
 keep_answer() { answer=$("$@") && [ -n "$answer" ]; }
 answer_of() { local answer; until_true 120 keep_answer "$@" && echo "$answer"; }
 
+# Asks a server through the API server's proxy for pods, which starts no program in the pod. Returns 1 if Consul responds with an
+# error, and 2 if the server cannot be reached in this way, or needs long to respond.
+consul_get() { # POD PATH
+	local target response
+	[ -S "${E2E_API:-}" ] || return 2
+	for target in "$1:8500" "https:$1:8501"; do
+		response=$(curl -s -m 2 -H @- -w '%{http_code}' --unix-socket "$E2E_API" \
+			"http://localhost/api/v1/namespaces/$namespace/pods/$target/proxy/v1/$2" <<<"X-Consul-Token: ${token:-}") || return 2
+		case ${response: -3} in
+		200) echo "${response%200}" && return ;;
+		403 | 500) [[ $response == '{"kind":"Status"'* ]] || return 1 ;;
+		esac
+	done
+	return 2
+}
+
+# Prints the rows that a command of Consul prints, which the jq filter makes from the response if consul_get has one.
+consul_rows() { # POD PATH FILTER ARGUMENT…
+	local response
+	response=$(consul_get "$1" "$2")
+	case $? in
+	0) jq -r "$3 | join(\" \")" <<<"$response" ;;
+	1) return 1 ;;
+	*) consul_in "$1" "${@:4}" 2>/dev/null | tail -n +2 ;;
+	esac
+}
+
+raft_peers() { # POD: prints NODE ID ADDRESS leader|follower true|false
+	consul_rows "$1" operator/raft/configuration \
+		'.Servers[] | [.Node, .ID, .Address, if .Leader then "leader" else "follower" end, "\(.Voter)"]' operator raft list-peers
+}
+
 # Raft's voters as the pod's server has them: their node names, sorted, on one line.
-voters() { consul_in "$1" operator raft list-peers 2>/dev/null | awk '$5 == "true" { print $1 }' | sort | xargs; }
+voters() { raft_peers "$1" | awk '$5 == "true" { print $1 }' | sort | xargs; }
 
-peers() { consul_in "$1" operator raft list-peers 2>/dev/null | awk 'NR > 1 { print $1 }' | sort | xargs; }
+peers() { raft_peers "$1" | awk '{ print $1 }' | sort | xargs; }
 
-leader_of() { consul_in "$1" operator raft list-peers 2>/dev/null | awk '$4 == "leader" { print $1 }'; } # POD: as it sees it
+leader_of() { raft_peers "$1" | awk '$4 == "leader" { print $1 }'; } # POD: as it sees it
 
 # Of the first server that answers: each asks the leader itself, and one that is down for minutes knows nothing.
 leader() {
@@ -243,15 +300,15 @@ leader() {
 }
 
 members_that_are() { # STATUS: node names, on one line
-	consul_in consul-0 members 2>/dev/null | awk -v status="$1" '$3 == status { print $1 }' | sort | xargs
+	consul_rows consul-0 agent/members '.[] | [.Name, .Addr, ["none", "alive", "leaving", "left", "failed"][.Status]]' members |
+		awk -v status="$1" '$3 == status { print $1 }' | sort | xargs
 }
 
 crash() { in_pod "$1" kill -QUIT 1; }
-restarts_of() { kube get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; } # POD
+restarts_of() { pod_field "$1" '.status.containerStatuses[0].restartCount'; } # POD
 # From its second end on, the kubelet waits before it starts a container again. It may say CrashLoopBackOff only much later.
 is_backing_off() { # POD
-	kube get pod "$1" -o json |
-		jq -e '.status.containerStatuses[0] | .restartCount > 0 and .state.running == null' >/dev/null
+	fetch "pods/$1" | jq -e '.status.containerStatuses[0] | .restartCount > 0 and .state.running == null' >/dev/null
 }
 # Crashes the server whenever it runs, until it is down for a while.
 crash_until_down() { crash "$1" 2>/dev/null; is_backing_off "$1"; }
@@ -279,8 +336,7 @@ crash_until_another_leads() {
 # exactly NUMBER: peers are the first NUMBER servers, all voting, and no member is failed.
 exactly() {
 	local listed failed
-	listed=$(answer_of consul_in consul-0 operator raft list-peers |
-		awk 'NR > 1 { print $1 ($5 == "true" ? "" : "(no-vote)") }' | sort | xargs)
+	listed=$(answer_of raft_peers consul-0 | awk '{ print $1 ($5 == "true" ? "" : "(no-vote)") }' | sort | xargs)
 	failed=$(members_that_are failed) || return
 	echo "peers: $listed; failed: $failed"
 	[ "$listed" = "$(first_servers "$1")" ] && [ -z "$failed" ]
@@ -296,7 +352,8 @@ same_log() { # POD POD
 
 none_terminates() { # pod/NAME…
 	local pods
-	pods=$(kube get "$@" --ignore-not-found -o json) && [[ $pods != *'"deletionTimestamp"'* ]]
+	pods=$(fetch pods) &&
+		jq -e 'all(.items[].metadata | select("pod/\(.name)" | IN($ARGS.positional[])); .deletionTimestamp == null)' --args "$@" <<<"$pods"
 }
 
 # For pods that come back under their names: the wait of kubectl delete can then hang, and it has no deadline.
@@ -341,7 +398,7 @@ needs_nodes_alone() {
 needs_quiet_lab() { :; }
 
 lab_node() { tests/lab/lab node "$@"; } # NODE cut|join|stop|start
-node_of() { kube get pod "$1" -o jsonpath='{.spec.nodeName}'; } # POD
+node_of() { pod_field "$1" .spec.nodeName; } # POD
 other_than() { first_servers 3 | tr ' ' '\n' | grep -v "^$1$" | head -n 1; } # POD
 
 restore_nodes() {
@@ -474,9 +531,12 @@ writer_value() { awk -v name="$1" '$1 == name { print $2 }' "$scratch/writer"; }
 # all were seen).
 one_election=8000
 
-# A check of a measured time. That takes a machine that does nothing else: `make bench-outages` sets E2E_TIMED.
-check_time() { # NAME COMMAND…
-	if [ -n "${E2E_TIMED:-}" ]; then check "$@"; else echo "# only make bench-outages checks this: $1"; fi
+# The limit itself applies on a machine that does nothing else, where `make bench-outages` sets E2E_TIMED. All other runs allow
+# a minute more, which a busy machine does not need, but a wait for a timeout or a lost quorum does.
+check_time() { # NAME MILLISECONDS LIMIT
+	local limit=$3
+	[ -n "${E2E_TIMED:-}" ] || limit=$((limit + 60000))
+	check "$1 for at most $limit ms" test "$2" -le "$limit"
 }
 
 # What tests say: from here on, what follows is (not) to be counted, and what it came to.
@@ -496,8 +556,11 @@ measured() { # NAME [MILLISECONDS]: since the last one; the limit without a lead
 	local most=${2:-$one_election}
 	[ -n "$writer_pid" ] || return 0
 	writer_phase "$1"
-	short_enough() { grep -v '^phase' "$scratch/writer"; [ "$(phase_value longest-leaderless-ms)" -le "$most" ]; }
-	check_time "$1: never longer than $most ms without a leader" short_enough
+	if [ -n "${E2E_TIMED:-}" ]; then
+		check_time "$1: there is no leader" "$(phase_value longest-leaderless-ms)" "$most"
+	else
+		check_time "$1: writes fail" "$(phase_value longest-gap-ms)" "$most"
+	fi
 }
 
 measure_stop() {
@@ -519,6 +582,7 @@ finish() {
 	[ -z "$disturbs_nodes" ] || restore_nodes
 	rm -rf "$scratch"
 	[ ${#namespaces[@]} -eq 0 ] || kubectl delete namespace "${namespaces[@]}" --wait=false >/dev/null 2>&1
+	[ ${#namespaces[@]} -eq 0 ] || end_pods_soon "${namespaces[-1]}"
 	[ "$code" -eq 0 ] || exit "$code"
 	[ "$failures" -eq 0 ] || exit 1
 }

@@ -116,7 +116,7 @@ static void try_all(struct table *table, const struct kubectl_case *cases)
 		if (!str_is_empty(table->only) && !match_pattern(table->only, cases->rule))
 			continue;
 		if (cases->in_cluster && !table->can_mount) {
-			printf("%-8s %s: nothing can be mounted here\n", "skipped", cases->rule);
+			printf("# skipped: %s, because nothing can be mounted here\n", cases->rule);
 			table->skipped++;
 		} else {
 			try_case(table, cases);

@@ -91,6 +91,22 @@ programs_fetch_kubernetes() {
   [[ -d $KUBERNETES_PACKAGE ]]
 }
 
+# Debian 12's jq 1.6 needs 50 ms to start, which is more than most of the tests' filters need. Prints the directory of a newer jq.
+programs_jq() {
+  [[ $(jq --version) == jq-1.6 ]] && programs_conda >/dev/null || return 1
+  with_lock "$LAB_CACHE/lock" 1800 programs_fetch_jq
+  [[ -x $JQ_PACKAGE/only/jq ]] && echo "$JQ_PACKAGE/only"
+}
+
+programs_fetch_jq() {
+  [[ ! -x $JQ_PACKAGE/only/jq ]] || return 0
+  rm -rf "$JQ_PACKAGE"
+  CONDA_PKGS_DIRS=$JQ_PACKAGE.packages CONDA_REGISTER_ENVS=false "$(programs_conda)" create --yes --prefix "$JQ_PACKAGE" \
+    --override-channels --channel conda-forge "jq=${JQ_PACKAGE##*-}" >"$LAB_CACHE/conda.log" 2>&1 </dev/null &&
+    mkdir "$JQ_PACKAGE/only" && ln -s ../bin/jq "$JQ_PACKAGE/only" || true
+  rm -rf "$JQ_PACKAGE.packages"
+}
+
 # Prints "VERSION BINARY" for each Consul that the lab has images of. The first one is deployed.
 programs_consuls() {
   local binary=${LAB_CONSUL:-} own='' version
@@ -120,4 +136,18 @@ programs_consul_version() { # BINARY: the version that it reports; image tags ca
   version=$(timeout 20 "$(readlink -f "$1")" version 2>/dev/null | sed -n 's/^Consul v//p') || true
   [[ -n $version ]] || fail "$1 is not a consul program that runs here" || return 1
   echo "${version//+/-}"
+}
+
+# Prints the path of a stand-in for a version that cannot be built here. The version is a text with a line end in the program:
+# another text of the same length takes its place.
+programs_consul_that_reports() { # VERSION
+  local version binary target
+  read -r version binary < <(programs_consuls)
+  target=$LAB_CACHE/consul/$version-reports-$1
+  if [[ ! $target -nt $binary ]]; then
+    LC_ALL=C sed -z "s/${version//./\\.}\\n/$(printf "%-${#version}s" "$1")\\n/" "$binary" >"$target.$$"
+    chmod +x "$target.$$"
+    mv "$target.$$" "$target"
+  fi
+  echo "$target"
 }

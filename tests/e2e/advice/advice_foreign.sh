@@ -91,8 +91,7 @@ stale_leave() {
 	given eventually succeeds health
 	at_exit remove_rules
 	given eventually list_as_leaving
-	check 'CON304: scale corrects a member list' \
-		eval 'eventually reports CON304 "consul scale" && rejoin_as_advised && eventually is_healthy_without CON304'
+	check 'CON304: scale corrects a member list' finding_cures CON304 'consul scale'
 }
 
 # --------------------------------------------------------------------------------------------------- templates

@@ -213,5 +213,5 @@ foreign() {
 		eval 'follow_hint "delete pod agent" health --from deployment/web && eventually application kv get kept'
 }
 
-[ $# -gt 0 ] || set -- management restores agents agent_token issuers foreign
+[ $# -gt 0 ] || set -- management+agent_token restores agents issuers foreign
 run_parts "$@"

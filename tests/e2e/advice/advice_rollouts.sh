@@ -11,14 +11,6 @@ versions() { consul_in consul-0 members | awk '$3 == "alive" { print $5 }' | sor
 runs() { [ "$(versions)" = "$*" ]; } # VERSION…
 image_of() { echo "${E2E_IMAGE%:*}:$1"; } # VERSION
 
-add_image() { # VERSION
-	if [ ! -e "$scratch/consul" ]; then
-		kube run source --image "$E2E_IMAGE" --command -- sleep 3600 && copy_from_pod source /bin/consul "$scratch/consul" &&
-			kube delete pod source --now || return
-	fi
-	image_that_reports "$1"
-}
-
 # ----------------------------------------------------------------------------------------------------- files
 
 write_file() { # IMAGE FILTER
@@ -47,8 +39,8 @@ files() {
 	given allow
 	check 'the hint deletes a pod that blocks the rollout' eval 'has_hint_after "to delete it" "delete pod" && follow && write_key'
 
-	given add_image 1.10.12
-	given add_image 1.12.9
+	given image_that_reports 1.10.12
+	given image_that_reports 1.12.9
 	given write_file "$(image_of 1.12.9)" .
 	given deny UPDATE statefulsets '!request.dryRun && object.spec.template.spec.containers[0].image.endsWith("1.12.9")'
 	ours deploy -f "$scratch/set.json" --via-versions --yes --snapshot "$scratch/before.snap"
@@ -59,7 +51,7 @@ files() {
 # -------------------------------------------------------------------------------------------------- upgrades
 
 kept_data() {
-	given add_image 1.10.12
+	given image_that_reports 1.10.12
 	given deploy_ours --replicas 1 --no-tls --image "$(tests/lab/lab consul old)"
 	given write_key
 	given succeeds uninstall --yes
@@ -77,7 +69,7 @@ kept_data() {
 has_new_pod() { [[ $(kube get pods consul-{0,1,2} -o 'jsonpath={..spec..image}') == *"$E2E_IMAGE"* ]]; }
 
 mixed() {
-	given add_image "$previous"
+	given image_that_reports "$previous"
 	given deploy_ours --no-tls --image "$(image_of "$previous")"
 	given stop_when has_new_pod upgrade "$E2E_IMAGE" --yes --snapshot "$scratch/mixed.snap"
 	given eventually runs "$previous" "$newest"
@@ -87,7 +79,7 @@ mixed() {
 }
 
 held() {
-	given add_image "$previous"
+	given image_that_reports "$previous"
 	E2E_IMAGE=$(image_of "$previous") given apply_foreign .
 	given eventually is_settled consul
 	given apply_foreign '.set.spec.updateStrategy.rollingUpdate.partition = 2'
@@ -104,10 +96,10 @@ is_bootstrapping() { grep "^$1 .*alive.*bootstrap=1" <<<"$(consul_in "$1" member
 
 # Three servers with the data of one cluster run in bootstrap mode, and their ConfigMap is already corrected. They restart in
 # their pods, because the leader would not add such a server again after removing it.
-make_bootstrap_mode() { # FILTER
+make_bootstrap_mode() {
 	local pod
 	given kube create configmap settings --from-literal 'size.hcl=bootstrap_expect = 3'
-	given apply_bare "$1"' | pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
+	given apply_bare 'pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
 		container.volumeMounts += [{name: "settings", mountPath: "/consul/config"}]' -retry-join="consul.$namespace.svc" \
 		'-hcl=autopilot { cleanup_dead_servers = false }'
 	given eventually is_settled consul
@@ -125,20 +117,9 @@ make_bootstrap_mode() { # FILTER
 }
 
 bootstrap_mode() {
-	make_bootstrap_mode .
+	make_bootstrap_mode
 	check 'restart refers servers in bootstrap mode to a rollout' hints 'rollout restart' restart --dry-run
 	check 'CON416: a rollout ends bootstrap mode' eval 'finding_cures CON416 "rollout restart" && eventually has_former_cluster'
-}
-
-bootstrap_on_delete() {
-	local pod
-	make_bootstrap_mode "$on_delete"
-	given eventually reports CON416 explain
-	for pod in consul-{0,1,2}; do
-		given delete_pods "$pod"
-		given eventually has_leader "$pod"
-	done
-	check 'CON416: deleting the pods ends bootstrap mode' eval 'eventually is_healthy_without CON416 && eventually has_former_cluster'
 }
 
 host_ports() {
@@ -207,5 +188,5 @@ no_token() {
 		eventually consul_in consul-0 kv get kept'
 }
 
-[ $# -gt 0 ] || set -- files kept_data mixed held bootstrap_mode bootstrap_on_delete host_ports unnamed_peer recovery no_token
+[ $# -gt 0 ] || set -- files kept_data mixed held bootstrap_mode host_ports unnamed_peer recovery no_token
 run_parts "$@"

@@ -170,5 +170,5 @@ reloads() {
 	check 'CON527: the new CA is loaded' page_cures CON527 reload
 }
 
-[ $# -gt 0 ] || set -- permissions tokens acl_setup schedules certificates reloads
+[ $# -gt 0 ] || set -- permissions tokens+schedules acl_setup certificates reloads
 run_parts "$@"

@@ -193,5 +193,5 @@ replay_to_server() {
 	check 'CON312: a server with another primary key joins' eval 'finding_cures CON312 keyring && eventually all_have_one_key'
 }
 
-[ $# -gt 0 ] || set -- growth repairs interruptions rejoining recovery replay_after_rotate replay_to_agent replay_to_server
+[ $# -gt 0 ] || set -- growth repairs recovery+interruptions rejoining replay_after_rotate replay_to_agent replay_to_server
 run_parts "$@"

@@ -33,7 +33,7 @@ rollout() {
 	given apply_foreign 'pod.terminationGracePeriodSeconds = 30' '-hcl=leave_on_terminate = true' '-hcl=performance { raft_multiplier = 1 }'
 	given has_rolled_out
 	check 'the settings end CON508' eventually is_healthy_without CON508
-	[ -n "${E2E_TIMED:-}" ] || return 0
+	[ -n "${E2E_TIMED:-}" ] || { echo '# skipped: the outage during a rollout with the advised settings' && return; }
 	given start_writer
 	given kube rollout restart statefulset/consul
 	given has_rolled_out

@@ -3,6 +3,7 @@
 # The chart and its injector are stand-ins.
 # shellcheck source=tests/e2e/support/helm/lib.sh
 source "$(dirname "$0")/../support/helm/lib.sh"
+needs_default_timers
 the_rest_is_long 'node drains'
 needs_nodes_alone
 

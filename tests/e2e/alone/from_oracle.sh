@@ -9,6 +9,7 @@
 source "$(dirname "$0")/../lib.sh"
 the_rest_is_long 'health --from against an oracle'
 needs_quiet_lab
+needs_default_timers
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab can run tests/e2e/support/shop"; exit 0; }
 
 SHOP_IMAGE=$(tests/e2e/support/shop/get image 2>"$scratch/image") || { cat "$scratch/image" && exit 1; }

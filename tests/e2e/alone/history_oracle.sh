@@ -5,6 +5,7 @@
 # ORACLE_KEEP names a new directory that keeps the measurements, and the history, logs, pods and events after each fault.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 the_rest_is_long 'history against an oracle'
 needs_nodes_alone
 
@@ -123,7 +124,7 @@ inject() { # FAULT PODS
 	case $1 in
 	quiet) sleep "$fault_seconds" ;;
 	rollout) kube rollout restart statefulset/consul && kube rollout status statefulset/consul --timeout 5m ;;
-	restart) "$KUBECTL_CONSUL" restart -n "$namespace" --yes --timeout 5m || [ $? = 3 ] ;;
+	restart) plugin restart -n "$namespace" --yes --timeout 5m && show_last && has_succeeded ;;
 	*) for_each "$2" "fault_$1" ;;
 	esac
 }

@@ -3,6 +3,7 @@
 # leader's node is drained. Finally, a node stops and never returns, and the two commands of the manual replace its server.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 the_rest_is_long 'nodes that are cut off, drained and lost'
 needs_nodes_alone
@@ -55,7 +56,7 @@ check 'another server leads' until_true 120 has_new_leader
 asks_health 'health names the lost server' "$victim"
 check 'Kubernetes reports the node as NotReady' until_true 180 is_not_ready
 asks_health 'health names the lost node' "$victim cannot be reached: node $node is NotReady"
-check_time 'within 3 s' test "$took" -lt 3000
+check_time 'that check runs' "$took" 3000
 lab_node "$node" join
 heals 'healthy by itself after the return of the node' 3
 measured "the leader's node is cut off"

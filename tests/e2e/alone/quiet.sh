@@ -9,6 +9,7 @@
 #   quiet.sh [IMAGE...]   by default the tests' image and the lab's oldest, in parallel. RUNS is the number of checks (30).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 the_rest_is_long 'health, many times'
 needs_quiet_lab

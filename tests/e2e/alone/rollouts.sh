@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # No false alarm during ordinary rollouts of client agents, an injector stand-in and an application.
-# ROLLOUTS is their number (6).
+# ROLLOUTS is their number (20).
 # shellcheck source=tests/e2e/lib.sh disable=SC2016
 source "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/e2e/support/evidence/lib.sh
 source "$(dirname "$0")/../support/evidence/lib.sh"
 the_rest_is_long 'health during rollouts'
 needs_quiet_lab
+needs_default_timers
 
 workloads=(deployment/injector deployment/shop daemonset/consul-agent)
 checks=0
@@ -53,6 +54,9 @@ check_during() { # WORKLOAD
 	[ -n "$is_over" ]
 }
 
+# UNKNOWN is acceptable only while pods are replaced.
+is_reported_ok() { diagnose shop && show_last && [[ $code = 0 && $out = OK* ]]; }
+
 roll_out() { # WORKLOAD
 	rm -f "$scratch/settled"
 	kube rollout restart "$1" || return
@@ -65,8 +69,9 @@ must_deploy --replicas 1 --acls --no-tls --mesh
 read_token
 check 'the clients start' start_all
 touch "$scratch/alarms" "$scratch/confirmed"
-for ((round = 0; round < ${ROLLOUTS:-6}; round++)); do
+for ((round = 0; round < ${ROLLOUTS:-20}; round++)); do
 	check "rollout $((round + 1)): ${workloads[round % 3]}" roll_out "${workloads[round % 3]}"
+	check "rollout $((round + 1)): the application is OK after it" eval 'until_true 300 is_reported_ok || is_reported_ok'
 done
 echo "#   $checks runs each of health --deep and health --from"
 sort -u "$scratch/confirmed" | sed 's/^/#   the server confirms an alarm: /'

@@ -10,7 +10,8 @@ src/packaging/deps packages python3-pyte python3-rich || exit 1
 new_namespace top-reads
 # A busy machine causes elections by itself, so only a timed run uses the default Raft timing.
 patient=(--set-config 'performance { raft_multiplier = 10 }')
-[ -z "${E2E_TIMED:-}" ] || patient=()
+percent=50 # On a busy machine, the client's rate varies, and top samples only a part of its run.
+[ -z "${E2E_TIMED:-}" ] || patient=() percent=5
 must_deploy --no-tls "${patient[@]}"
 busy=$(answer_of leader)
 address=$(kube get pod "$busy" -o 'jsonpath={.status.podIP}')
@@ -41,6 +42,6 @@ kill "$reader" && wait "$reader"
 reader='' sent=$(<"$scratch/sent")
 echo "# the client sent $sent reads a second; top counted $(jq '.reads.senders[0].perSecond' <<<"$out") in at most $(<"$scratch/peak") KiB"
 check 'the busiest reader is first' json_has '.reads.senders[0].endpoint == "/v1/health/service/web"'
-check_time 'its rate is measured within 5%' json_has ".reads.senders[0].perSecond / $sent | . > 0.95 and . < 1.05"
+check "its rate is measured within $percent%" json_has ".reads.senders[0].perSecond / $sent - 1 | fabs < $percent / 100"
 check 'sampling caused no election' stays "${term:-unknown}" term_of "$busy"
 check 'the plugin stayed within 32 MiB' test "$(<"$scratch/peak")" -le 32768

@@ -83,9 +83,7 @@ plugin restart -n "$namespace" --yes
 expect 'without the ServiceAccount restart is refused' 4 'serviceaccount/consul does not exist'
 check 'health tells of it' until_true 120 reports 'CON530 serviceaccount' 'CON530 configmap' 'kubectl.consul deploy'
 plugin deploy -n "$namespace"
-# Elections on a busy machine make the verdict DEGRADED for a while.
-[[ $code != 3 || $(grep -E '^degraded ' <<<"$out" | cut -d ' ' -f 2 | sort -u) != CON415 ]] || code=0
-expect 'deploy creates both again' 0 'serviceaccount/consul created' 'configmap/consul-server created'
+expect_success 'deploy creates both again' 'serviceaccount/consul created' 'configmap/consul-server created'
 check 'no pod was deleted' untouched
 plugin restart -n "$namespace" --dry-run
 expect 'restart is possible again' 0 'replace consul-'

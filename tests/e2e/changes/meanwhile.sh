@@ -7,7 +7,6 @@ source "$(dirname "$0")/../lib.sh"
 the_rest_is_long 'changes by a second user, and what volumes hold'
 
 ours() { plugin "$@" -n "$namespace" --timeout 9m; }
-done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
 pod_ids() { kube get pods -o 'jsonpath={.items[*].metadata.uid}'; }
 start() { # NAME [OPTION…]
 	new_namespace "meanwhile-$1"
@@ -25,7 +24,7 @@ records() {
 	answered close uninstall -n "$namespace" --timeout 9m >"$scratch/other" 2>&1
 	expect 'uninstall asks again after another user has closed the cluster' 0 'has changed since the plan'
 	ours deploy --yes
-	done_well 'deploy brings it back'
+	expect_success 'deploy brings it back'
 	check 'closed' fails_with 'Permission denied' in_pod consul-0 consul kv get kept
 
 	kube delete statefulset consul --cascade=orphan >/dev/null
@@ -52,11 +51,11 @@ plans() {
 	ours snapshot save "$scratch/a.snap"
 	lead_elsewhere() { "$KUBECTL_CONSUL" failover -n "$namespace" --yes --timeout 9m; }
 	answered lead_elsewhere snapshot restore "$scratch/a.snap" -n "$namespace" >/dev/null 2>&1
-	done_well 'restore goes to the server that leads now' 'snapshot restored'
+	expect_success 'restore goes to the server that leads now' 'snapshot restored'
 
 	grow() { "$KUBECTL_CONSUL" scale 4 --force --yes -n "$namespace" --timeout 9m; }
 	answered grow scale 2 --force -n "$namespace" --timeout 9m >/dev/null 2>&1
-	done_well 'scale shows the new plan' 'has changed since the plan' 'replicas 4 -> 3'
+	expect_success 'scale shows the new plan' 'has changed since the plan' 'replicas 4 -> 3'
 	check 'and asks again' test "$(grep -c 'continue?' <<<"$out")" -ge 2
 	kube delete pvc data-consul-3 --wait=false >/dev/null
 }
@@ -75,7 +74,7 @@ keys() {
 	expect 'scale refuses a claim with the old gossip key' 4 'data-consul-2 .*an old gossip key' '--delete-claims'
 	check 'and has changed nothing' test "$(kube get statefulset consul -o 'jsonpath={.spec.replicas}')" = 2
 	ours scale 3 --yes --delete-claims
-	done_well 'with --delete-claims the server joins'
+	expect_success 'with --delete-claims the server joins'
 
 	key=$(head -c 32 /dev/urandom | base64)
 	kube patch secret consul-gossip -p "$(jq -n --arg key "$key" '{stringData: {"gossip.json": ({encrypt: $key} | tojson)}}')" >/dev/null
@@ -83,7 +82,7 @@ keys() {
 	expect 'replace refuses while the Secret has another key' 4 'secret/consul-gossip' 'rotate gossip-key'
 	ours rotate gossip-key
 	ours replace consul-2 --yes
-	done_well 'after that advice it works'
+	expect_success 'after that advice it works'
 }
 
 ready() {

@@ -3,6 +3,7 @@
 # image that cannot be pulled stops it at the first server; both ways back. What needs no restart restarts nobody.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 # The same image by another name: another template, and nothing that could behave differently.
 other_image=${E2E_IMAGE#docker.io/}

@@ -36,8 +36,7 @@ change() { # KEY JQ
 	said=$out
 	check "$1: diff has changed nothing" test "$objects" = "$(objects)"
 	with_file deploy --yes
-	[ "$code" != 3 ] || code=0
-	expect "$1: deploy" 0
+	expect_success "$1: deploy"
 	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z0-9.]*(/.*) after$,\1\2,p; s,^ +writes +(secret/consul-tls)$,\1,p' <<<"$said" |
 		grep -v ^persistentvolumeclaim | sort -u)
 	check "$1: it has changed what diff said" \
@@ -84,8 +83,7 @@ start() { # NAME JSON
 	with_file diff
 	expect "$1: a cluster that is not there differs" 1 '^\+\+\+ statefulset.apps/consul'
 	with_file deploy
-	[ "$code" != 3 ] || code=0
-	expect "$1: the file makes a cluster" 0
+	expect_success "$1: the file makes a cluster"
 }
 
 values() {

@@ -38,7 +38,6 @@ check 'nothing is changed' test "$before" = "$(set_and_pods)"
 
 # ----------------------------------------------------------------------------------------------- all steps
 
-copy_from_pod consul-0 /bin/consul "$scratch/consul"
 drop_namespace
 
 new_namespace versions-all

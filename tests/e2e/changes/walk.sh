@@ -132,7 +132,7 @@ points_to_recover() { ours health; [ "$code" = 2 ] && [[ $out == *'kubectl consu
 step_raced_scale() {
 	interrupts='' answered step_scale scale "$((8 - size))" "${target[@]}" --timeout 30m || return
 	remember
-	[[ $code == [03] ]] || { echo "exit code $code: scale" && show_last && return 1; }
+	has_succeeded || { echo "exit code $code: scale" && show_last && return 1; }
 }
 
 # --------------------------------------------------------------------------------------------- running a step
@@ -176,7 +176,7 @@ run() {
 		ours health --wait --timeout 10m
 		ours "$@" --timeout 15m
 	fi
-	[ "$code" != 0 ] && [ "$code" != 3 ] || return 0
+	! has_succeeded || return 0
 	[[ $again && $1 = uninstall && $err == *'nothing to delete: found no objects that `deploy` created for cluster'* ]] && return
 	# The servers that an interrupted run has restarted finish the recovery by themselves.
 	[[ $again && $1 = recover && $err == *'there is nothing to recover'* ]] && return
@@ -409,7 +409,7 @@ move_in() {
 
 # ------------------------------------------------------------------------------------------------- the walk
 
-[ -n "${WALK:-}${SEED:-}" ] || SEED=$((2 * RANDOM))
+[ -n "${WALK:-}${SEED:-}" ] || SEED=$RANDOM
 state=$((${SEED:-0} * 7919 + 1))
 if ((${SEED:-0} % 2)); then retention=Retain; else retention=Delete; fi
 read -ra walk <<<"${WALK:-certs orphan uninstall!}"

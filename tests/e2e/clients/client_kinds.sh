@@ -149,11 +149,9 @@ check 'two servers are down: the right alerts fire' until_true 600 answers 'ALER
 	'.metric | .alertname + (.instance // "")' 'ConsulNoLeader ConsulServerDownconsul-1 ConsulServerDownconsul-2'
 for pod in consul-1 consul-2; do check "$pod goes on" signal CONT "$pod"; done
 
-is_healthy_after_advice() {
-	plugin health -n "$namespace" -o json
-	[ "$code" = 0 ] || { rejoin_as_advised && false; }
-}
-check 'the servers recover' until_true 360 is_healthy_after_advice
+has_recovered() { plugin health -n "$namespace" -o json && { [ "$code" = 0 ] || advised_rejoin; }; }
+check 'the servers recover, or health advises a rejoin' until_true 360 has_recovered
+check 'that advice, if any, succeeds' rejoin_if_advised
 healthy_again
 
 # -------------------------------------------------------------------------------------------------------- the end

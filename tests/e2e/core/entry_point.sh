@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The entry point of the lab's image is as strict as that of HashiCorp's. The cases are written from the source of that one;
-# on kind they run with it.
+# on kind they run with it. The lab's nodes never ask a registry for an image.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -36,3 +36,15 @@ check 'root gives the data to the user consul, and runs Consul as that user' unt
 check 'another user fails' ends user Failed 'setgroups.*Operation not permitted'
 check 'a read-only configuration fails' ends read-only Failed 'chown.*Read-only file system'
 check 'both work with CONSUL_DISABLE_PERM_MGMT' ends disabled Succeeded '^Consul v'
+
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's nodes have no registry" && exit 0; }
+
+pull_failures() { kube get events --field-selector "involvedObject.name=$1,reason=Failed" -o 'jsonpath={.items[*].message}'; } # POD
+fails_on_loopback() { grep 'dial tcp 127\.0\.0\.1:1: connect: connection refused' <(pull_failures "$1"); } # POD
+
+# The first name cannot be resolved anywhere. A real registry is named only after the nodes have passed that check.
+E2E_IMAGE=registry.invalid/missing:1 start missing 'args: [version]' >/dev/null
+check 'the pull of a missing image fails on loopback' until_true 300 fails_on_loopback missing
+[ "$failures" -eq 0 ] || exit 1
+start always 'imagePullPolicy: Always' >/dev/null
+check 'imagePullPolicy Always fails on loopback' until_true 300 fails_on_loopback always

@@ -3,6 +3,7 @@
 # uninstall. With ACLs and TLS.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 new_namespace everyday
 must_deploy --acls
@@ -53,10 +54,17 @@ expect 'uninstall without an answer deletes nothing' 1 'nothing was changed'
 plugin uninstall -n "$namespace" --yes
 expect 'uninstall deletes the servers' 0 '^statefulset.apps/consul deleted$'
 check 'and keeps three claims, their record and five Secrets' test "$(objects | grep -c consul)" = 9
-the_rest_is_long 'a deploy on what uninstall has kept'
+the_rest_is_long 'a deploy on what uninstall has kept, and a restart'
 must_deploy --acls
 plugin exec -n "$namespace" kv get greeting
 expect 'which the next deploy uses again' 0 '^hello$'
+
+# Only an observation of the whole cluster lists the PVCs. A slow machine needs more of them, but far fewer than one per second.
+began=$SECONDS
+plugin restart -n "$namespace" --yes -v 6
+expect_success 'restart watches the pods that stop and start' 'pods\?watch=true.* 200 OK'
+check 'and rarely observes the whole cluster meanwhile' test "$(grep -c 'GET .*/persistentvolumeclaims?' <<<"$err")" -le $((25 + (SECONDS - began) / 4))
+
 plugin uninstall -n "$namespace" --yes --delete-data --delete-keys --snapshot "$scratch/last.snap"
 expect 'or deletes everything, after a snapshot' 0 '^snapshot saved: ' '^secret/consul-ca deleted$'
 check 'nothing is left' until_true 120 lacks consul objects

@@ -3,10 +3,11 @@
 # PID 1 (ours) and below dumb-init (foreign, as in Consul's own image).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 restarts() { kube get pods -o jsonpath='{.items[*].status.containerStatuses[0].restartCount}'; }
 seconds_of() { jq -r ".rounds[0].marks.\"$1\".seconds" "$scratch/out"; } # MARK, of the last -o json
-at_most() { awk -v value="$1" -v most="$2" 'BEGIN { exit !(value + 0 == value && value <= most) }'; }
+milliseconds_of() { seconds_of "$1" | jq '. * 1000 | round'; }
 
 # ------------------------------------------------------------------------------------------------- ours
 new_namespace failover
@@ -25,8 +26,8 @@ check 'the new leader that is told was elected' was_elected "$(jq -r '.rounds[0]
 read_token
 check 'the crashed server is a voter again' exactly 3
 check 'it has the times' jq -en 'input | .rounds[0].marks | ."new-leader".seconds > 0 and .voter.seconds > 0' "$scratch/out"
-check_time 'a new leader soon' at_most "$(seconds_of new-leader)" 10
-check_time 'and the old one a voter again' at_most "$(seconds_of voter)" 60
+check_time 'there is no leader' "$(milliseconds_of new-leader)" 10000
+check_time 'the old leader does not vote' "$(milliseconds_of voter)" 60000
 check 'every acknowledged write was read back' jq -en 'input | .rounds[0].probe | .checked and .lost == 0 and .writes.served > 0' "$scratch/out"
 echo "#   new leader after $(seconds_of new-leader) s, voter again after $(seconds_of voter) s"
 

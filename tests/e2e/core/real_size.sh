@@ -3,6 +3,7 @@
 # recover saves a copy. After that the cluster has every key, and so has a Consul that starts from the copy.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 the_rest_is_long 'recover with much data'
 megabytes=${E2E_MEGABYTES:-200}

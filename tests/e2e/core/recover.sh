@@ -3,6 +3,7 @@
 # everything that they had. single.sh has the refusals while all servers restart, and with two peer sets.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 write_keys() { # FOLDER NUMBER: FOLDER/1 …, one after the other
 	kube exec -i consul-1 -- sh -c '

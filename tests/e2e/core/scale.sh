@@ -5,6 +5,7 @@
 # Without the lab nothing is measured (the pods are not reachable from here): the rest is tested all the same.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 what_is_there() {
 	kube get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas} ' &&

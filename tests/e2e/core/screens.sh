@@ -3,6 +3,7 @@
 # the documentation shows must still be printed. `make screens` sets RENEW_SCREENS=1, which writes the output instead.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 the_rest_is_long 'the output that the manual shows'
 [[ $E2E_IMAGE == */consul:1.14.11 ]] || { echo '# skipped: the manual shows the output with Consul 1.14.11' && exit 0; }

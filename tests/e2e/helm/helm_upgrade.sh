@@ -3,6 +3,7 @@
 # each with the Helm commands that the plugin prints. Helm 3 is in helm_3.sh.
 # shellcheck source=tests/e2e/support/helm/updates.sh
 source "$(dirname "$0")/../support/helm/updates.sh"
+needs_default_timers
 
 the_rest_is_long 'updates of a release'
 

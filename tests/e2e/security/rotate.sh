@@ -3,6 +3,7 @@
 # restarted, nobody is refused.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 no_election=3000 # there is no reason for one; milliseconds without a leader, on a busy machine
 

@@ -3,6 +3,7 @@
 # before requests without a token are refused. stages.sh enables TLS.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 
 the_rest_is_long 'ACLs turned on'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }

@@ -62,9 +62,11 @@ shows_it() { # [NAME]
 
 is_cured() { # [NAME]
 	ask_health "$@"
-	if rejoin_as_advised; then ask_health "$@"; fi
 	[ "$code" = 0 ] && judge is_quiet
 }
+
+# A cure that replaces servers can leave a stale leave message, which is another fault with its own advice.
+has_ended() { is_cured || { advised_rejoin && jq -en --arg cause "$cause" 'all(input.findings[]; .code != $cause)' <<<"$out"; }; }
 
 # Runs the command of the first finding, in the answer that shows_it has accepted.
 # shellcheck disable=SC2120 # The files in faults/ pass the argument.
@@ -103,5 +105,7 @@ until_seen 'health names the cause first' shows_it
 [ -z "${RECORD:-}" ] || until_seen 'the fault is recorded' records_fault
 check "$state: no wrong cause before that" has_no_wrong_cause
 check "$state: the cure" cure
+until_seen 'the fault has ended' has_ended
+[ "$code" = 0 ] || check "$state: the advice for a stale leave message" rejoin_if_advised
 until_seen 'health is quiet after that' is_cured
 [ -z "${RECORD:-}" ] || [ "${says[0]}" != 0 ] || until_seen 'the cure is recorded' records_cure

@@ -4,6 +4,7 @@
 # was blocked for at most 0.4 seconds, and no acknowledged write was lost.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
+needs_default_timers
 the_rest_is_long 'new and larger volumes'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's volumes can be damaged and expanded"; exit 0; }
 
@@ -11,8 +12,6 @@ ours() { plugin "$@" -n "$namespace" --timeout 15m; }
 uids() { kube get "$@" -o 'custom-columns=NAME:.metadata.name,UID:.metadata.uid'; }
 volumes() { kube get pvc -o json | jq -r '[.items[] | "\(.status.capacity.storage) \(.spec.storageClassName)"] | unique[]'; }
 template() { kube get statefulset consul -o json | jq -r '.spec.volumeClaimTemplates[0].spec.resources.requests.storage'; }
-# On a busy machine an election may make the verdict at the end DEGRADED.
-done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
 has_key() { [ "$(consul_in "$1" kv get -stale kept)" = yes ]; }
 all_have_key() { has_key consul-0 && has_key consul-1 && has_key consul-2; }
 
@@ -44,7 +43,7 @@ role_for reader portforward
 ours replace "$victim" --yes --as reader
 expect 'no claim goes without the right to delete its pod' 4 'do not have permission to delete'
 ours replace "$victim" --yes
-done_well 'a follower is replaced'
+expect_success 'a follower is replaced'
 check 'it has another claim' lacks "${before##* }" uids pvc "data-$victim"
 check 'and the data' until_true 120 has_key "$victim"
 check '3 voters, none failed' until_true 120 exactly 3
@@ -63,7 +62,7 @@ ours replace "$(other_than "$victim")" --yes
 expect 'no other server is replaced meanwhile' 4 "$victim"
 check 'replace is killed between claim and pod' killed_at 'step 2' replace "$victim" --yes
 ours replace "$victim" --yes
-done_well 'the same command continues'
+expect_success 'the same command continues'
 check 'the former id is out of raft' until_true 120 exactly 3
 check 'the server has the data' until_true 120 has_key "$victim"
 measured 'a damaged server is replaced'
@@ -76,7 +75,7 @@ change=(deploy --storage-size 2Gi --storage-class "$namespace" --yes)
 check 'deploy is killed while there is no StatefulSet' killed_at 'deleted, without its pods' "${change[@]}"
 check 'no pod has ended' test "$(uids pods)" = "$pods"
 ours "${change[@]}"
-done_well 'the same command replaces the servers'
+expect_success 'the same command replaces the servers'
 check 'volumes and template have the size, and the volumes have the class' test "$(volumes) $(template)" = "2Gi $namespace 2Gi"
 check 'all servers have the data' until_true 120 all_have_key
 check 'that is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
@@ -89,7 +88,7 @@ before=$(uids pods,pvc) || exit 1
 drive 3Gi &
 ours deploy --storage-size 3Gi --yes
 wait $!
-done_well 'a class that expands'
+expect_success 'a class that expands'
 check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
 check 'pods and claims are the same' diff <(echo "$before") <(uids pods,pvc)
 check 'the PVC retention policy is kept' test "$(retention)" = "$retention_before"
@@ -115,7 +114,7 @@ enlarge() { [[ " ${followers[*]} " != *" $1 "* ]] || on_node "$1" mount -o remou
 drive 6Gi enlarge &
 ours deploy --storage-size 6Gi --yes
 wait $!
-done_well 'that command works without a quorum that can write'
+expect_success 'that command works without a quorum that can write'
 healthy_again
 check 'and the cluster takes writes' until_true 120 big
 for pod in "${followers[@]}"; do on_node "$pod" umount -l "$(directory_of "$pod")"; done

@@ -10,7 +10,6 @@ E2E_IMAGE=$(tests/lab/lab image wal) || exit 1
 
 ours() { plugin "$@" -n "$namespace" --timeout 15m; }
 says() { plugin health -n "$namespace" "${@:2}"; grep -qE -- "$1" <<<"$(tr -s ' \n' ' ' <<<"$out")"; } # PATTERN [OPTION…]
-done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
 is_sealed() { grep -q 'segment is sealed' <<<"$(kube logs "$1")"; } # POD
 has_keys() { [ "$(consul_in "$1" kv get kept)" = yes ]; } # POD
 writes() { consul_in consul-0 kv put now "$SECONDS"; }
@@ -58,7 +57,7 @@ full() {
 	check 'nor for a user who may not read the logs' grep -qE "$follower.*(no growth of its Raft log was observed|entries behind)" <<<"$out$err"
 	check 'it has its pod' test "$(kube get pod "$other" -o 'jsonpath={.metadata.uid}')" = "$before"
 	ours restart "$follower" --yes
-	done_well 'the restart cures it'
+	expect_success 'the restart cures it'
 	healthy_again
 
 	for pod in consul-0 consul-1 consul-2; do
@@ -73,7 +72,7 @@ full() {
 	drive 2Gi enlarge &
 	ours deploy --storage-size 2Gi --yes
 	wait $!
-	done_well 'deploy --storage-size works without a leader' 'cannot store any data until it restarts'
+	expect_success 'deploy --storage-size works without a leader' 'cannot store any data until it restarts'
 	check 'and ends with a cluster that writes' writes
 	check 'and has its keys' has_keys consul-1
 	healthy_again
@@ -110,7 +109,7 @@ damage() {
 	ours recover
 	check 'recover knows the size of the data' grep -qE '^consul-0 .* [0-9.]+ MiB' <<<"$out"
 	ours recover --yes --save "$scratch/saved"
-	done_well 'recover works'
+	expect_success 'recover works'
 	check 'the keys are there' until_true 120 has_keys consul-2
 	check 'the saved copy has the log' grep -q wal-meta.db <(tar tf "$scratch"/saved/*.tar)
 }

@@ -13,11 +13,13 @@ mkdir "$scratch/bin" && ln -s "$(realpath "$KUBECTL_CONSUL")" "$scratch/bin/kube
 PATH=$scratch/bin:$PATH
 advice='' out='' err=''
 
-run_parts() { # FUNCTION…
-	local part
-	for part; do
+# With FIRST+SECOND, two parts share a cluster. Both must deploy the same cluster, and the first must leave it healthy.
+run_parts() { # FUNCTION[+FUNCTION]…
+	local parts part
+	for parts; do
+		part=${parts%%+*}
 		new_namespace "advice-${part//_/-}"
-		"$part"
+		for part in ${parts//+/ }; do "$part"; done
 		drop_namespace
 		rm -f "$scratch"/*.snap # several pages suggest the same file name
 	done
@@ -62,16 +64,23 @@ reports() { # CODE PATTERN [OPTION…]
 		'first(input.findings[] | select(.code == $code) | .command // "" | select(test($pattern)))' <<<"$out")
 }
 
-# The plugin's own commands wait until the servers agree, so only other advice may need a second step.
-is_healthy_without() { # CODE [OPTION…]
-	list_findings "${@:2}" || return
-	if [[ $advice != *'kubectl consul '* ]] && rejoin_as_advised; then list_findings "${@:2}"; fi
-	[ "$code" = 0 ] && jq -en --arg code "$1" 'all(input.findings[]; .code != $code)' <<<"$out"
+lacks_finding() { jq -en --arg code "$1" 'all(input.findings[]; .code != $code)' <<<"$out"; } # CODE: in the last output
+
+is_healthy_without() { list_findings "${@:2}" && [ "$code" = 0 ] && lacks_finding "$1"; } # CODE [OPTION…]
+
+# The plugin's own commands wait until the servers agree. Other advice can leave a stale leave message, which is another fault.
+finding_has_ended() { # CODE [OPTION…]
+	list_findings "${@:2}" && lacks_finding "$1" || return
+	[ "$code" = 0 ] || { [[ $advice != *'kubectl consul '* ]] && advised_rejoin; }
 }
 
-finding_cures() { # CODE PATTERN [OPTION…]
-	eventually reports "$@" && follow && eventually is_healthy_without "$1" "${@:3}"
+# Follows $advice, which alone must end the finding.
+advice_cures() { # CODE [OPTION…]
+	follow && eventually finding_has_ended "$@" || return
+	[ "$code" = 0 ] || { rejoin_if_advised && eventually is_healthy_without "$@"; }
 }
+
+finding_cures() { eventually reports "$@" && advice_cures "$1" "${@:3}"; } # CODE PATTERN [OPTION…]
 
 # ----------------------------------------------------------------------------------------------------- pages
 
@@ -88,7 +97,7 @@ page_advises() { # CODE PATTERN [PLACEHOLDER=VALUE…]
 follow_page() { page_advises "$@" && follow; } # CODE PATTERN [PLACEHOLDER=VALUE…]
 
 page_cures() { # CODE PATTERN [PLACEHOLDER=VALUE…]
-	eventually reports "$1" '' && follow_page "$@" && eventually is_healthy_without "$1"
+	eventually reports "$1" '' && page_advises "$@" && advice_cures "$1"
 }
 
 # ----------------------------------------------------------------------------------------------------- hints

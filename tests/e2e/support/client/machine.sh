@@ -28,7 +28,7 @@ kill_agent() { [ -z "$agent_pid" ] || kill -KILL "$agent_pid"; }
 at_exit kill_agent
 
 create_machine() { # POD: the pod from which Consul is copied
-	copy_from_pod "$1" "$(in_pod "$1" sh -c 'command -v consul')" "$scratch/consul" && chmod +x "$scratch/consul"
+	copy_from_pod "$1" /bin/consul "$scratch/consul" && chmod +x "$scratch/consul"
 	new_network && router=$network
 	new_network && machine=$network
 	read -r machine_ip router_ip pod_network < <(tests/lab/lab machine "$router" "$machine")

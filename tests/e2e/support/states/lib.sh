@@ -86,12 +86,12 @@ last_said() { grep -qE -- "$2" <<<"$(kube logs -l "app=$1" --tail 1)"; } # NAME 
 # ------------------------------------------------------------------------------------------ what to wait for
 
 all_vote() { [ "$(voters "${1:-consul-0}" | wc -w)" = 3 ]; } # [POD]
-leader_address() { in_pod "$1" wget -qO- http://127.0.0.1:8500/v1/status/leader; } # POD
+leader_address() { consul_get "$1" status/leader || in_pod "$1" wget -qO- http://127.0.0.1:8500/v1/status/leader; } # POD
 has_leader() { [[ $(leader_address "$1") == *:* ]]; } # POD
 has_no_leader() { [ "$(leader_address "$1")" = '""' ]; } # POD
 log_has() { grep -qiE -- "$2" <<<"$(kube logs "$1")"; } # POD PATTERN
 event_has() { grep -qE -- "$1" <<<"$(kube get events --field-selector type=Warning)"; } # PATTERN
-pod_is() { kube get pod "$1" -o json | jq -e "$2"; } # POD FILTER
+pod_is() { fetch "pods/$1" | jq -e "$2"; } # POD FILTER
 is_unschedulable() { pod_is "$1" 'any(.status.conditions[]; .reason == "Unschedulable")'; } # POD
 
 # Before a change that is to break one server. Kubernetes 1.37 replaces at once all pods that are not ready, and health takes
@@ -107,7 +107,7 @@ on_any() { "$1" consul-0 "${@:2}" || "$1" consul-1 "${@:2}" || "$1" consul-2 "${
 # --------------------------------------------------------------------------------------------------- changes
 
 knows_follower() {
-	follower=$(consul_in consul-0 operator raft list-peers | awk '$4 == "follower" { print $1 }' | sort | tail -n 1)
+	follower=$(raft_peers consul-0 | awk '$4 == "follower" { print $1 }' | sort | tail -n 1)
 	[ -n "$follower" ]
 }
 choose_follower() { until_true 120 knows_follower; } # sets $follower
@@ -159,7 +159,7 @@ redirect_rpc() { # POD
 # Follows the page of CON324: removes the proxy from the template, and deletes the pods that health then names.
 remove_proxy() { apply_foreign . && until_true 400 replaces_as_advised; }
 replaces_as_advised() {
-	is_cured && return
+	has_ended && return
 	[[ $(judge first_finding.command) != 'kubectl delete pod'* ]] || follow_advice
 	return 1
 }

@@ -400,8 +400,10 @@ Test(tunnel_tls, five_hundred_at_the_same_time)
 
 	/* Three descriptors each on this side, one on the server's. */
 	cr_assert_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
-	if (limit.rlim_max < 8 * COUNT)
-		cr_skip_test("the hard limit of open files is too low");
+	if (limit.rlim_max < 8 * COUNT) {
+		fputs("# skipped: many tunnels at once, because the hard limit of open files is too low\n", stderr);
+		cr_skip_test();
+	}
 	limit.rlim_cur = limit.rlim_max;
 	cr_assert_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
 	for (size_t i = 0; i < COUNT; i++) {
