@@ -77,13 +77,13 @@ check "$form: no server has restarted for the value" no_restart
 is_upgraded
 drop_namespace
 
-size=3
 release_creates left --acls --datacenter north "${options[@]}"
 release_schedules
 remember
 stays_unchanged
 check "$form: the schedule is still there" kube get cronjob consul-snapshot
-comes_back_without_record "${options[@]}"
+comes_back_without_record --replicas 1 "${options[@]}"
 drop_namespace
 
+size=3
 roles

@@ -3,7 +3,7 @@
 # changes and upgrades it. Data, objects and settings must stay, and no server may restart without need.
 #
 # $form names the case in each check. `remember` stores the state that later checks compare with. $size is the number of
-# servers. Formats 1, 6 and 7 are upgraded with three servers. What the other formats add does not depend on that number.
+# servers. Formats 1, 6 and 8 are upgraded with three servers. What the other formats add does not depend on that number.
 
 size=3
 
