@@ -160,7 +160,7 @@ test: export CRITERION_JOBS ?= $(shell expr 4 \* $$(getconf _NPROCESSORS_ONLN))
 test: export LAB_COMPILE := none
 test: TESTED := $(if $(filter file,$(origin VARIANT)),debug,$(VARIANT))
 test: deps-test
-	+$(Q)TELL_CONSUL=1 REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
+	+$(Q)TELL_CONSUL=1 REST='The rest: make check (no cluster), make tour e2e (on one), or make test-all.' \
 		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour TOUR=members'
 
 # Before a release or the end of a large change: every group of tests/tools/groups.txt, on the compiled Kubernetes unless
