@@ -2,7 +2,7 @@
  * consul/observe/pod_wait.h - waits until one server's pod has stopped, started or become ready, without observing the
  * rest of the cluster. The function blocks.
  *
- * The wait is a watch on that pod. If the watch fails, for example because the user's Role lacks the verb "watch", the
+ * The wait is a watch on that pod. If the watch fails, for example because the user's Role does not allow "watch", the
  * pod is read once per second instead. The result is only a reason to observe the cluster again: no step may be based
  * on it.
  */

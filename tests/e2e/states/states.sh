@@ -65,7 +65,7 @@ is_cured() { # [NAME]
 	[ "$code" = 0 ] && judge is_quiet
 }
 
-# A cure that replaces servers can leave a stale leave message, which is another fault with its own advice.
+# After servers are replaced, gossip can apply an old leave message. That is a separate fault, with its own advice.
 has_ended() { is_cured || { advised_rejoin && jq -en --arg cause "$cause" 'all(input.findings[]; .code != $cause)' <<<"$out"; }; }
 
 # Runs the command of the first finding, in the answer that shows_it has accepted.
