@@ -177,6 +177,38 @@ static bool others_have_it(const struct cluster_state *state, const struct step 
 	return false;
 }
 
+/* Returns true if a PVC of the server is being deleted, or was never there, so that the data goes with the pod. */
+static bool loses_data_with_pod(const struct cluster_state *state, const struct server *server)
+{
+	const struct data_volume home = data_volume_of(state, server);
+
+	return server->has_pod && home.kind != DATA_VOLUME_UNKNOWN && !data_volume_outlives_pod(&home);
+}
+
+/* Refuses if each server that remains with so many replicas would lose its data together with its pod. */
+static int check_lasting_copy(const struct cluster_state *state, int64_t replicas, const char *what, struct err *err)
+{
+	const struct server *remaining = NULL;
+	struct data_volume home;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		if (!server->other && !cluster_state_would_want(state, server->ordinal, replicas))
+			continue;
+		if (!loses_data_with_pod(state, server))
+			return 0;
+		remaining = remaining ? remaining : server;
+	}
+	if (!remaining)
+		return 0;
+	home = data_volume_of(state, remaining);
+	say_why(remaining, &home, err);
+	err_wrap(err, "%s has the last copy of the data that survives a restart", what);
+	if (!home.claim || cluster_state_size(state) < 3)
+		return printed_hint_command(err, cluster_state_target(state), "to see how to keep the data", "health");
+	return printed_hint(err, cluster_state_target(state),
+	                    "first give that server a new PVC: kubectl consul replace %s {set}", remaining->name);
+}
+
 /*
  * Checks that reducing the number of replicas loses no data. A removed server is accepted if the remaining servers have
  * the data and form a quorum. Otherwise, its data must survive the deletion of its pod.
@@ -188,6 +220,35 @@ static int check_replicas(const struct cluster_state *state, const struct step *
 		    !cluster_state_would_want(state, server->ordinal, step->number) &&
 		    !others_have_it(state, step, server) && data_guard_pod(state, server, err) < 0)
 			return -1;
+	return 0;
+}
+
+/*
+ * Checks that `scale` keeps a copy of the data that survives the deletion of all pods. A scale-down is refused before
+ * its first step. A server that has already left Consul is still removed, because its copy is outdated.
+ */
+static int check_scaling(const struct cluster_state *state, const struct goal *goal, const struct step *step,
+                         struct err *err)
+{
+	const bool stops_server = step->kind == STEP_LEAVE || step->kind == STEP_TRANSFER_LEADER ||
+	                          (step->kind == STEP_REPLICAS && step->number < state->set.replicas);
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	if (goal->kind != GOAL_SCALE)
+		return 0;
+	if (step->kind == STEP_DELETE_CLAIM && goal->replicas <= state->set.replicas) {
+		_cleanup_free_ char *claim = xasprintf("PVC %s", step->object);
+
+		return check_lasting_copy(state, goal->replicas, claim, err);
+	}
+	ARRAY_FOR_EACH (server, state->servers, stops_server && leader ? state->server_count : 0) {
+		const struct data_volume home = data_volume_of(state, server);
+
+		if (cluster_state_wants_ordinal(state, server->ordinal) &&
+		    !cluster_state_would_want(state, server->ordinal, goal->replicas) && server->has_pod &&
+		    data_volume_outlives_pod(&home) && server_peer_in(&leader->view, server))
+			return check_lasting_copy(state, goal->replicas, server->name, err);
+	}
 	return 0;
 }
 
@@ -289,6 +350,8 @@ int data_guard_step(const struct cluster_state *state, const struct goal *goal, 
 {
 	const struct server *server = subject_of(state, step);
 
+	if (check_scaling(state, goal, step, err) < 0)
+		return -1;
 	if (server && goal->old_claims && goal_replaces(goal, state, server))
 		return check_erasing(state, goal, step, server, err);
 	if (server && check_pair(state, goal, server, err) < 0)

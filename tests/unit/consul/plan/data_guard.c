@@ -63,6 +63,18 @@ Test(data_guard, single_server_whose_claim_is_being_deleted_is_not_replaced)
 	            "refuse -: consul-0 would lose its data: PVC data-consul-0 is being deleted, *");
 }
 
+Test(data_guard, scale_keeps_a_claim_that_is_not_being_deleted)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	sample_add_claim(&snapshot, "data-consul-0", 60)->deleting = true;
+	plan_check(&snapshot, SCALE(1, .force = true, .delete_claims = true),
+	           "refuse -: * has the last copy of the data that survives a restart: *PVC data-consul-0 is being "
+	           "deleted*; first give that server a new PVC: kubectl consul replace consul-0 -n ns");
+	plan_expect(&snapshot, SCALE(2, .force = true, .delete_claims = true), "step *");
+}
+
 Test(data_guard, server_without_data_has_nothing_to_lose)
 {
 	struct cluster_state snapshot;
