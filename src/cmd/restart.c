@@ -187,7 +187,7 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	    check_pending(context, &state, &change.goal, err) < 0)
 		return -1;
 	if (pods->count > 0 || options->older_than ||
-	    !(cluster_state_has_held_update(&state) || state.owner.is_rolling)) {
+	    !(cluster_state_has_held_update(&state) || unfinished_has(&state.unfinished, UNFINISHED_RESTART))) {
 		change.older_than_s = change.goal.created_before;
 		return change_run(context, &change, err);
 	}

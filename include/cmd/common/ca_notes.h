@@ -5,9 +5,6 @@
 #include "cmd/cmd.h"
 #include "consul/observe/cluster.h"
 
-/* Pass these flags to cluster_observe to read the data that consul/model/inventory/ca_holders.h needs. */
-#define CA_NOTES_WANTS (OBSERVE_HOLDERS | OBSERVE_DIAGNOSTICS)
-
 /* Prints a warning for each part of the installation that could not be read. */
 void ca_notes_warn_of_gaps(const struct cmd_context *context, const struct cluster_state *state);
 

@@ -50,7 +50,6 @@
 
 #define MANIFEST_IMAGE        "hashicorp/consul:2.1.0"
 #define MANIFEST_STORAGE_SIZE "10Gi"
-#define MANIFEST_DATACENTER   "dc1"
 #define MANIFEST_REPLICAS     3
 #define MANIFEST_REPLICAS_MAX 100
 

@@ -19,8 +19,8 @@
 #include "consul/model/inventory/inventory.h"
 #include "consul/model/journal/journal.h"
 #include "consul/model/owners/owner.h"
-#include "consul/model/paused_change.h"
 #include "consul/model/start_blocker.h"
+#include "consul/model/unfinished.h"
 #include "consul/model/logs/startup_error.h"
 #include "kube/config/printed_command.h"
 #include "kube/objects/objects.h"
@@ -186,13 +186,7 @@ struct cluster_state {
 	 * consul/startcheck/startcheck.h finds all kinds.
 	 */
 	struct start_blockers blockers;
-	bool rotates_certs;               /* An annotation on `set` shows that a certificate rotation is unfinished. */
-	bool rotates_chart_ca;            /* The unfinished rotation replaces the CA of HashiCorp's chart. */
-	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
-	bool rotates_gossip_key;
-	bool is_disabling_tls; /* See manifest_is_disabling_tls. */
-	bool awaits_deny;      /* See manifest_awaits_deny. */
-	struct paused_change paused;
+	struct unfinished_changes unfinished;
 	/*
 	 * True if the servers have the label app=consul, and the other pods that the plugin creates for the cluster
 	 * should get it too (see injector_shares_label). The label exempts a pod from the mesh injector's webhook.

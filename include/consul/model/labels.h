@@ -23,6 +23,8 @@
  */
 #define MANIFEST_STATE_MANAGER "consul-plugin-state"
 
+#define MANIFEST_DATACENTER "dc1" /* the default */
+
 /* These names are keys in the Secrets and the ConfigMap, and file names in the servers' configuration directory. */
 #define MANIFEST_GOSSIP_FILE   "gossip.json"
 #define MANIFEST_SERVER_FILE   "server.json"
@@ -86,11 +88,13 @@
 
 /*
  * These annotations are on the StatefulSet while `rotate` is unfinished, so that `health` can see them without
- * permission to read Secrets.
+ * permission to read Secrets (consul/model/unfinished.h). During a rotation of the CA, the first one has the intent as
+ * JSON, or the value for a pause.
  */
 #define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
-#define MANIFEST_ROTATION_PAUSED               "paused" /* A possible value of the annotation above. */
-#define MANIFEST_ROTATION_CHART_CA             "ca"     /* Its value while the CA of HashiCorp's chart changes. */
+#define MANIFEST_ROTATION_STARTED              "true" /* for a certificate or a gossip key */
+#define MANIFEST_ROTATION_PAUSED               "paused"
+#define MANIFEST_ROTATION_CHART_CA             "ca" /* Only earlier releases write this value. */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
 /*
@@ -106,15 +110,6 @@
 
 /* Returns true if object has the plugin's managed-by label. */
 bool manifest_is_ours(const cJSON *object);
-
-/*
- * Returns whether an unfinished deploy is disabling TLS in this StatefulSet. Its servers still offer TLS, but clients
- * must be set up without it.
- */
-bool manifest_is_disabling_tls(const cJSON *set);
-
-/* Returns whether an unfinished deploy has asked for the default ACL policy "deny", and has not applied it yet. */
-bool manifest_awaits_deny(const cJSON *set);
 
 /*
  * Returns the metadata (namespace, name and labels) for the object NAME+SUFFIX of the cluster NAME. The caller owns the

@@ -28,11 +28,8 @@ struct progress {
 	void (*notify)(void *context, const char *line); /* Receives one line for each action. May be NULL. */
 	void *context;
 	struct lease_check lease;
-	bool *would_write; /* NULL in a real run. A dry run stops before its first write, and sets *would_write. */
+	bool *would_write; /* NULL in a real run. The dry run of consul/clients/manifests.h stores its result here. */
 };
-
-/* Checks the Lease before a write. In a dry run, sets *would_write and fails instead. */
-int progress_before_write(const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 __attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);
 

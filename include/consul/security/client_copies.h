@@ -18,11 +18,20 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Records on the ConfigMap NAME-ca that clients are now receiving a CA with a new key, so that `health` can find
- * processes that started earlier and may still use the previous CA. An existing record for the same CA is kept. A
- * missing permission is only a warning, which is reported through `progress`. This function blocks.
+ * Writes bundle to the ConfigMap NAME-ca. If the ConfigMap is missing, unreadable or another tool's, reports that to
+ * progress, and sets *ret_is_skipped. This function blocks.
+ */
+int client_copies_publish_config_map(struct kube_client *client, const struct cluster_state *state, const char *bundle,
+				     const struct progress *progress, bool *ret_is_skipped, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Records on the ConfigMap NAME-ca that clients have had a CA with a new key since changed_at, so that `health` can find
+ * processes that started earlier and may still use the previous CA. A missing permission is only a warning, which is
+ * reported through `progress`. This function blocks.
  */
 int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
-				const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+				int64_t changed_at, const struct progress *progress, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -76,7 +76,7 @@ int client_open(struct client_run *run, struct err *err)
 		return err_hint(err, "this command needs pods/portforward, and does not work with --via exec");
 	}
 	prepare(run, leader);
-	run->uses_tls = run->self->https_port > 0 && !run->state.is_disabling_tls;
+	run->uses_tls = run->self->https_port > 0 && !run->state.unfinished.of[UNFINISHED_DEPLOY].goal.ends_without_tls;
 	run->port = run->uses_tls ? run->self->https_port : agent_endpoint_of(&leader->agent).port;
 	run->values = json_object("namespace", json_string(run->state.namespace_name), "secret_namespace",
 	                          json_string(run->secret.namespace_name), NULL);

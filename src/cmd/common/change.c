@@ -600,7 +600,8 @@ static int finish(struct change_run *run, const struct preview *agreed, int stat
 	_cleanup_err_ struct err second = ERR_INIT;
 
 	if (goal->kind == GOAL_REAP || goal->old_claims ||
-	    (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
+	    (owner->kind == OWNER_NONE && !unfinished_has(&agreed->state.unfinished, UNFINISHED_RESTART) &&
+	     !goal->held_revision))
 		return status;
 	if (status < 0 && (goal->kind == GOAL_SCALE || err->kind == ERR_INTERRUPTED)) {
 		if (goal->kind == GOAL_SCALE)

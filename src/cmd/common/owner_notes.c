@@ -41,7 +41,8 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 {
 	if (goal->held_revision)
 		owner_advice_restart(state, lines);
-	else if (goal->created_before && cluster_state_has_held_update(state) && !state->owner.is_rolling)
+	else if (goal->created_before && cluster_state_has_held_update(state) &&
+	         !unfinished_has(&state->unfinished, UNFINISHED_RESTART))
 		strv_add(lines, "the StatefulSet's rollingUpdate.partition is holding back an update, so the servers "
 		                "keep their old pod template; to roll out the update, run restart without a pod name "
 		                "and without --older-than");
@@ -99,7 +100,7 @@ int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct
 	if (cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
 	    (goal->kind == GOAL_SCALE && add_inventory(cluster, &state, err) < 0))
 		return -1;
-	with_strategy = goal->kind == GOAL_ROLLOUT && state.owner.is_rolling &&
+	with_strategy = goal->kind == GOAL_ROLLOUT && unfinished_has(&state.unfinished, UNFINISHED_RESTART) &&
 	                (!str_equal(state.set.update_strategy, "OnDelete") || may_hold_again(&state));
 	if ((with_strategy || state.owner.scaled_by) && give_back(cluster, &state, with_strategy, lines, err) < 0)
 		return -1;

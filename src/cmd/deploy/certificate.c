@@ -5,8 +5,8 @@
 #include "consul/clients/manifests.h"
 #include "consul/model/labels.h"
 #include "consul/observe/issuer.h"
+#include "consul/rotation/execute.h"
 #include "consul/run/poller.h"
-#include "consul/security/rotate_certs.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
 
@@ -42,27 +42,28 @@ static bool presents_older(const struct cluster_state *state, int64_t ends_s)
 static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wanted, bool only_loads, bool is_test,
                          struct err *err)
 {
-	struct progress progress = plain_progress(run->context, run->cluster);
-	bool would_write = false;
-	const struct renew_request request = { .datacenter = wanted->definition.datacenter,
-		                               .authority = run->request.authority,
-		                               .added = &wanted->renewal.added,
-		                               .dropped = &wanted->renewal.dropped,
-		                               .only_loads = only_loads };
+	struct rotation_kube kube = { run->cluster, plain_progress(run->context, run->cluster),
+		                      deadline_of(run, RENEW_TIMEOUT_MS) };
+	const struct rotation_ops ops = rotation_ops_kube(&kube);
+	const struct rotation_request request = { .certificates = true,
+		                                  .is_renewal = true,
+		                                  .datacenter = wanted->definition.datacenter,
+		                                  .own_ca = run->request.authority,
+		                                  .added = &wanted->renewal.added,
+		                                  .dropped = &wanted->renewal.dropped,
+		                                  .only_loads = only_loads };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(rotation_round_release) struct rotation_round round = { 0 };
 
-	progress.would_write = is_test ? &would_write : NULL;
-	if (deploy_observe(run, run->request.name, &state, err) < 0)
+	if (only_loads && deploy_observe(run, run->request.name, &state, err) < 0)
 		return -1;
-	if (only_loads && (state.rotates_certs || !presents_older(&state, wanted->renewal.stored_ends_s)))
+	if (only_loads && !presents_older(&state, wanted->renewal.stored_ends_s))
 		return 0;
-	if ((!is_test && deploy_lock(run, run->cluster, false, err) < 0) ||
-	    (rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress,
-	                  deadline_of(run, RENEW_TIMEOUT_MS), NULL, err) < 0 &&
-	     !would_write))
+	if (!is_test && deploy_lock(run, run->cluster, false, err) < 0)
 		return -1;
-	err_release(err);
-	if (would_write && run->options->dry_run != CMD_DRY_RUN_NONE)
+	if (rotation_prepare(&ops, &request, &round, err) < 0 || (!is_test && rotation_execute(&ops, &round, err) < 0))
+		return -1;
+	if (is_test && run->options->dry_run != CMD_DRY_RUN_NONE)
 		fprintf(run->context->output, "secret/%s-tls gets a new certificate (dry run)\n", run->request.name);
 	run->has_renewed |= !is_test;
 	return 0;

@@ -43,7 +43,8 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 	if (!state.diagnostics.certs.renewer)
 		return 0;
 	run->has_new_ca |= disconnects_clients(&state);
-	if ((disconnects_clients(&state) && client_copies_record_change(client, &state, bundle, &progress, err) < 0) ||
+	if ((disconnects_clients(&state) && !str_equal(state.inventory.ca.new_ca, bundle) &&
+	     client_copies_record_change(client, &state, bundle, state.taken_at, &progress, err) < 0) ||
 	    client_copies_publish(client, &state, bundle, &progress, err) < 0)
 		return -1;
 	return client_agents_reload(client, &state, bundle, &progress, err);
@@ -58,7 +59,7 @@ int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
 
 	if (!run->has_new_ca)
 		return 0;
-	if (cluster_observe(run->cluster, CA_NOTES_WANTS, CLUSTER_OBSERVE_MS, &state, &failure) < 0) {
+	if (cluster_observe(run->cluster, OBSERVE_FOR_CA_HOLDERS, CLUSTER_OBSERVE_MS, &state, &failure) < 0) {
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
 		cmd_notify(run->context, "Warning: could not check which clients still have the old CA: %s",

@@ -13,6 +13,7 @@
  */
 #define SETUP_TIMEOUT_MS  ((int64_t)30 * 1000)
 #define SETUP_GRACE_MS    ((int64_t)60 * 1000)
+#define SETUP_ATTEMPT_MS  ((int64_t)5 * 1000) /* The time for retries if the run can continue without tokens. */
 #define SETUP_INTERVAL_MS ((int64_t)1000)
 
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
@@ -59,12 +60,12 @@ void deploy_print_wait_commands(const struct deploy_run *run)
 	}
 }
 
-static int set_up(struct deploy_run *run, struct term_live *live, struct err *err)
+static int set_up(struct deploy_run *run, struct term_live *live, int64_t grace_ms, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
-	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + SETUP_GRACE_MS);
+	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + grace_ms);
 	const struct progress progress = live_progress(live, cluster);
-	bool reset = false;
+	bool reset = run->request.reset_acls;
 
 	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -79,13 +80,32 @@ static int set_up(struct deploy_run *run, struct term_live *live, struct err *er
 	return -1;
 }
 
-int deploy_create_tokens(struct deploy_run *run, struct err *err)
+static int create_tokens(struct deploy_run *run, int64_t grace_ms, struct err *err)
 {
 	struct term_live live;
 	int status;
 
 	live_begin(&live, run->cluster, run->context->messages, &run->context->messages_term);
-	status = set_up(run, &live, err);
+	status = set_up(run, &live, grace_ms, err);
 	live_end(&live, run->cluster);
 	return status < 0 ? err_wrap(err, "cannot create the servers' ACL tokens") : 0;
+}
+
+int deploy_create_tokens(struct deploy_run *run, struct err *err)
+{
+	return create_tokens(run, SETUP_GRACE_MS, err);
+}
+
+int deploy_create_missing_tokens(struct deploy_run *run, struct err *err)
+{
+	if (create_tokens(run, SETUP_ATTEMPT_MS, err) == 0)
+		return 0;
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	/* While the first rollout of ACLs is unfinished, Consul cannot create tokens yet. */
+	if (!err_is_transient(err))
+		cmd_notify(run->context, "Warning: %s%s%s", err->message, err->hint ? "; " : "",
+		           err->hint ? err->hint : "");
+	err_release(err);
+	return 0;
 }

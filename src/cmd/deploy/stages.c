@@ -254,6 +254,8 @@ static int perform(void *context, struct deploy_round *round, const struct deplo
 		return deploy_renew_certificate(run, round, err);
 	case STAGE_TOKEN_FILE:
 		return add_token_file(run, err);
+	case STAGE_MISSING_TOKENS:
+		return deploy_create_missing_tokens(run, err);
 	case STAGE_TOKENS:
 		return deploy_create_tokens(run, err);
 	case STAGE_SCHEDULE:

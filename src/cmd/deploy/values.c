@@ -32,7 +32,7 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
 	struct cluster_settings definition;
-	struct paused_change paused;
+	struct unfinished_change paused;
 	cJSON *schedule = NULL;
 
 	if (deploy_read_existing(run->cluster->client, deploy_target(&run->request), deploy_deadline_ms(run), &existing,
@@ -45,14 +45,15 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 	FOR_EACH_OPTION_SETTING (setting)
 		json_set(file, setting->field.name, setting_value(setting, &definition));
 	/* A file with these keys would continue or cancel the paused change. */
-	paused = paused_change_of(existing.set);
-	if (paused.enables_tls || paused.disables_tls)
-		json_set(file, "tls", NULL);
-	if (paused.denies)
-		json_set(file, "aclDefaultPolicy", NULL);
-	if (paused.exists)
+	paused = unfinished_deploy_of(existing.set);
+	if (paused.wants_pause == TRISTATE_YES) {
+		if (paused.goal.enables_tls || paused.goal.disables_tls)
+			json_set(file, "tls", NULL);
+		if (paused.goal.denies)
+			json_set(file, "aclDefaultPolicy", NULL);
 		cmd_notify(run->context, "Warning: these values omit %s, because that change is paused",
-		           paused_change_subject(&paused));
+		           unfinished_pause_subject(&paused));
+	}
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &schedule, err) < 0)
 		return -1;
 	json_set(file, SCHEDULE_KEY, schedule);

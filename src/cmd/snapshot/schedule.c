@@ -163,7 +163,8 @@ static int find_way(struct schedule_run *run, struct schedule_settings *servers,
 		                               .acls = has_acls(run) };
 	if (!manifest_is_ours(service))
 		return find_other_way(run, servers, err);
-	servers->https = json_named(json_at(service, "spec.ports"), "https") && !run->state.is_disabling_tls;
+	servers->https = json_named(json_at(service, "spec.ports"), "https") &&
+	                 !run->state.unfinished.of[UNFINISHED_DEPLOY].goal.ends_without_tls;
 	return 0;
 }
 

@@ -82,3 +82,11 @@ int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
 	*ret_key = xstrdup(key);
 	return 0;
 }
+
+bool keyring_admits(const struct keyring *ring, const char *key)
+{
+	ARRAY_FOR_EACH (entry, ring->entries, ring->entry_count)
+		if (str_equal(entry->key, key) && entry->users != 0)
+			return true;
+	return ring->entry_count == 0;
+}

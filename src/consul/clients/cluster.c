@@ -11,7 +11,7 @@ static struct manifest_settings live_settings(const struct clients_request *requ
 
 	settings.names = manifest_names_of_image(settings.image);
 	settings.mesh = manifest_mesh_of(existing->config) || manifest_mesh_of(extra);
-	if (manifest_is_disabling_tls(existing->set))
+	if (unfinished_deploy_of(existing->set).goal.ends_without_tls)
 		settings.tls = MANIFEST_TLS_OFF;
 	return settings;
 }

@@ -259,11 +259,17 @@ static int make_chart_certificates(const struct making *making, struct err *err)
 
 /* --------------------------------------------------------------------------------------- configuration */
 
-static int refuse_during_rotation(const struct making *making, struct err *err)
+/* The Secret shows whether its key is about to be replaced, even if the rotation was not recorded. */
+static int check_rotation(const struct making *making, bool has_next_key, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "a rotation of the gossip key has not finished");
-	return printed_hint_command(err, cluster_state_target(making->state), "finish the rotation first",
-	                            "rotate gossip-key");
+	struct unfinished_changes changes = making->state->unfinished;
+
+	changes.of[UNFINISHED_GOSSIP_KEY] = (struct unfinished_change){
+		.kind = UNFINISHED_GOSSIP_KEY,
+		.phase = has_next_key ? UNFINISHED_STARTED : UNFINISHED_ABSENT,
+	};
+	return unfinished_check(&changes, &(struct change_request){ .kind = REQUESTED_MACHINE }, "set up a machine",
+	                        cluster_state_target(making->state), err);
 }
 
 /* Reads the settings and the gossip key of a cluster that deploy created, and makes the TLS files. */
@@ -277,8 +283,8 @@ static int prepare_from_deploy(struct making *making, struct err *err)
 	    read_secret(making, "-gossip", &secret, err) < 0 ||
 	    secret_text(secret, MANIFEST_GOSSIP_FILE, &file, err) < 0)
 		return -1;
-	if (json_at(secret, "data.next"))
-		return refuse_during_rotation(making, err);
+	if (check_rotation(making, json_at(secret, "data.next") != NULL, err) < 0)
+		return -1;
 	if (keyring_decode_gossip(file ? file : "", &making->gossip_key, err) < 0)
 		return err_wrap(err, "secret/%s-gossip", making->request->target.set_name);
 	return make_certificates(making, err);
@@ -297,8 +303,8 @@ static int prepare_from_chart(struct making *making, const struct self *self, st
 	making->settings.tls = making->chart.lacks_tls ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON;
 	if (self->acls_enabled)
 		making->settings.acls = self->acls_allow == 1 ? MANIFEST_ACLS_ALLOW : MANIFEST_ACLS_DENY;
-	if (key->has_next)
-		return refuse_during_rotation(making, err);
+	if (check_rotation(making, key->has_next, err) < 0)
+		return -1;
 	if (!making->chart.lacks_gossip_key) {
 		if (!key->text)
 			return refuse_unavailable("the gossip key", key, err);

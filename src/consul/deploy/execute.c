@@ -201,7 +201,7 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 	if (stage->replaces_pods && find_whether_to_roll(ops, &rolls, err) < 0)
 		return -1;
-	if (deploy_is_paused(existing) && !deploy_keeps_last_run(&round->wanted) &&
+	if (deploy_has_pause_mark(existing) && !deploy_keeps_last_run(&round->wanted) &&
 	    ops->mark_pause(ops->context, round->wanted.keeps_pause ? MANIFEST_PAUSED_EARLIER : NULL, err) < 0)
 		return -1;
 	if (rolls)
@@ -318,14 +318,16 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 		    approve(&executor, &is_current, err) < 0)
 			return -1;
 		if (is_current && plan->stages[0].pauses) {
-			const struct paused_change inherited =
-			    deploy_unrequested_change(request, &ret_last->observed.existing);
-			const bool is_rollback = request->rollback || inherited.is_rollback;
+			const struct deploy_existing *existing = &ret_last->observed.existing;
+			const enum unfinished_answer answer = deploy_decide_unfinished(request, existing);
+			const bool is_rollback =
+			    request->rollback ||
+			    (answer != UNFINISHED_CONTINUE && unfinished_deploy_of(existing->set).goal.is_rollback);
 
 			if (ops->mark_pause(ops->context,
 			                    is_rollback ? MANIFEST_PAUSED_ROLLBACK : MANIFEST_PAUSED_DEPLOY, err) < 0)
 				return -1;
-			if (!inherited.exists || inherited.is_reached)
+			if (answer != UNFINISHED_CONTINUE_TO_PAUSE)
 				return 0;
 			/* The pause belongs to an interrupted run, so this run continues with its own work. */
 			continue;

@@ -274,7 +274,8 @@ bool cluster_state_has_held_update(const struct cluster_state *state)
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (cluster_state_is_held(state, server) && cluster_state_has_old_pod(state, server))
 			return true;
-	return state->owner.is_rolling && str_equal(state->set.update_strategy, "OnDelete");
+	return unfinished_has(&state->unfinished, UNFINISHED_RESTART) &&
+	       str_equal(state->set.update_strategy, "OnDelete");
 }
 
 bool cluster_state_is_rolling(const struct cluster_state *state)

@@ -35,24 +35,6 @@ cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const 
 	                   "labels", manifest_labels_of(name), NULL);
 }
 
-bool manifest_is_disabling_tls(const cJSON *set)
-{
-	return json_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_UNFINISHED) &&
-	       str_equal(json_string_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS), "off");
-}
-
-bool manifest_awaits_deny(const cJSON *set)
-{
-	_cleanup_json_ cJSON *goal =
-	    cJSON_Parse(json_string_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_UNFINISHED));
-	_cleanup_json_ cJSON *config = NULL;
-
-	if (!str_equal(json_string_at(goal, "aclDefaultPolicy"), "deny"))
-		return false;
-	config = cJSON_Parse(json_string_at(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SERVER));
-	return !str_equal(json_string_at(config, "acl.default_policy"), "deny");
-}
-
 const char *manifest_remote_of(const cJSON *template)
 {
 	const cJSON *upload = json_named(json_at(template, "spec.containers"), SCHEDULE_UPLOAD);

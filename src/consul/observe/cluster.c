@@ -309,6 +309,7 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 		    find_causes(cluster, wants, observations[i].state, &observations[i].err) < 0)
 			continue;
 		follow_lineage(cluster, wants, observations[i].state);
+		unfinished_observe_tokens(observations[i].state);
 		if (!cluster->name)
 			cluster->name = xstrdup(observations[i].state->set.name);
 	}

@@ -185,21 +185,12 @@ static void start_all(struct observe_run *run)
 
 static int take_set(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const char *rotation;
 	struct kube_call *call = run->set;
 
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
 	owner_read(call->json, &state->owner);
-	rotation = json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS);
-	state->rotates_certs = rotation != NULL;
-	state->rotates_chart_ca = str_equal(rotation, MANIFEST_ROTATION_CHART_CA);
-	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
-	state->rotates_gossip_key =
-	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
-	state->is_disabling_tls = manifest_is_disabling_tls(call->json);
-	state->awaits_deny = manifest_awaits_deny(call->json);
-	state->paused = paused_change_of(call->json);
+	state->unfinished = unfinished_changes_of(call->json);
 	state->shares_injector_label = injector_shares_label(call->json);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }

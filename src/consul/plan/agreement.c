@@ -468,6 +468,21 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 	return plan_hint_health(planner, "all remaining servers must first be able to store new Raft entries");
 }
 
+/* Refuses instead of waiting for a server that cannot become ready until an unfinished change is complete. */
+static bool cannot_become_ready(struct planner *planner, const struct server_info *info)
+{
+	const struct unfinished_change *change =
+	    unfinished_obstacle(&planner->state->unfinished, &(struct change_request){ .kind = REQUESTED_SERVERS });
+	_cleanup_free_ char *description = NULL, *arguments = NULL;
+
+	if (!change)
+		return false;
+	description = unfinished_describe(change);
+	arguments = unfinished_resume_arguments(change);
+	plan_refuse(planner, RULE_ONE_CHANGE, true, info, "%s is not ready: %s", info->server->name, description);
+	return plan_hint(planner, "finish that change first: kubectl consul %s {set}", arguments);
+}
+
 /*
  * Checks a live voter, or a server that is intentionally a non-voter. Returns true, and records a wait or a refusal,
  * unless all servers see that server as stable.
@@ -506,7 +521,7 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 	 * only a restart with a higher limit fixes this.
 	 */
 	if (!info->server->pod.ready && !info->server->view.at_connection_limit)
-		return plan_wait_for(planner, info);
+		return cannot_become_ready(planner, info) || plan_wait_for(planner, info);
 	return false;
 }
 

@@ -298,7 +298,7 @@ static int record_awaited(struct rollout *rollout, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 	cJSON *annotations;
 
-	if (progress_before_write(&rollout->options->progress, err) < 0)
+	if (lease_check(&rollout->options->progress.lease, err) < 0)
 		return -1;
 	annotations = json_object(ANNOTATION_AWAITED,
 	                          json_first(restart->awaited) ? json_string(text) : cJSON_CreateNull(), NULL);
@@ -391,7 +391,7 @@ static int stop_agent(struct rollout *rollout, const struct agent_step *step, st
 		return -1;
 	own = err_is_set(&now.err) ? &step->registrations : &now;
 	locks = applications_locks_text(own);
-	if (await_services(rollout, step, &own->healthy, err) < 0 || progress_before_write(progress, err) < 0)
+	if (await_services(rollout, step, &own->healthy, err) < 0 || lease_check(&progress->lease, err) < 0)
 		return -1;
 	progress_notify(progress, "step %zu: restart %s%s%s%s%s", restart->restarted + 1, step->pod,
 	                step->node ? " on " : "", step->node ? step->node : "", locks ? ", which releases " : "",

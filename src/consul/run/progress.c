@@ -26,11 +26,3 @@ int lease_check(const struct lease_check *lease, struct err *err)
 {
 	return lease->check ? lease->check(lease->context, err) : 0;
 }
-
-int progress_before_write(const struct progress *progress, struct err *err)
-{
-	if (!progress->would_write)
-		return lease_check(&progress->lease, err);
-	*progress->would_write = true;
-	return err_set(err, ERR_FAILED, "a dry run changes nothing");
-}

@@ -6,6 +6,8 @@
 #include "consul/observe/inventory.h"
 #include "consul/run/state_annotations.h"
 #include "kube/objects/secret.h"
+#include "kube/objects/sync_marks.h"
+#include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 
@@ -65,7 +67,7 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 		_cleanup_free_ char *command = client_secret_command(cluster_state_target(state), secret);
 		_cleanup_err_ struct err failure = ERR_INIT;
 
-		if (progress_before_write(progress, err) < 0)
+		if (lease_check(&progress->lease, err) < 0)
 			return -1;
 		if (publish(client, secret, bundle, progress, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
 			continue;
@@ -77,17 +79,50 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 	return 0;
 }
 
-int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
-                                const struct progress *progress, struct err *err)
+int client_copies_publish_config_map(struct kube_client *client, const struct cluster_state *state, const char *bundle,
+                                     const struct progress *progress, bool *ret_is_skipped, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
-	_cleanup_free_ char *value = ca_change_text(state->taken_at, new_ca);
+	const struct kube_patch patch = { .path = path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = request_deadline() };
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_json_ cJSON *live = NULL;
+	cJSON *body, *marks;
+
+	if (kube_client_get(client, path, patch.deadline_ms, &live, &failure) < 0 && failure.kind != ERR_NOT_FOUND &&
+	    failure.kind != ERR_FORBIDDEN)
+		return err_move(err, &failure);
+	*ret_is_skipped = !manifest_is_ours(live);
+	if (*ret_is_skipped)
+		progress_notify(progress, "configmap/%s was not updated: %s", name,
+		                live                            ? "it was not created by kubectl consul"
+		                : failure.kind == ERR_FORBIDDEN ? "permission denied (verb \"get\")"
+		                                                : "it does not exist; the next deploy creates it");
+	if (*ret_is_skipped || str_equal(json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), bundle))
+		return 0;
+	if (lease_check(&progress->lease, err) < 0)
+		return -1;
+	body = json_object("data", json_object(MANIFEST_KEY_AUTHORITY, json_string(bundle), NULL), NULL);
+	marks = sync_marks_protect_from_flux(live);
+	if (marks)
+		json_set(body, "metadata", json_object("annotations", marks, NULL));
+	if (kube_patch(client, &patch, body, NULL, err) < 0)
+		return err_wrap(err, "cannot update configmap/%s", name);
+	progress_notify(progress, "configmap/%s was updated with the CA bundle of the servers", name);
+	return 0;
+}
+
+int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
+                                int64_t changed_at, const struct progress *progress, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
+	_cleanup_free_ char *value = ca_change_text(changed_at, new_ca);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (str_equal(state->inventory.ca.new_ca, new_ca))
-		return 0;
-	if (progress_before_write(progress, err) < 0)
+	if (lease_check(&progress->lease, err) < 0)
 		return -1;
 	if (state_annotation_set(client, path, CA_CHANGE_ANNOTATION, value, request_deadline(), &failure) == 0)
 		return 0;

@@ -59,10 +59,7 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 	                           err) < 0)
 		return -1;
 	state->blockers.is_key_unchecked = ring.entry_count == 0;
-	for (size_t i = 0; i < ring.entry_count; i++)
-		if (str_equal(ring.entries[i].key, key))
-			return 0;
-	if (ring.entry_count > 0)
+	if (!keyring_admits(&ring, key))
 		start_blockers_add(&state->blockers, BLOCKER_EMPTY,
 		                   "secret/%s has a gossip key that the servers do not use, so a server or client "
 		                   "agent that starts with that key cannot join",

@@ -24,6 +24,11 @@ enum deploy_stage_kind {
 	 * former pod template, so that no pod restarts.
 	 */
 	STAGE_RECREATE,
+	/*
+	 * This stage creates the ACL tokens that an interrupted deploy or a loss of data has left missing. Without them,
+	 * no follower becomes ready, so every later stage that waits for the servers would wait forever.
+	 */
+	STAGE_MISSING_TOKENS,
 	/* The snapshot needs running servers, and must be saved before any server is changed. */
 	STAGE_SNAPSHOT,
 	/*
@@ -188,12 +193,13 @@ static inline bool deploy_has_started(const struct deploy_history *history, enum
 }
 
 /*
- * Returns whether the run has changed the cluster. Requesting a certificate, saving a snapshot and adding a file to the
- * ACL Secret (STAGE_TOKEN_FILE) are not considered changes.
+ * Returns whether the run has changed the cluster. Requesting a certificate, creating missing tokens, saving a snapshot
+ * and adding a file to the ACL Secret (STAGE_TOKEN_FILE) are not considered changes.
  */
 static inline bool deploy_has_changed(const struct deploy_history *history)
 {
-	return history->kinds & ~(1u << STAGE_ISSUER | 1u << STAGE_SNAPSHOT | 1u << STAGE_TOKEN_FILE);
+	return history->kinds &
+	       ~(1u << STAGE_ISSUER | 1u << STAGE_MISSING_TOKENS | 1u << STAGE_SNAPSHOT | 1u << STAGE_TOKEN_FILE);
 }
 
 /*

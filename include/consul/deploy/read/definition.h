@@ -6,7 +6,7 @@
 #define CONSUL_DEPLOY_READ_DEFINITION_H
 
 #include "consul/deploy/read/existing.h"
-#include "consul/model/paused_change.h"
+#include "consul/model/unfinished.h"
 #include "consul/manifest/manifest.h"
 
 /*
@@ -47,10 +47,10 @@ cJSON *deploy_render_without_secrets(const struct manifest_settings *settings, c
 cJSON *deploy_render_present(const struct deploy_request *request, const struct deploy_existing *existing)
 	__attribute__((warn_unused_result));
 
-/*
- * Returns the cluster's paused change, unless the request continues or reverses it. A rollback does so if the paused
- * run is the last run.
- */
-struct paused_change deploy_unrequested_change(const struct deploy_request *request, const struct deploy_existing *existing);
+/* Describes the request for unfinished_decide. The members that depend on the rendered objects are false. */
+struct change_request deploy_change_request(const struct deploy_request *request);
+
+/* Returns what the request may do with the cluster's unfinished deploy. */
+enum unfinished_answer deploy_decide_unfinished(const struct deploy_request *request, const struct deploy_existing *existing);
 
 #endif

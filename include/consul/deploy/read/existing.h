@@ -129,8 +129,8 @@ static inline bool deploy_has_servers(const struct deploy_existing *existing)
 	return existing->state == DEPLOY_LIVE || existing->state == DEPLOY_ORPHANED;
 }
 
-/* Returns whether an earlier run has paused, so that the user can update the clients. */
-static inline bool deploy_is_paused(const struct deploy_existing *existing)
+/* Returns whether the StatefulSet has the mark of a pause, which may be left over from a change that has ended. */
+static inline bool deploy_has_pause_mark(const struct deploy_existing *existing)
 {
 	return existing->state == DEPLOY_LIVE && json_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
 }

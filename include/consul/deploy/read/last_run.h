@@ -15,6 +15,7 @@
 #define CONSUL_DEPLOY_READ_LAST_RUN_H
 
 #include "consul/deploy/read/existing.h"
+#include "consul/model/unfinished.h"
 
 /*
  * Returns the run values of a StatefulSet. `config` is used if the pod template contains no Consul configuration, as in
@@ -59,7 +60,7 @@ bool last_run_record(const struct deploy_existing *existing, const cJSON *final,
 void last_run_begin(const cJSON *final, bool is_rollback, cJSON *set);
 void last_run_finish(cJSON *set);
 
-/* Adds to the mark of an unfinished run that the run will pause (consul/model/paused_change.h). */
+/* Adds to the mark of an unfinished run that the run will pause (consul/model/unfinished.h). */
 void last_run_plan_pause(cJSON *set);
 
 #endif

@@ -282,7 +282,7 @@ void remedy_raise_expect(const struct diagnosis *diagnosis, int64_t expect, stru
 /* Suggests making these servers reload their certificate files, after a changed Secret has reached the pods. */
 void remedy_reload(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
-/* Suggests the deploy that finishes an interrupted or paused run. */
-void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding);
+/* Suggests the command that resumes the unfinished change of this kind. */
+void remedy_resume(const struct diagnosis *diagnosis, enum unfinished_kind kind, struct finding *finding);
 
 #endif

@@ -61,6 +61,19 @@ struct ca_holders ca_holders_find(const struct cluster_state *state, enum ca_goa
 /* Returns the result for one of the inventory's workloads. */
 const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const struct inventory_workload *workload);
 
+/* Returns whether the workload needs any update before it can use the CA of the goal. */
+bool ca_holder_is_outdated(const struct ca_holder *holder);
+
+/* Returns whether the workload started before it could load the CA of `certificate`, which a server or agent presents. */
+bool ca_holder_may_reject(const struct cluster_state *state, const struct inventory_workload *workload,
+			  const char *certificate);
+
+/*
+ * Returns whether the applications that use a client Secret need the servers' CA, either for the servers or for an
+ * agent that they reach over HTTPS.
+ */
+bool ca_is_needed_with(const struct cluster_state *state, const cJSON *secret);
+
 /*
  * Returns whether the CA is a literal value in the workload's own pod template. A restart then does not update the CA.
  */

@@ -61,17 +61,8 @@ char *client_secret_command(struct command_target target, const cJSON *secret) _
 /* Returns whether a field manager other than the plugin has written this key. secret may be NULL. */
 bool client_secret_is_edited(const cJSON *secret, const char *key);
 
-/*
- * Returns whether the applications that use the Secret need the servers' CA. Returns false if the Secret has no copy of
- * the CA, or if its Consul address is known to lead to a client agent instead of the servers.
- */
-bool client_secret_needs_ca(const cJSON *secret);
-
-/*
- * Records in `known` which keys of the Secret contain an ACL token. Also records the key that contains the CA, if
- * client_secret_needs_ca returns true.
- */
-void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
+/* Records in `known` which keys of the Secret contain an ACL token, and which key contains a CA that is needed. */
+void client_secret_add_sources(const cJSON *secret, bool needs_ca, struct known_sources *known);
 
 /* This struct describes how a pod uses a client Secret. */
 struct client_secret_use {

@@ -44,7 +44,6 @@ struct owner {
 	int64_t replicas;  /* The replica count that the owner has set and will set again. */
 	bool has_replicas; /* The owner is a field manager of spec.replicas. */
 	char *scaled_by;   /* Another field manager of spec.replicas, such as "kubectl", or NULL. */
-	bool is_rolling;   /* `restart` has set OWNER_ANNOTATION_HELD. Valid even with OWNER_NONE. */
 
 	/*
 	 * This flag is true if the StatefulSet comes from HashiCorp's chart, whose values and Secret names the plugin

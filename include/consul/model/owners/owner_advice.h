@@ -16,10 +16,13 @@
 #include "consul/model/cluster_state.h"
 #include "util/str.h"
 
+/* Returns the change that must finish before the release of HashiCorp's chart is upgraded, or NULL. */
+const struct unfinished_change *owner_upgrade_obstacle(const struct cluster_state *state);
+
 /*
  * Returns the `helm upgrade` command that sets values of HashiCorp's chart, such as
  * "server.replicas=3,server.updatePartition=1". Returns NULL if values is NULL, if the chart is not HashiCorp's, if the
- * chart's version is unknown, or if owner_takes_helm returns false.
+ * chart's version is unknown, if owner_takes_helm returns false, or if owner_upgrade_obstacle finds a change.
  */
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 

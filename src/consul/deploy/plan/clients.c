@@ -59,7 +59,10 @@ static void name_clients(const struct stage_planner *planner, const struct clien
 /* A pause for TLS alone has not told the user to give tokens to the clients. */
 static bool has_paused_for(const struct deploy_existing *existing, const struct client_requirements *required)
 {
-	return deploy_is_paused(existing) && (!required->denies || paused_change_of(existing->set).denies);
+	const struct unfinished_change change = unfinished_deploy_of(existing->set);
+
+	return existing->state == DEPLOY_LIVE && change.phase == UNFINISHED_PAUSED &&
+	       (!required->denies || change.goal.denies);
 }
 
 static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage,

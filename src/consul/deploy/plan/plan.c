@@ -20,6 +20,32 @@ static void plan_issuer(struct stage_planner *planner)
 		             "certificate.cert-manager.io", "");
 }
 
+static bool has_unready_server(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server_is_running(server) && !server->pod.ready)
+			return true;
+	return false;
+}
+
+/*
+ * The stage changes nothing if Consul knows the tokens, so any sign of their absence is enough. A deploy that has
+ * changed the cluster creates the tokens in STAGE_TOKENS.
+ */
+static void plan_missing_tokens(struct stage_planner *planner)
+{
+	struct cluster_state *state = &planner->observed->servers;
+
+	if (!planner->wanted->sets_up_acls || !planner->step.acls || !planner->existing->acl.there ||
+	    deploy_has_changed(planner->history) || deploy_has_started(planner->history, STAGE_MISSING_TOKENS) ||
+	    !cluster_state_claimed_leader(state))
+		return;
+	if (!unfinished_has(&state->unfinished, UNFINISHED_TOKENS) && !has_unready_server(state))
+		return;
+	stage_add(planner, STAGE_MISSING_TOKENS, "create the ACL tokens that Consul does not know")->is_routine = true;
+	state->unfinished.of[UNFINISHED_TOKENS].phase = UNFINISHED_ABSENT;
+}
+
 static void plan_snapshot(struct stage_planner *planner)
 {
 	const struct deploy_request *request = planner->request;
@@ -289,6 +315,7 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	plan_issuer(&planner);
 	if (plan_recreation(&planner, err) < 0)
 		return -1;
+	plan_missing_tokens(&planner);
 	plan_snapshot(&planner);
 	plan_volume_warning(&planner);
 	planner.defers_volumes = volumes_await_repair(&planner);

@@ -158,9 +158,13 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 
 	if (deploy_read_named(source, request, ret, err) < 0)
 		return -1;
-	if (!ret->set && request->rollback)
-		return err_set(err, ERR_NOT_FOUND,
-		               "statefulset.apps/%s does not exist, so there is nothing to roll back", request->name);
+	if (!ret->set && request->rollback) {
+		err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s does not exist, so there is nothing to roll back",
+		        request->name);
+		return printed_hint_command(err, deploy_target(request),
+		                            "if an interrupted change of the volumes has removed it, re-create it",
+		                            "deploy");
+	}
 	if (!ret->set && deploy_read_former(source, request, ret, err) < 0)
 		return -1;
 	/* Nothing more is read for a StatefulSet of another tool, because deploy_want refuses it. */

@@ -41,20 +41,21 @@ struct cluster_settings deploy_settings_of(const cJSON *set, const cJSON *config
 	return present;
 }
 
-struct paused_change deploy_unrequested_change(const struct deploy_request *request,
-                                               const struct deploy_existing *existing)
+struct change_request deploy_change_request(const struct deploy_request *request)
 {
-	const struct paused_change change = paused_change_of(existing->set);
-	const char *paused = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
-	bool is_requested = request->given.acl_policy != ACL_POLICY_UNSET;
+	return (struct change_request){ .kind = REQUESTED_DEPLOY,
+		                        .is_rollback = request->rollback,
+		                        .names_tls = request->given.tls != TRISTATE_UNSET,
+		                        .names_policy = request->given.acl_policy != ACL_POLICY_UNSET };
+}
 
-	if (request->rollback)
-		is_requested = !str_equal(paused, MANIFEST_PAUSED_EARLIER);
-	else if (change.enables_tls || change.disables_tls)
-		is_requested = request->given.tls != TRISTATE_UNSET;
-	if (is_requested)
-		return (struct paused_change){ 0 };
-	return change;
+enum unfinished_answer deploy_decide_unfinished(const struct deploy_request *request,
+                                                const struct deploy_existing *existing)
+{
+	const struct unfinished_change change = unfinished_deploy_of(existing->set);
+	const struct change_request asked = deploy_change_request(request);
+
+	return unfinished_decide(&change, &asked);
 }
 
 /*
@@ -70,9 +71,10 @@ bool deploy_starts_unchanged(const struct deploy_request *request, const struct 
 
 	if (existing->state != DEPLOY_STOPPED)
 		return existing->state == DEPLOY_ORPHANED;
-	return request->via_versions || request->saves_snapshot || renames ||
-	       deploy_unrequested_change(request, existing).exists ||
-	       (request->pause == PAUSE_ASKED && paused_change_of(existing->set).exists);
+	if (request->via_versions || request->saves_snapshot || renames)
+		return true;
+	return unfinished_deploy_of(existing->set).wants_pause == TRISTATE_YES &&
+	       (request->pause == PAUSE_ASKED || deploy_decide_unfinished(request, existing) != UNFINISHED_CONTINUE);
 }
 
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing)

@@ -77,7 +77,7 @@ static bool is_current(const cJSON *record, const struct deploy_existing *existi
 
 bool last_run_is_unfinished(const cJSON *set)
 {
-	return annotation(set, MANIFEST_ANNOTATION_UNFINISHED) != NULL;
+	return unfinished_deploy_of(set).has_applied;
 }
 
 bool last_run_has_failed(const cJSON *set)

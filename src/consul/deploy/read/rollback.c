@@ -39,8 +39,9 @@ static void keep_other_values(const struct deploy_existing *existing, cJSON *val
  */
 static cJSON *recorded_values(const struct deploy_existing *existing, const char *revision)
 {
-	if (revision &&
-	    str_equal(revision, json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK)))
+	const struct unfinished_change change = unfinished_deploy_of(existing->set);
+
+	if (revision && str_equal(revision, change.goal.revision))
 		return run_values_of(existing->set, existing->config);
 	return last_run_began_at(existing, revision) ? last_run_previous(existing) : NULL;
 }
@@ -163,7 +164,8 @@ static void restore_exactly(struct deploy_existing *existing, const struct revis
 /* Continues an interrupted rollback, which must not be undone by the next one. Returns false if there is none. */
 static bool resume(struct deploy_existing *existing, const cJSON *list)
 {
-	const char *name = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK);
+	const struct unfinished_change change = unfinished_deploy_of(existing->set);
+	const char *name = str_is_empty(change.goal.revision) ? NULL : change.goal.revision;
 	_cleanup_(revision_release) struct revision revision =
 	    revision_of(existing, kube_revision_named(list, existing->set, name));
 
@@ -198,13 +200,14 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	_cleanup_(revision_release) struct revision previous = revision_of(existing, find_previous(existing, list));
 	_cleanup_json_ cJSON *present = run_values_of(existing->set, existing->config);
 	_cleanup_json_ cJSON *values = last_run_previous(existing);
-	const char *paused = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_PAUSED);
+	const struct unfinished_change change = unfinished_deploy_of(existing->set);
 	const bool is_rolling = manifest_is_rolling(existing->set);
 	const bool has_failed = is_rolling || json_int_at(existing->set, "status.readyReplicas", 0) <
 	                                          json_int_at(existing->set, "status.replicas", 0);
 
 	/* The last deploy has paused before its first change. */
-	if (str_equal(paused, MANIFEST_PAUSED_DEPLOY) && !last_run_is_unfinished(existing->set)) {
+	if (change.phase == UNFINISHED_PAUSED && !change.has_applied && !change.goal.is_rollback &&
+	    !change.has_later_run) {
 		existing->earlier.values = TAKE(present);
 		existing->earlier.undoes = UNDOES_PAUSE;
 		return;

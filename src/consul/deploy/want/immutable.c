@@ -100,12 +100,14 @@ static void hint_other_changes(const struct deploy_request *request, const struc
 static int refuse_without_acls(const struct deploy_request *request, const struct deploy_existing *existing,
                                struct err *err)
 {
+	const struct unfinished_change unfinished = unfinished_deploy_of(existing->set);
+
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and %s cannot disable them", request->name,
 	        request->rollback ? "a rollback" : "deploy");
 	if (request->rollback)
 		hint_other_changes(request, existing, err);
 	if (request->rollback && manifest_acls_of(existing->config) == MANIFEST_ACLS_ALLOW)
-		return -1;
+		return err->hint ? -1 : unfinished_hint(&unfinished, deploy_target(request), err);
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }

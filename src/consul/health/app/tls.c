@@ -1,4 +1,5 @@
 /* The "tls" step checks whether the agent's certificate can be verified with the application's CA and server name. */
+#include "consul/model/inventory/ca_holders.h"
 #include "consul/model/owners/injector.h"
 #include "judge.h"
 
@@ -115,6 +116,21 @@ static void judge_wrong_name(const struct judge *judge, const struct certificate
 		next_edit(judge, &judge->app->settings.address);
 }
 
+static bool may_have_previous_ca(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct inventory *inventory = &judge->state->inventory;
+	const char *uid = json_string_at(app->pod, "metadata.uid");
+
+	if (value_is_newer_than_container(judge, &app->settings.ca) && logged_error(judge, APP_LINE_TLS).line)
+		return true;
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (uid && str_equal(pod->uid, uid))
+				return ca_holder_may_reject(judge->state, workload, app->probe.chain);
+	return false;
+}
+
 static void judge_certificate(const struct judge *judge, const struct certificate *leaf)
 {
 	const struct app *app = judge->app;
@@ -134,7 +150,7 @@ static void judge_certificate(const struct judge *judge, const struct certificat
 		judge_without_ca(judge, leaf);
 	} else if (!settings->ca.text) {
 		step_unknown_value(judge, &settings->ca);
-	} else if (value_is_newer_than_container(judge, &settings->ca) && logged_error(judge, APP_LINE_TLS).line) {
+	} else if (may_have_previous_ca(judge)) {
 		step_set(judge, APP_WARNING, "%s changed after the container started", origin);
 		step_cause(judge, "The current CA verifies the agent's certificate, but the application may still use "
 		                  "the previous CA.");

@@ -66,18 +66,17 @@ static void check_modes(struct diagnosis *diagnosis)
 
 static void check_pause(struct diagnosis *diagnosis)
 {
-	const struct paused_change *change = &diagnosis->state->paused;
-	_cleanup_free_ char *words = NULL;
+	const struct unfinished_change *change = &diagnosis->state->unfinished.of[UNFINISHED_DEPLOY];
+	_cleanup_free_ char *description = NULL;
 	struct finding *finding;
 
-	if (!change->is_reached)
+	if (change->phase != UNFINISHED_PAUSED)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_CHANGE_PAUSED, NULL, "a change of %s is paused",
-	                        paused_change_subject(change));
+	description = unfinished_describe(change);
+	finding = diagnosis_add(diagnosis, FINDING_CHANGE_PAUSED, NULL, "%s", description);
 	finding_set_cause(finding,
 	                  "the last stage cuts off clients that have the old settings; update them, and then continue");
-	words = xasprintf("%s --pause", paused_change_arguments(change));
-	remedy_plugin(diagnosis, words, finding);
+	remedy_resume(diagnosis, UNFINISHED_DEPLOY, finding);
 }
 
 const struct diagnosis_check client_mode_checks[] = { { .cluster = check_modes }, { .cluster = check_pause }, { 0 } };

@@ -189,6 +189,7 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 static void check_certificate_not_loaded(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct unfinished_changes *unfinished = &diagnosis->state->unfinished;
 	const struct cert_in_use *renewal = NULL;
 
 	FOR_EACH_SERVER (info, diagnosis) {
@@ -201,7 +202,8 @@ static void check_certificate_not_loaded(struct diagnosis *diagnosis)
 		renewal = renewal_of(diagnosis, certificate);
 		group_add(&group, info);
 	}
-	if (renewal && !is_rotating(diagnosis) && !diagnosis->state->rotates_certs)
+	if (renewal && !is_rotating(diagnosis) && !unfinished_has(unfinished, UNFINISHED_CERTIFICATE) &&
+	    !unfinished_has(unfinished, UNFINISHED_CA))
 		advise_loading(diagnosis, renewal, &group,
 		               diagnosis_add(diagnosis, FINDING_CERTIFICATE_NOT_LOADED, NULL,
 		                             "%s still present%s an older certificate", group_names(&group),
@@ -304,12 +306,12 @@ static void add_unverified(struct diagnosis *diagnosis)
 	}
 	finding = diagnosis_add(diagnosis, FINDING_RPC_UNVERIFIED, NULL,
 	                        "unencrypted or unverified RPC is possible on %s", group_names(&group));
-	if (diagnosis->state->paused.is_reached) {
+	if (diagnosis->state->unfinished.of[UNFINISHED_DEPLOY].phase == UNFINISHED_PAUSED) {
 		finding_set_cause(finding, "the change of TLS is paused");
 	} else if (encryption_has_our_certificates(&diagnosis->state->set)) {
 		finding_guess(finding,
 		              "a `deploy` command that enables or disables TLS is still running, or was interrupted");
-		remedy_resume_deploy(diagnosis, finding);
+		remedy_resume(diagnosis, UNFINISHED_DEPLOY, finding);
 	} else {
 		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is disabled in their configuration");
 		remedy_explain(finding);

@@ -82,7 +82,7 @@ static void check_unfinished(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	if (!diagnosis->state->owner.is_rolling)
+	if (!unfinished_has(&diagnosis->state->unfinished, UNFINISHED_RESTART))
 		return;
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
@@ -92,7 +92,7 @@ static void check_unfinished(struct diagnosis *diagnosis)
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
 	finding_set_cause(finding, "the restart command temporarily set the StatefulSet's updateStrategy to OnDelete "
 	                           "to override the partition, and restores the original strategy when it finishes");
-	remedy_plugin(diagnosis, "restart", finding);
+	remedy_resume(diagnosis, UNFINISHED_RESTART, finding);
 }
 
 const struct diagnosis_check owner_checks[] = {

@@ -55,38 +55,35 @@ static void check_gossip_secret(struct diagnosis *diagnosis)
 	}
 }
 
-static void add_rotation(struct diagnosis *diagnosis, const char *what, const char *cause, const char *words)
+static const char *risk_of_rotation(const struct cluster_state *state, const struct unfinished_change *change)
 {
-	struct finding *finding = diagnosis_add(diagnosis, FINDING_ROTATION_UNFINISHED, NULL,
-	                                        "a rotation of %s is in progress, or was interrupted", what);
-
-	finding_set_cause(finding, "%s", cause);
-	remedy_plugin(diagnosis, words, finding);
+	if (change->kind == UNFINISHED_GOSSIP_KEY)
+		return "until the rotation finishes, the agents may have both gossip keys, and may still accept the "
+		       "old "
+		       "one";
+	if (change->phase == UNFINISHED_PAUSED)
+		return "finish the rotation only when all clients trust both the old CA and the new CA";
+	if (change->kind == UNFINISHED_CA && state->owner.is_chart)
+		return "until the rotation continues, a Helm upgrade or a new agent pod can fail";
+	return "until the rotation finishes, the old certificate or CA may still be in use";
 }
 
 static void check_rotations(struct diagnosis *diagnosis)
 {
-	/*
-	 * For an interrupted CA rotation, suggest `rotate certs`, which finishes the rotation and cannot start a new
-	 * one by accident. A paused rotation and a rotation of the chart's CA continue only with `rotate ca`.
-	 */
-	if (diagnosis->state->pauses_authority)
-		add_rotation(
-		    diagnosis, "the CA",
-		    "the rotation was paused; finish it only when all clients trust both the old CA and the new CA",
-		    "rotate ca");
-	else if (diagnosis->state->rotates_chart_ca)
-		add_rotation(diagnosis, "the CA",
-		             "until the rotation continues, a Helm upgrade or a new agent pod can fail", "rotate ca");
-	else if (diagnosis->state->rotates_certs)
-		add_rotation(diagnosis, "the certificates",
-		             "until the rotation finishes, the old certificate or CA may still be in use",
-		             "rotate certs");
-	if (diagnosis->state->rotates_gossip_key)
-		add_rotation(diagnosis, "the gossip key",
-		             "until the rotation finishes, the agents may have both gossip keys, and may still accept "
-		             "the old one",
-		             "rotate gossip-key");
+	const struct cluster_state *state = diagnosis->state;
+
+	for (enum unfinished_kind kind = UNFINISHED_CERTIFICATE; kind <= UNFINISHED_GOSSIP_KEY; kind++) {
+		const struct unfinished_change *change = &state->unfinished.of[kind];
+		_cleanup_free_ char *description = NULL;
+		struct finding *finding;
+
+		if (!unfinished_has(&state->unfinished, kind))
+			continue;
+		description = unfinished_describe(change);
+		finding = diagnosis_add(diagnosis, FINDING_ROTATION_UNFINISHED, NULL, "%s", description);
+		finding_set_cause(finding, "%s", risk_of_rotation(state, change));
+		remedy_resume(diagnosis, kind, finding);
+	}
 }
 
 static void check_injector(struct diagnosis *diagnosis)

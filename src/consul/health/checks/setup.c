@@ -60,7 +60,10 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 		finding_guess(finding, "its readiness probe is failing, or has not succeeded yet");
 	if (other && other->was_terminated)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s", restarts);
-	remedy_describe_pod(info, finding);
+	if (diagnosis->state->unfinished.of[UNFINISHED_TOKENS].blocks_servers)
+		remedy_resume(diagnosis, UNFINISHED_TOKENS, finding);
+	else
+		remedy_describe_pod(info, finding);
 	return true;
 }
 
@@ -147,7 +150,7 @@ static void check_rollout(struct diagnosis *diagnosis)
 		    "changes to the StatefulSet are not applied to its pods: its updateStrategy is OnDelete");
 	finding_set_cause(finding, "a deploy is in progress, or was interrupted; run `deploy` to continue it, or "
 	                           "`upgrade --rollback` to revert it");
-	remedy_resume_deploy(diagnosis, finding);
+	remedy_resume(diagnosis, UNFINISHED_DEPLOY, finding);
 }
 
 /* Returns the node that runs the most servers, or NULL, and sets *ret_most to the number of those servers. */

@@ -249,6 +249,7 @@ static bool syncs_our_render(const struct cluster_state *state)
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
+	const struct unfinished_change *obstacle = owner_upgrade_obstacle(state);
 	_cleanup_free_ char *command = NULL, *words = NULL, *agents = NULL;
 
 	if (state->owner.kind == OWNER_NONE)
@@ -264,7 +265,10 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 	words = owner_advice_message(state, values, field);
 	replace_string(&finding->cause,
 	               xasprintf("%s%s%s", finding->cause ? finding->cause : "", finding->cause ? "; " : "", words));
-	finding_set_command(finding, "kubectl consul explain %s", syncs_our_render(state) ? "gitops" : "helm");
+	if (obstacle)
+		remedy_resume(diagnosis, obstacle->kind, finding);
+	else
+		finding_set_command(finding, "kubectl consul explain %s", syncs_our_render(state) ? "gitops" : "helm");
 	return true;
 }
 
@@ -643,12 +647,16 @@ void remedy_reload(const struct diagnosis *diagnosis, const struct group *group,
 	replace_string(&finding->command, xasprintf("sleep %" PRId64 "; %s", wait_s, finding->command));
 }
 
-void remedy_resume_deploy(const struct diagnosis *diagnosis, struct finding *finding)
+void remedy_resume(const struct diagnosis *diagnosis, enum unfinished_kind kind, struct finding *finding)
 {
-	const struct cluster_state *state = diagnosis->state;
+	struct unfinished_change change = diagnosis->state->unfinished.of[kind];
+	_cleanup_free_ char *arguments = NULL;
 
-	/* A request for the policy would skip the pause that the interrupted run had planned. */
-	remedy_plugin(diagnosis,
-	              state->awaits_deny && !state->paused.exists ? "deploy --acl-default-policy deny" : "deploy",
-	              finding);
+	/* An earlier release can leave a deploy unfinished without recording it. */
+	change.kind = kind;
+	arguments = unfinished_resume_arguments(&change);
+	/* With this option, a paused deploy stays paused for as long as it finds an outdated client. */
+	if (kind == UNFINISHED_DEPLOY && change.phase == UNFINISHED_PAUSED)
+		replace_string(&arguments, xasprintf("%s --pause", arguments));
+	remedy_plugin(diagnosis, arguments, finding);
 }

@@ -1,5 +1,6 @@
 #include "consul/model/inventory/ca_holders.h"
 
+#include "consul/model/inventory/client_address.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
@@ -106,17 +107,45 @@ static const struct ca_copy *copy_of(const struct judge *judge, const struct inv
 	return ca_copies_find(judge->copies, workload->namespace_name, &workload->credentials.ca.source);
 }
 
+/* Returns whether the address that `client app` uses for the agents may be HTTPS. Agents that were not read may be. */
+static bool may_reach_agents_over_https(const struct cluster_state *state)
+{
+	bool has_agents = false;
+
+	if (statefulset_is_ours(&state->set))
+		return false;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		_cleanup_free_ char *address = NULL;
+
+		if (!ca_holder_is_chart_agent(state, workload))
+			continue;
+		address = client_address_of_agents(state, workload->template);
+		if (!str_starts_with(address ? address : "", "http://"))
+			return true;
+		has_agents = true;
+	}
+	return !has_agents;
+}
+
+bool ca_is_needed_with(const struct cluster_state *state, const cJSON *secret)
+{
+	if (!json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
+		return false;
+	return !json_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_THROUGH) ||
+	       client_secret_is_edited(secret, "CONSUL_HTTP_ADDR") || may_reach_agents_over_https(state);
+}
+
 /*
- * Returns true if the workload connects directly to the servers. A client that connects to an agent or a proxy may need
- * a different CA.
+ * Returns true if the workload verifies the servers or an agent with the servers' CA. A client of a proxy, or of an
+ * agent with auto_encrypt, needs another CA.
  */
-static bool connects_to_servers(const struct judge *judge, const struct inventory_workload *workload)
+static bool relies_on_ca(const struct judge *judge, const struct inventory_workload *workload)
 {
 	const cJSON *secret = client_secret_of(judge, workload);
 	const struct ca_copy *copy = copy_of(judge, workload);
 
 	if (secret)
-		return client_secret_needs_ca(secret);
+		return ca_is_needed_with(judge->state, secret);
 	if (fact_is_yes(workload->uses_servers) || workload->component == COMPONENT_AGENT ||
 	    workload->component == COMPONENT_MESH || is_own_source(judge, workload))
 		return true;
@@ -152,7 +181,7 @@ static void judge_secrets(struct judge *judge)
 		    ca_copies_find(judge->copies, json_string_at(secret, "metadata.namespace"),
 		                   &(struct kube_source){ .kind = "secret", .name = name, .key = key });
 
-		if (client_secret_needs_ca(secret) && (!copy || is_outdated(judge, copy->pem)))
+		if (ca_is_needed_with(judge->state, secret) && (!copy || is_outdated(judge, copy->pem)))
 			*ARRAY_PUSH(holders->secrets, holders->secret_count) = secret;
 	}
 }
@@ -230,7 +259,7 @@ static int64_t judge_contents(struct judge *judge, const struct inventory_worklo
 
 	if (workload->component == COMPONENT_AGENT)
 		judge_certificate(judge, workload, holder);
-	if (workload->is_ours || !connects_to_servers(judge, workload))
+	if (workload->is_ours || !relies_on_ca(judge, workload))
 		return 0;
 	if (workload->credentials.ca.kind == CREDENTIAL_OBJECT)
 		holder->has_old_source = copy ? is_outdated(judge, copy->pem) : is_future;
@@ -284,6 +313,8 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 
 	if (workload->is_ours || workload->credentials.ca.kind == CREDENTIAL_COPIED || !holds_ca(workload))
 		return;
+	if (client_secret_of(judge, workload) && !relies_on_ca(judge, workload))
+		return;
 	/*
 	 * injected_at is the creation time of the newest mesh pod that received an outdated CA. An injector that
 	 * started before that time still uses the outdated CA.
@@ -293,7 +324,7 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 		holder->has_old_process = true;
 		return;
 	}
-	if (!connects_to_servers(judge, workload) || !started_before(judge, workload, available_since(judge, workload)))
+	if (!relies_on_ca(judge, workload) || !started_before(judge, workload, available_since(judge, workload)))
 		return;
 	if (holders->has_new_key)
 		holder->has_old_process = true;
@@ -381,6 +412,25 @@ struct ca_holders ca_holders_find(const struct cluster_state *state, enum ca_goa
 const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const struct inventory_workload *workload)
 {
 	return &holders->items[workload - holders->state->inventory.workloads];
+}
+
+bool ca_holder_is_outdated(const struct ca_holder *holder)
+{
+	return holder->has_old_source || holder->has_old_spec || holder->has_old_process || holder->old_certificate;
+}
+
+bool ca_holder_may_reject(const struct cluster_state *state, const struct inventory_workload *workload,
+                          const char *certificate)
+{
+	const struct ca_copies *copies = &state->inventory.ca;
+	/* During a pause, new agents of the chart already have a certificate from the CA that the servers will use. */
+	const bool is_ahead = copies->new_ca && copies->certificates.count > 0 &&
+	                      verifies(certificate, copies->new_ca, CERTIFICATE_ANY_TIME) &&
+	                      !verifies(copies->certificates.items[0], copies->new_ca, CERTIFICATE_ANY_TIME);
+	_cleanup_ca_holders_ struct ca_holders holders =
+	    ca_holders_find(state, is_ahead ? CA_GOAL_NEXT : CA_GOAL_CURRENT);
+
+	return ca_holder_of(&holders, workload)->has_old_process;
 }
 
 bool ca_holder_has_literal(const struct inventory_workload *workload)

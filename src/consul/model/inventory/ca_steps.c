@@ -188,11 +188,8 @@ static void add_other_agents(const struct ca_holders *holders, struct restart_st
 
 static bool needs_restart(const struct inventory_workload *workload, const void *context)
 {
-	const struct ca_holder *holder = ca_holder_of(context, workload);
-
-	if (workload->is_ours || ca_holder_has_literal(workload))
-		return false;
-	return holder->has_old_source || holder->has_old_spec || holder->has_old_process || holder->old_certificate;
+	return !workload->is_ours && !ca_holder_has_literal(workload) &&
+	       ca_holder_is_outdated(ca_holder_of(context, workload));
 }
 
 /*
@@ -228,6 +225,22 @@ static void add_restarts(const struct ca_holders *holders, restart_test *is_sele
 	free(restarts.items);
 }
 
+/* New agents of the chart present the new CA during the pause, so their clients must have it before they restart. */
+static void add_unknown_copies(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (!restarts_last(workload, holders) || !inventory->ca.source.name)
+			continue;
+		strv_addf(
+		    &add_step(steps, "update any copies of the CA that the plugin cannot find, and restart their users")
+		         ->notes,
+		    "copy both CAs from %s/%s", inventory->ca.source.kind, inventory->ca.source.name);
+		return;
+	}
+}
+
 void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, struct strv *lines)
 {
 	_cleanup_restart_steps_ struct restart_steps steps = { 0 };
@@ -241,6 +254,7 @@ void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, stru
 	add_restarts(holders, restarts_first, &steps);
 	add_gateways(holders, &steps);
 	add_literals(holders, &steps);
+	add_unknown_copies(holders, &steps);
 	add_restarts(holders, restarts_last, &steps);
 	restart_steps_lines(&steps, lines);
 }

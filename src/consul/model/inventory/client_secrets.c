@@ -88,20 +88,13 @@ bool client_secret_is_edited(const cJSON *secret, const char *key)
 	return false;
 }
 
-bool client_secret_needs_ca(const cJSON *secret)
-{
-	return json_at(secret, "data|" MANIFEST_KEY_AUTHORITY) &&
-	       (!json_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_THROUGH) ||
-	        client_secret_is_edited(secret, "CONSUL_HTTP_ADDR"));
-}
-
-void client_secret_add_sources(const cJSON *secret, struct known_sources *known)
+void client_secret_add_sources(const cJSON *secret, bool needs_ca, struct known_sources *known)
 {
 	static const char *const token_keys[] = { "CONSUL_HTTP_TOKEN", MANIFEST_KEY_TOKEN };
 	const char *namespace_name = json_string_at(secret, "metadata.namespace");
 	const char *name = json_string_at(secret, "metadata.name");
 
-	if (client_secret_needs_ca(secret))
+	if (needs_ca)
 		known_sources_add(known, namespace_name, "secret", name, MANIFEST_KEY_AUTHORITY, false);
 	for (size_t i = 0; i < ARRAY_SIZE(token_keys); i++)
 		if (json_get(json_get(secret, "data"), token_keys[i]))

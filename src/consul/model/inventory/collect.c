@@ -1,5 +1,6 @@
 #include "consul/model/inventory/collect.h"
 
+#include "consul/model/inventory/ca_holders.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/injector.h"
@@ -39,7 +40,7 @@ void collector_init(struct collector *collector, struct cluster_state *state)
 	if (ca->name)
 		known_sources_add(&collector->known, state->namespace_name, ca->kind, ca->name, ca->key, false);
 	JSON_FOR_EACH (secret, state->inventory.secrets)
-		client_secret_add_sources(secret, &collector->known);
+		client_secret_add_sources(secret, ca_is_needed_with(state, secret), &collector->known);
 }
 
 static int compare_workloads(const void *a, const void *b)

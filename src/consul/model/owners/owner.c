@@ -167,7 +167,6 @@ void owner_read(const cJSON *object, struct owner *ret_owner)
 	read_marks(object, ret_owner);
 	read_change(object, ret_owner);
 	read_chart(object, ret_owner);
-	ret_owner->is_rolling = json_at(object, "metadata.annotations|" OWNER_ANNOTATION_HELD) != NULL;
 	if (ret_owner->kind == OWNER_NONE)
 		return;
 	ret_owner->release = xstrdup_null(json_string_at(object, "metadata.annotations|meta.helm.sh/release-name"));

@@ -26,6 +26,13 @@ bool owner_takes_helm(const struct cluster_state *state)
 	return state->owner.kind == OWNER_HELM && !(state->connection && state->connection->is_beyond_helm);
 }
 
+const struct unfinished_change *owner_upgrade_obstacle(const struct cluster_state *state)
+{
+	const struct change_request request = { .kind = REQUESTED_CHART_UPGRADE };
+
+	return state->owner.is_chart ? unfinished_obstacle(&state->unfinished, &request) : NULL;
+}
+
 /*
  * Returns a `helm upgrade` command that sets the chart values in `values`, or NULL if no Helm command can be suggested.
  * `values` can be NULL. The command includes --version, because Helm would otherwise switch to the newest chart, and
@@ -36,7 +43,7 @@ static char *helm_upgrade(const struct cluster_state *state, const char *values)
 	const struct owner *owner = &state->owner;
 	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_quote(values) : NULL;
 
-	if (!owner_takes_helm(state) || !owner->is_chart || !owner->chart_version)
+	if (!owner_takes_helm(state) || !owner->is_chart || !owner->chart_version || owner_upgrade_obstacle(state))
 		return NULL;
 	release = shell_quote(owner->release);
 	version = shell_quote(owner->chart_version);
@@ -58,10 +65,12 @@ char *owner_advice_reapply(const struct cluster_state *state)
 char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 {
 	const struct owner *owner = &state->owner;
+	const char *first = owner_upgrade_obstacle(state) ? "finish the rotation of the CA, and only then " : "";
 
 	if (owner->is_chart && values)
-		return xasprintf("set %s in the values of %s", values, owner->title ? owner->title : "the chart");
-	return xasprintf("set %s in the chart or manifests of %s", field, owner->title);
+		return xasprintf("%sset %s in the values of %s", first, values,
+		                 owner->title ? owner->title : "the chart");
+	return xasprintf("%sset %s in the chart or manifests of %s", first, field, owner->title);
 }
 
 char *owner_advice(const struct cluster_state *state, const char *values, const char *field)

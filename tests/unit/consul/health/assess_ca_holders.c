@@ -5,7 +5,8 @@
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/tls/certificate_pem.h"
-#include "consul/security/rotate_chart.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/rotation/chart_checks.h"
 #include "support/pki.h"
 #include "unit/consul/sample.h"
 #include "util/base64.h"
@@ -411,8 +412,8 @@ Test(ca_holders, an_agent_of_the_chart_needs_a_new_pod_and_not_only_a_new_contai
 	restarted = ca_holders_find(&state, CA_GOAL_NEXT);
 	state.inventory.workloads[0].pods[0].created_at = state.taken_at - AFTER;
 	replaced = ca_holders_find(&state, CA_GOAL_NEXT);
-	cr_expect_eq(rotate_chart_check_agents(&replaced, &err), 0);
-	cr_expect_eq(rotate_chart_check_agents(&restarted, &err), -1);
+	cr_expect_eq(chart_check_agents(&replaced, &err), 0);
+	cr_expect_eq(chart_check_agents(&restarted, &err), -1);
 }
 
 Test(ca_holders, the_agents_of_the_chart_restart_after_their_clients)
@@ -435,6 +436,56 @@ Test(ca_holders, the_agents_of_the_chart_restart_after_their_clients)
 		cr_assert(at, "\"%s\" is missing or too early in:\n%s", *part, text);
 	}
 	cr_expect(!strstr(text, "cannot update"), "%s", text);
+}
+
+static bool needs_ca_with_agent_port(const char *port)
+{
+	_cleanup_json_ cJSON *secret = secret_with("consul-app-shop", "ca.crt", new_ca.certificate);
+	_cleanup_free_ char *template = xasprintf(
+	    "{\"spec\":{\"containers\":[{\"name\":\"consul\",\"ports\":[{\"name\":\"%s\",\"hostPort\":8500}]}]}}",
+	    port);
+
+	json_set(json_member(secret, "metadata"), "annotations",
+	         json_object(CLIENT_ANNOTATION_THROUGH, json_string(CLIENT_THROUGH_AGENT), NULL));
+	cJSON_Delete(state.inventory.workloads[0].template);
+	state.inventory.workloads[0].template = cJSON_Parse(template);
+	return ca_is_needed_with(&state, secret);
+}
+
+Test(ca_holders, an_application_needs_the_ca_if_its_agent_serves_https)
+{
+	own_by_helm();
+	replace_string(&state.set.managed_by, xstrdup("Helm"));
+	cr_expect(needs_ca_with_agent_port("https"));
+	cr_expect(!needs_ca_with_agent_port("http"));
+}
+
+Test(ca_holders, a_process_from_before_the_pause_may_reject_a_new_agent)
+{
+	_cleanup_free_ char *both = xasprintf("%s%s", new_ca.certificate, old_ca.certificate);
+	_cleanup_free_ char *of_old_agent = issue(&old_ca, "agent"), *of_new_agent = issue(&new_ca, "agent");
+
+	serve(&old_ca, both);
+	record_change(HOUR_S);
+	mounts(add(COMPONENT_APPLICATION, "ns", "deployment/early", BEFORE, NULL), "consul-tls", both);
+	mounts(add(COMPONENT_APPLICATION, "ns", "deployment/late", AFTER, NULL), "consul-tls", both);
+	cr_expect(!ca_holder_may_reject(&state, &state.inventory.workloads[0], of_old_agent));
+	cr_expect(ca_holder_may_reject(&state, &state.inventory.workloads[0], of_new_agent));
+	cr_expect(!ca_holder_may_reject(&state, &state.inventory.workloads[1], of_new_agent));
+}
+
+Test(ca_holders, no_upgrade_of_the_chart_is_advised_during_a_pause)
+{
+	_cleanup_free_ char *before = NULL, *message = NULL;
+
+	own_by_helm();
+	before = owner_advice_command(&state, "ui.enabled=true");
+	cr_expect_not_null(before);
+	state.unfinished.of[UNFINISHED_CA] =
+	    (struct unfinished_change){ .kind = UNFINISHED_CA, .phase = UNFINISHED_PAUSED };
+	cr_expect_null(owner_advice_command(&state, "ui.enabled=true"));
+	message = owner_advice_message(&state, "ui.enabled=true", "the UI");
+	cr_expect(str_starts_with(message, "finish the rotation of the CA"), "%s", message);
 }
 
 Test(ca_holders, scale_warns_only_of_agents_that_join_each_server)

@@ -139,7 +139,8 @@ Test(assess_owner, the_partition_goes_only_after_restart)
 	}
 	init_helm(&snapshot, 3);
 	sample_new_template(&snapshot);
-	snapshot.owner.is_rolling = true;
+	snapshot.unfinished.of[UNFINISHED_RESTART] =
+	    (struct unfinished_change){ .kind = UNFINISHED_RESTART, .phase = UNFINISHED_STARTED };
 	expect_advice(&snapshot, "restart-unfinished",
 	              "set the StatefulSet's updateStrategy to OnDelete to override the partition",
 	              "kubectl consul restart -n ns");

@@ -3,7 +3,7 @@
 
 #include "consul/model/owners/secret_owner.h"
 #include "consul/security/ca.h"
-#include "consul/security/rotate_chart.h"
+#include "consul/rotation/chart_checks.h"
 #include "unit/parsed.h"
 #include "util/base64.h"
 #include "util/json.h"
@@ -99,26 +99,21 @@ Test(chart_secrets, recognizes_both_kinds_of_kubectl_apply)
 
 Test(chart_secrets, refuses_files_from_vault)
 {
-	bool only_loads;
-
 	locate("{metadata: {annotations: {vault.hashicorp.com/agent-inject: 'true'}}, spec: {containers: [{name: "
 	       "consul}]}}");
-	expect_refusal(rotate_chart_check_gossip_key(&state, &secrets, &err), "Vault");
-	expect_refusal(rotate_chart_check_certificate(&state, &secrets, true, &only_loads, &err), "Vault");
+	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "Vault");
+	expect_refusal(chart_check_certificate(&state, &secrets, true, &err), "Vault");
 }
 
 Test(chart_secrets, refuses_a_certificate_that_running_pods_would_not_get)
 {
-	bool only_loads;
-
 	locate(TEMPLATE(", {name: cert, mountPath: /consul/tls/server/tls.crt, subPath: tls.crt}"));
-	expect_refusal(rotate_chart_check_certificate(&state, &secrets, true, &only_loads, &err), "subPath");
+	expect_refusal(chart_check_certificate(&state, &secrets, true, &err), "subPath");
 }
 
 Test(chart_secrets, refuses_the_key_of_another_ca)
 {
 	_cleanup_(key_pair_release) struct key_pair ca = KEY_PAIR_INIT, other = KEY_PAIR_INIT;
-	bool only_loads;
 
 	cr_assert_eq(certificate_make_authority("one", 1000, 1, &ca, &err), 0);
 	cr_assert_eq(certificate_make_authority("other", 1000, 1, &other, &err), 0);
@@ -126,22 +121,21 @@ Test(chart_secrets, refuses_the_key_of_another_ca)
 	take(&secrets.certificate, "{}", ca.certificate);
 	take(&secrets.ca, "{}", ca.certificate);
 	take(&secrets.ca_key, "{}", other.key);
-	expect_refusal(rotate_chart_check_certificate(&state, &secrets, false, &only_loads, &err),
-	               "secret/p-ca-key does not match");
+	expect_refusal(chart_check_certificate(&state, &secrets, false, &err), "secret/p-ca-key does not match");
 }
 
 Test(chart_secrets, refuses_an_immutable_secret)
 {
 	locate(TEMPLATE(""));
 	take(&secrets.gossip_key, "{immutable: true}", "key");
-	expect_refusal(rotate_chart_check_gossip_key(&state, &secrets, &err), "secret/gossip is immutable");
+	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "secret/gossip is immutable");
 }
 
 Test(chart_secrets, refuses_a_gossip_key_that_each_upgrade_recreates)
 {
 	locate(TEMPLATE(""));
 	take(&secrets.gossip_key, "{metadata: {annotations: {helm.sh/hook: pre-upgrade}}}", "key");
-	expect_refusal(rotate_chart_check_gossip_key(&state, &secrets, &err), "Helm hook");
+	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "Helm hook");
 }
 
 Test(chart_secrets, refuses_a_gossip_key_that_other_datacenters_share)
@@ -152,14 +146,14 @@ Test(chart_secrets, refuses_a_gossip_key_that_other_datacenters_share)
 	state.server_count = 1;
 	locate(TEMPLATE(""));
 	take(&secrets.gossip_key, "{}", "key");
-	cr_assert_eq(rotate_chart_check_gossip_key(&state, &secrets, &err), 0);
+	cr_assert_eq(chart_check_gossip_key(&state, &secrets, &err), 0);
 	server.view.self.datacenters = 2;
-	expect_refusal(rotate_chart_check_gossip_key(&state, &secrets, &err), "other datacenters");
+	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "other datacenters");
 }
 
 static void expect_ca_refusal(const char *words)
 {
-	cr_assert_eq(rotate_chart_check_ca(&state, &secrets, &err), -1, "%s", words);
+	cr_assert_eq(chart_check_ca(&state, &secrets, &err), -1, "%s", words);
 	cr_expect_eq(err.kind, ERR_REFUSED);
 	cr_expect(strstr(err.message, words), "%s", err.message);
 	err_release(&err);
@@ -176,7 +170,7 @@ Test(chart_secrets, replaces_the_ca_only_if_it_can_update_all_secrets)
 	take(&secrets.certificate, "{}", ca.certificate);
 	take(&secrets.ca, "{}", ca.certificate);
 	take(&secrets.ca_key, "{}", ca.key);
-	cr_assert_eq(rotate_chart_check_ca(&state, &secrets, &err), 0);
+	cr_assert_eq(chart_check_ca(&state, &secrets, &err), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
 		all[i]->owner = xstrdup("cert-manager");
 		expect_ca_refusal("cert-manager manages");

@@ -1,4 +1,4 @@
-#include "consul/security/rotate_chart.h"
+#include "chart_checks.h"
 
 #include "consul/model/owners/rotation_steps.h"
 #include "util/mem.h"
@@ -22,8 +22,7 @@ static int check_one_datacenter(const struct cluster_state *state, const char *w
 	return 0;
 }
 
-int rotate_chart_check_gossip_key(const struct cluster_state *state, const struct chart_secrets *secrets,
-                                  struct err *err)
+int chart_check_gossip_key(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
@@ -64,26 +63,23 @@ static bool awaits_reload(const struct cluster_state *state, const struct chart_
 		    !str_equal(server->view.certificate.fingerprint, stored))
 			return true;
 	/* An interrupted run may have reloaded all servers without removing its annotation. */
-	return state->rotates_certs;
+	return unfinished_has(&state->unfinished, UNFINISHED_CERTIFICATE);
 }
 
-int rotate_chart_check_certificate(const struct cluster_state *state, const struct chart_secrets *secrets, bool has_key,
-                                   bool *ret_only_loads, struct err *err)
+bool chart_only_loads(const struct cluster_state *state, const struct chart_secrets *secrets, bool has_key)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	return check_issuing(secrets, has_key, &reason) < 0 && awaits_reload(state, secrets);
+}
+
+int chart_check_certificate(const struct cluster_state *state, const struct chart_secrets *secrets, bool has_key,
+                            struct err *err)
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
-	*ret_only_loads = false;
-	if (secrets->next_ca) {
-		err_set(err, ERR_REFUSED, "a CA rotation is paused or was interrupted");
-		return printed_hint_command(err, cluster_state_target(state), "to continue it", "rotate ca");
-	}
-	if (check_issuing(secrets, has_key, err) == 0)
+	if (chart_only_loads(state, secrets, has_key) || check_issuing(secrets, has_key, err) == 0)
 		return 0;
-	if (awaits_reload(state, secrets)) {
-		err_release(err);
-		*ret_only_loads = true;
-		return 0;
-	}
 	rotation_steps_certificate(state, secrets, &steps);
 	return refuse("the certificate", &steps, err);
 }
@@ -103,7 +99,7 @@ static int check_ca_secrets(const struct chart_secrets *secrets, struct err *err
 	return chart_secret_check_writable(&secrets->ca_key, err) < 0 ? err_wrap(err, "its private key") : 0;
 }
 
-int rotate_chart_check_ca(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
+int chart_check_ca(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
@@ -113,19 +109,7 @@ int rotate_chart_check_ca(const struct cluster_state *state, const struct chart_
 	return refuse("the CA", &steps, err);
 }
 
-enum ca_goal rotate_chart_goal(const struct cluster_state *state, const struct chart_secrets *secrets)
-{
-	const char *recorded = state->inventory.ca.new_ca;
-	_cleanup_err_ struct err reason = ERR_INIT;
-
-	if (!certificate_same_bundle(recorded, secrets->next_ca))
-		return CA_GOAL_FUTURE;
-	return certificate_verify(secrets->certificate.text, recorded, CERTIFICATE_ANY_TIME, &reason) == 0
-	           ? CA_GOAL_CURRENT
-	           : CA_GOAL_NEXT;
-}
-
-int rotate_chart_check_agents(const struct ca_holders *holders, struct err *err)
+int chart_check_agents(const struct ca_holders *holders, struct err *err)
 {
 	const struct cluster_state *state = holders->state;
 

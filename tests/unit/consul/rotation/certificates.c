@@ -306,9 +306,11 @@ Test(renew, without_https_or_after_a_conflict_nothing_is_done)
 Test(renew, a_key_that_the_user_keeps_is_required)
 {
 	struct renew_request given = plain, wrong = plain;
+	const struct strv none = STRV_INIT;
 
 	given.authority = &fake_authority;
 	wrong.authority = &fake_other;
+	wrong.added = wrong.dropped = &none; /* `deploy` never changes the CA. */
 	free_secret(TAKE(world.secrets.authority.key));
 	expect_refused(&world, &plain, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
 	expect_refused(&world, &another, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
@@ -343,9 +345,8 @@ Test(renew, a_change_to_the_users_authority_does_not_store_its_key)
 	cr_assert_eq(certificate_make_authority("third CA", FAKE_NOW, 10, &new_one, &err), 0);
 	theirs.authority = &fake_other;
 	third.authority = &new_one;
-	world.kill_at = 9; /* in turn 1 */
+	world.kill_at_write = 2; /* after step 1 */
 	expect_refused(&world, &theirs, ERR_INTERRUPTED, "killed");
-	world.kill_at = FAKE_NEVER;
 	cr_expect_not_null(world.secrets.next.certificate);
 	cr_expect_null(world.secrets.next.key);
 	expect_refused(&world, &plain, ERR_REFUSED, "the private key of the next CA (CN=other CA)");
@@ -364,9 +365,8 @@ Test(renew, a_change_whose_new_key_is_lost_can_be_cancelled)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	theirs.authority = &fake_other;
-	world.kill_at = 9; /* in turn 1 */
+	world.kill_at_write = 2; /* after step 1 */
 	expect_refused(&world, &theirs, ERR_INTERRUPTED, "killed");
-	world.kill_at = FAKE_NEVER;
 	cr_assert_eq(fake_run(&world, &plain, &err), -1);
 	cr_expect_not_null(strstr(err.hint, "kubectl patch secret consul-ca -n demo --type=json -p "
 	                                    "'[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'"));
@@ -446,7 +446,7 @@ Test(renew, a_pause_comes_when_all_trust_both_and_use_the_old_authority)
 	expect_fine(&world, &pausing);
 	expect_fine(&world, &pausing);
 	expect_refused(&world, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &none },
-	               ERR_REFUSED, "in progress");
+	               ERR_REFUSED, "a rotation of the CA is paused");
 	cr_expect_eq(world.writes, 2);
 	for (size_t i = 0; i < FAKE_SERVERS; i++) {
 		bool trusts_next = false;
@@ -529,4 +529,59 @@ Test(renew, an_unusable_certificate_of_deploy_is_replaced_and_not_loaded)
 	err_set(&world.secrets.unusable, ERR_INVALID, "its private key does not match");
 	expect_fine(&world, &asked);
 	cr_expect_eq(world.writes, 1);
+}
+
+/* ------------------------------------------------------------------------------------- unfinished rotations */
+
+static bool is_paused(void)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	return world.secrets.next.certificate && str_equal(world.mark, "paused") &&
+	       certificate_verify(world.loaded[0].certificate, fake_authority.certificate, FAKE_NOW, &err) == 0;
+}
+
+Test(renew, a_renewal_does_not_skip_the_pause_of_an_interrupted_run)
+{
+	world.kill_at_write = 2;
+	expect_refused(&world, &pausing, ERR_INTERRUPTED, "killed");
+	expect_refused(&world, &asked, ERR_REFUSED, "a rotation of the CA is in progress");
+	expect_fine(&world, &another);
+	cr_expect(is_paused());
+}
+
+Test(renew, a_rotation_without_a_recorded_intent_pauses)
+{
+	world.kill_at_write = 2;
+	expect_refused(&world, &another, ERR_INTERRUPTED, "killed");
+	replace_string(&world.mark, xstrdup("true")); /* as 11991bd8 writes it */
+	expect_refused(&world, &asked, ERR_REFUSED, "a rotation of the CA is in progress");
+	expect_fine(&world, &another);
+	cr_expect(is_paused());
+	expect_fine(&world, &another);
+	expect_settled(&world);
+	cr_expect_null(world.mark);
+}
+
+Test(renew, passing_the_current_ca_for_a_renewal_does_not_end_a_pause)
+{
+	expect_fine(&world, &pausing);
+	expect_refused(&world, &(struct renew_request){ .authority = &fake_authority }, ERR_REFUSED, "is paused");
+	cr_expect(is_paused());
+}
+
+Test(renew, resuming_after_the_last_step_does_not_replace_the_ca_again)
+{
+	world.kill_at_write = 5;
+	expect_refused(&world, &another, ERR_INTERRUPTED, "killed");
+	expect_fine(&world, &another);
+	cr_expect_eq(world.writes, 5);
+	cr_expect_null(world.mark);
+}
+
+Test(renew, a_refused_first_write_leaves_no_record)
+{
+	world.conflict = true;
+	expect_refused(&world, &pausing, ERR_CONFLICT, "it changed");
+	cr_expect_null(world.mark);
 }

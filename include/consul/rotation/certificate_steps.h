@@ -1,5 +1,5 @@
 /*
- * consul/security/rotate_certs.h - renews the certificates of a running cluster without restarts.
+ * consul/rotation/certificate_steps.h - derives the next step of a renewal of the certificates, or of a CA change. Pure.
  *
  * The plugin updates the Secret, and the kubelet updates the files in the pods within two minutes. Each server is then
  * told to reload until its HTTPS port presents the new certificate.
@@ -18,27 +18,19 @@
  *
  * A Secret that another tool renews is not written. In that case, the servers only load its certificate.
  *
- * With HashiCorp's chart, the same steps write the chart's Secrets (consul/security/chart_tls.h), and the certificate
- * keeps its names. The caller must first check the Secrets (consul/security/rotate_chart.h).
+ * With HashiCorp's chart, the same steps write the chart's Secrets, and the certificate keeps its names.
  *
  * A certificate is stored or loaded only after the bundle has verified it.
- *
- * Reloading requires the ACL permission agent:write. Servers reload one at a time, and the run stops if a server does
- * not present the new certificate.
  */
-#ifndef CONSUL_SECURITY_ROTATE_CERTS_H
-#define CONSUL_SECURITY_ROTATE_CERTS_H
+#ifndef CONSUL_ROTATION_CERTIFICATE_STEPS_H
+#define CONSUL_ROTATION_CERTIFICATE_STEPS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/agent/access.h"
 #include "consul/model/owners/chart_secrets.h"
-#include "consul/run/poller.h"
-#include "consul/run/progress.h"
 #include "consul/security/ca.h"
-#include "kube/rest/client.h"
 #include "util/err.h"
 
 struct renew_request {
@@ -55,33 +47,11 @@ struct renew_request {
 	bool pauses;                        /* stops a CA change once all servers trust both CAs (step 1) */
 	/* like `pauses`, but has no effect once the new CA has signed the certificate */
 	bool prefers_pause;
+	bool has_begun; /* an interrupted run has already replaced the CA */
 };
 
 /* What a run does with the CA. */
 enum renew_course { RENEW_KEEPS_CA, RENEW_STARTS_CHANGE, RENEW_CONTINUES_CHANGE, RENEW_REPLACES_EXPIRED };
-
-struct renew_result {
-	enum renew_course course; /* also set if the run fails before its first write, as a dry run does */
-	char *bundle;   /* the final ca.crt after a CA change (even a paused one), or else NULL; the caller frees it */
-	bool is_paused; /* the CA change is not finished */
-};
-
-/*
- * Renews the certificates. `state` must be recent, and ret_result may be NULL.
- *
- * Fails with ERR_REFUSED if a server is missing or does not respond, or if TLS is disabled. Unless `only_loads` is set,
- * it also refuses if deploy created the servers' TLS Secret but not the Secret NAME-ca. It also refuses if a new
- * certificate is needed but another tool manages the certificate, or if neither the Secret nor the request contains the
- * current CA's key.
- *
- * Fails with ERR_TIMEOUT if a server still presents the old certificate. Running the command again then continues the
- * renewal. Errors from `progress` are returned unchanged.
- */
-int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
-		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
-		 struct renew_result *ret_result, struct err *err) __attribute__((warn_unused_result));
-
-/* ------------------------------------------------------------------------------------- the next step */
 
 /* This struct holds the contents of the Secrets NAME-tls and NAME-ca. */
 struct renew_state {
@@ -134,56 +104,32 @@ struct renew_order {
 	int64_t now_s;
 	bool settled; /* every server presents the certificate in NAME-tls */
 	bool begun;   /* the requested change is already in progress or done, so it must not start again */
-	enum renew_course course; /* set by renew_run, from the latest step */
 };
 
+/* The caller sets the members now_s, settled and begun of the result. */
+struct renew_order renew_order_of(const struct renew_request *request, const struct cluster_state *state);
+
+/* Refuses unless all servers respond. A server that is down would return with an old certificate, or an old bundle. */
+int renew_check_servers(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+
 /*
- * Computes the next step. Fails with ERR_REFUSED as described for rotate_certs, or if the two Secrets do not match.
- * Fails with ERR_INVALID if a certificate or a key is invalid.
+ * Computes the next step. Fails with ERR_REFUSED if the two Secrets do not match, or if a new certificate is needed but
+ * another tool manages the certificate, or the signing CA's key is missing. Fails with ERR_INVALID if a certificate or
+ * a key is invalid.
  */
 int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
                struct err *err) __attribute__((warn_unused_result));
 
-/* ------------------------------------------------------------------------------------------ the loop */
+/* Returns whether the next CA has signed the server certificate, or the current CA has expired. */
+bool renew_is_past_pause(const struct renew_state *state, int64_t now_s);
 
-/* The renewal loop accesses the cluster only through these callbacks. Each callback has its own timeout. */
-struct renew_ops {
-	void *context;
-	size_t count; /* the number of servers */
-	const char *(*server_name)(void *context, size_t server);
+/* Returns whether clients need the next CA. They do not if it has the key of the current CA, which is still valid. */
+bool renew_has_new_key(const struct renew_state *state, int64_t now_s);
 
-	int (*read)(void *context, struct renew_state *ret_state, struct err *err);
-
-	/*
-	 * Writes the step's values to a Secret. Fails with ERR_CONFLICT if someone else has changed the Secret since it
-	 * was read.
-	 */
-	int (*write)(void *context, const struct renew_step *step, struct err *err);
-
-	/* Distributes the CA bundle to clients. This callback may be NULL. */
-	int (*publish)(void *context, const char *bundle, struct err *err);
-
-	/* Reads the certificate that the server presents. *ret_pem is NULL if the server has no HTTPS port. */
-	int (*present)(void *context, size_t server, char **ret_pem, struct err *err);
-
-	/*
-	 * Returns whether the server is known to have loaded the bundle that was last read. This callback is NULL if the
-	 * bundle always arrives together with the certificate.
-	 */
-	bool (*has_bundle)(void *context, size_t server);
-
-	/* Tells the server to reload its certificate files. */
-	int (*reload)(void *context, size_t server, struct err *err);
-
-	/* Makes the kubelet update the pod's files now. A missing permission is not an error. */
-	int (*hurry)(void *context, size_t server, const char *fingerprint, struct err *err);
-
-	int64_t (*now_s)(void *context);
-	struct poller_clock clock;
-};
-
-/* Runs the renewal loop until it is done. This function sets order->now_s, order->settled and order->begun. */
-int renew_run(const struct renew_ops *ops, struct renew_order *order, const struct progress *progress, int64_t deadline_ms,
-	      struct err *err) __attribute__((warn_unused_result));
+/* These functions return new strings. renew_describe_step returns the line that reports a step, or NULL. */
+char *renew_describe_step(const struct renew_order *order, enum renew_kind kind) __attribute__((warn_unused_result));
+char *renew_secret_name(const struct renew_order *order) __attribute__((warn_unused_result));
+char *renew_ca_secret_name(const struct renew_order *order) __attribute__((warn_unused_result));
+char *renew_server_name(const struct renew_request *request) __attribute__((warn_unused_result)); /* "server.dc1.consul" */
 
 #endif

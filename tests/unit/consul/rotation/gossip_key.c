@@ -6,7 +6,7 @@
 #include "support/cluster_secrets.h"
 #include "support/patience.h"
 #include "consul/agent/gossip_keys.h"
-#include "consul/security/rotate_gossip_key.h"
+#include "consul/rotation/loops.h"
 #include "unit/consul/sample.h"
 #include "unit/consul/tell_scene.h"
 #include "util/clock.h"
@@ -19,7 +19,6 @@
 struct fixture {
 	struct scene scene;
 	struct cluster_secrets secrets;
-	struct access access;
 	struct buf told;
 	int64_t timeout_ms;
 	int keeps, lost_at; /* another user has the Lease at that time; 0: never */
@@ -39,7 +38,6 @@ static void stop(struct fixture *fixture)
 {
 	scene_stop(&fixture->scene);
 	cluster_secrets_end(&fixture->secrets);
-	access_release(&fixture->access);
 	buf_release(&fixture->told);
 }
 
@@ -60,14 +58,37 @@ static int keep(void *context, struct err *err)
 	return err_set(err, ERR_CONFLICT, "another user has the lease");
 }
 
+static int read_no_members(void *context, struct cluster_state *state, struct err *err)
+{
+	(void)context;
+	(void)state;
+	(void)err;
+	return 0;
+}
+
 static int run(struct fixture *fixture)
 {
-	struct progress progress = { .notify = take_line, .context = fixture, .lease = { keep, fixture } };
+	struct consul_cluster cluster = { .client = fixture->scene.client,
+		                          .namespace_name = fixture->scene.snapshot.namespace_name };
+	struct rotation_kube kube = { &cluster,
+		                      { .notify = take_line, .context = fixture, .lease = { keep, fixture } },
+		                      clock_monotonic_ms() + fixture->timeout_ms };
+	struct rotation_ops ops = rotation_ops_kube(&kube);
+	const struct rotation_request request = { .gossip_key = true };
+	struct rotation_round round = { .observed.state = fixture->scene.snapshot };
+	struct err *err = &fixture->scene.err;
+	bool has_failed;
 
 	buf_clear(&fixture->told);
-	err_release(&fixture->scene.err);
-	return rotate_gossip_key(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, NULL, &progress,
-	                         clock_monotonic_ms() + fixture->timeout_ms, &fixture->scene.err);
+	err_release(err);
+	ops.read_members = read_no_members;
+	has_failed = rotation_check_servers(&request, &round.observed, err) < 0 ||
+	             gossip_key_observe(&ops, &round.observed, err) < 0 ||
+	             rotation_plan(&request, &round.observed, &round.plan, err) < 0 ||
+	             gossip_key_rotate(&ops, &round, err) < 0;
+	round.observed.state = (struct cluster_state)CLUSTER_STATE_INIT;
+	rotation_round_release(&round);
+	return has_failed ? -1 : 0;
 }
 
 /* The Secret has one key, another than the old one, and the ring that one alone. */

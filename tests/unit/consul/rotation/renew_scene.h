@@ -6,8 +6,8 @@
 #ifndef TEST_RENEW_SCENE_H
 #define TEST_RENEW_SCENE_H
 
+#include "consul/rotation/execute.h"
 #include "consul/security/ca.h"
-#include "consul/security/rotate_certs.h"
 #include "util/str.h"
 
 #define FAKE_NOW     ((int64_t)1800000000)
@@ -22,13 +22,14 @@ struct loaded {
 };
 
 struct fake {
-	struct renew_state secrets; /* with */
-	char *key;                  /* of the servers */
+	struct renew_state secrets; /* If `unusable` is set, the Secret has the wrong key. */
+	char *mark;                 /* The annotation that records the rotation, or NULL. */
 	struct loaded loaded[FAKE_SERVERS];
 	int64_t now_ms, written_ms;
 	int64_t lag_ms;        /* from a change of the Secret until it is in the pods */
 	size_t calls, kill_at; /* that call of the world is the last one … */
 	bool kill_after;       /* … and has its effect */
+	size_t kill_at_write;  /* The run is killed after so many writes of Secrets; 0: it is not. */
 	size_t writes, reloads;
 	size_t stuck;               /* a server whose files never come, + 1 */
 	enum err_kind reload_error; /* 0: none */

@@ -1,0 +1,371 @@
+#include "consul/rotation/plan.h"
+
+#include <stdio.h>
+
+#include "chart_checks.h"
+#include "consul/model/inventory/ca_steps.h"
+#include "consul/model/labels.h"
+#include "consul/model/tls/encryption.h"
+
+void rotation_observed_release(struct rotation_observed *observed)
+{
+	cluster_state_release(&observed->state);
+	chart_secrets_release(&observed->chart);
+	renew_state_release(&observed->tls);
+	gossip_state_release(&observed->gossip);
+}
+
+void rotation_plan_release(struct rotation_plan *plan)
+{
+	strv_release(&plan->warnings);
+	strv_release(&plan->notes);
+	strv_release(&plan->secrets);
+	strv_release(&plan->steps);
+	*plan = (struct rotation_plan){ 0 };
+}
+
+/* ------------------------------------------------------------------------------- the unfinished rotation */
+
+static char *fingerprint_of(const char *pem)
+{
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	char *fingerprint = NULL;
+
+	return pem && certificate_fingerprint(pem, &fingerprint, &invalid) == 0 ? fingerprint : NULL;
+}
+
+/* Returns whether the recorded rotation has replaced the CA, and was interrupted before it removed its record. */
+static bool has_replaced_ca(const struct rotation_observed *observed)
+{
+	const char *replaced = observed->state.unfinished.of[UNFINISHED_CA].goal.replaced_ca;
+	_cleanup_free_ char *current = fingerprint_of(observed->tls.authority.certificate);
+
+	return !observed->tls.next.certificate && current && !str_is_empty(replaced) && !str_equal(replaced, current);
+}
+
+/* Returns the unfinished changes, with the phase of the CA's rotation that the Secrets show. */
+static struct unfinished_changes unfinished_in_secrets(const struct rotation_observed *observed)
+{
+	const struct renew_state *tls = &observed->tls;
+	struct unfinished_changes changes = observed->state.unfinished;
+	struct unfinished_change *ca = &changes.of[UNFINISHED_CA];
+
+	ca->kind = UNFINISHED_CA;
+	if (tls->next.certificate || observed->chart.next_ca) {
+		changes.of[UNFINISHED_CERTIFICATE].phase = UNFINISHED_ABSENT;
+		ca->goal.has_own_ca = tls->next.certificate && !tls->next.key;
+		if (tls->next.certificate && renew_is_past_pause(tls, observed->now_s))
+			ca->phase = UNFINISHED_PAST_PAUSE;
+		else if (ca->phase == UNFINISHED_ABSENT)
+			ca->phase = UNFINISHED_STARTED;
+	} else if (ca->phase != UNFINISHED_ABSENT && (tls->authority.certificate || observed->is_chart)) {
+		/* The user cancels a paused rotation by removing the next CA. */
+		const bool has_ended = ca->phase == UNFINISHED_PAUSED || has_replaced_ca(observed);
+
+		ca->phase = has_ended ? UNFINISHED_ABSENT : UNFINISHED_PLANNED;
+	}
+	return changes;
+}
+
+/* ------------------------------------------------------------------------------------------------- checks */
+
+static struct change_request change_request_of(const struct rotation_request *request, bool changes_ca, bool is_chart)
+{
+	struct change_request asked = { .kind = REQUESTED_GOSSIP_KEY,
+		                        .is_on_chart = is_chart,
+		                        .forbids_pause = request->pause == TRISTATE_NO };
+
+	if (request->is_renewal)
+		asked.kind = REQUESTED_RENEWAL;
+	else if (rotation_changes_tls(request))
+		asked.kind = changes_ca ? REQUESTED_CA : REQUESTED_CERTIFICATE;
+	return asked;
+}
+
+static int check_unfinished(const struct unfinished_changes *changes, const struct change_request *asked,
+                            const struct cluster_state *state, struct err *err)
+{
+	const char *action = asked->kind == REQUESTED_CA ? "rotate the CA" : "renew the server certificate";
+
+	return unfinished_check(changes, asked, asked->kind == REQUESTED_GOSSIP_KEY ? "rotate the gossip key" : action,
+	                        cluster_state_target(state), err);
+}
+
+static int check_chart_certificate(const struct rotation_request *request, const struct rotation_observed *observed,
+                                   struct err *err)
+{
+	const struct unfinished_changes changes = unfinished_in_secrets(observed);
+	const struct change_request asked = change_request_of(request, false, true);
+
+	if (check_unfinished(&changes, &asked, &observed->state, err) < 0)
+		return -1;
+	return chart_check_certificate(&observed->state, &observed->chart, request->own_ca != NULL, err);
+}
+
+int rotation_check_chart(const struct rotation_request *request, const struct rotation_observed *observed,
+                         struct err *err)
+{
+	const struct cluster_state *state = &observed->state;
+	const struct chart_secrets *chart = &observed->chart;
+
+	if (!observed->is_chart)
+		return 0;
+	if (chart->lacks_tls && rotation_changes_tls(request))
+		return err_set(err, ERR_REFUSED,
+		               "statefulset.apps/%s does not use TLS: there is no certificate to change",
+		               state->set.name);
+	if (request->cluster_domain) {
+		err_set(err, ERR_REFUSED, "--cluster-domain does not apply to servers from HashiCorp's chart");
+		return err_hint(err, "omit the option; the chart's values determine the names in the certificate");
+	}
+	if (request->authority && chart_check_ca(state, chart, err) < 0)
+		return -1;
+	if (request->certificates && !request->authority && check_chart_certificate(request, observed, err) < 0)
+		return -1;
+	return request->gossip_key ? chart_check_gossip_key(state, chart, err) : 0;
+}
+
+int rotation_check_servers(const struct rotation_request *request, const struct rotation_observed *observed,
+                           struct err *err)
+{
+	const struct cluster_state *state = &observed->state;
+	const struct change_request asked = change_request_of(request, request->authority, observed->is_chart);
+	struct unfinished_changes changes = state->unfinished;
+
+	/* rotation_plan judges this change, because the Secrets show more than the record. */
+	changes.of[UNFINISHED_CA].phase = UNFINISHED_ABSENT;
+	if (check_unfinished(&changes, &asked, state, err) < 0)
+		return -1;
+	if (rotation_changes_tls(request))
+		return renew_check_servers(state, err);
+	return keyring_check(state, err) < 0 ? err_wrap(err, "the gossip key was not changed") : 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ clients */
+
+/* Returns the CA that the clients need at the stage that the rotation has reached. */
+static enum ca_goal goal_of_clients(const struct rotation_observed *observed)
+{
+	const char *recorded = observed->state.inventory.ca.new_ca;
+	const char *next = observed->tls.next.certificate;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (!certificate_same_bundle(recorded, next ? next : observed->tls.authority.certificate))
+		return CA_GOAL_FUTURE;
+	return certificate_verify(observed->tls.certificate, recorded, CERTIFICATE_ANY_TIME, &reason) == 0
+	           ? CA_GOAL_CURRENT
+	           : CA_GOAL_NEXT;
+}
+
+static void list_clients(const struct ca_holders *holders, struct rotation_plan *plan)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+
+	ca_steps_lines(holders, true, &plan->steps);
+	inventory_describe_gaps(inventory, &plan->warnings);
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		plan->has_own_agents |= workload->is_ours;
+	JSON_FOR_EACH (secret, inventory->secrets)
+		if (json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
+			strv_take(&plan->secrets, client_secret_text(secret));
+}
+
+static void warn_of_cut_off_clients(const struct ca_holders *holders, bool can_pause, struct rotation_plan *plan)
+{
+	const struct cluster_state *state = holders->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if (ca_holder_is_outdated(ca_holder_of(holders, workload)))
+			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
+	if (names.count == 0 && !can_pause)
+		return;
+	list = strv_join(&names, ", ", " and ");
+	strv_addf(&plan->warnings,
+	          "clients that have loaded only the old CA cannot reconnect until they restart%s%s.%s",
+	          names.count > 0 ? ": " : "", list,
+	          can_pause ? " Use --pause to restart them before the servers switch to the new CA." : "");
+}
+
+/*
+ * Without a terminal, a rotation pauses only on request, because a script would mistake a paused rotation for a
+ * finished one. With the chart, a script pauses too, because the plugin cannot update the chart's own clients.
+ */
+static int plan_clients(const struct rotation_request *request, const struct rotation_observed *observed,
+                        const struct unfinished_change *change, struct rotation_plan *plan, struct err *err)
+{
+	const struct cluster_state *state = &observed->state;
+	const enum ca_goal goal = plan->is_resumed ? goal_of_clients(observed) : CA_GOAL_FUTURE;
+	const bool has_stages = plan->course != RENEW_REPLACES_EXPIRED;
+	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(state, goal);
+	bool has_clients;
+
+	list_clients(&holders, plan);
+	/* A part of the chart's installation that could not be read may contain clients. */
+	has_clients =
+	    holders.secret_count + plan->steps.count > 0 || (observed->is_chart && state->inventory.gap_count > 0);
+	plan->follows_pause = has_stages && (change->phase == UNFINISHED_PAUSED ||
+	                                     change->phase == UNFINISHED_PAST_PAUSE || plan->renewal.has_begun);
+	if (!plan->follows_pause && has_clients && request->authority && request->pause == TRISTATE_UNSET)
+		plan->renewal.prefers_pause |= observed->is_chart || request->is_attended;
+	plan->pauses = has_stages && (plan->renewal.pauses || plan->renewal.prefers_pause);
+	if (plan->pauses)
+		return 0;
+	if (plan->follows_pause && request->pause == TRISTATE_UNSET && !request->is_dry_run &&
+	    observed->tls.next.certificate && chart_check_agents(&holders, err) < 0)
+		return -1;
+	if (has_clients)
+		warn_of_cut_off_clients(&holders, has_stages && !plan->follows_pause, plan);
+	return 0;
+}
+
+static void warn_of_manifests(const struct chart_secrets *chart, struct rotation_plan *plan)
+{
+	const struct chart_secret *const secrets[] = { &chart->ca, &chart->ca_key, &chart->certificate };
+
+	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
+		_cleanup_free_ char *warning = NULL;
+
+		if (!secrets[i]->is_applied)
+			continue;
+		warning = xasprintf(
+		    "secret/%s was written by `kubectl apply`. Update its manifest after the rotation. If you "
+		    "apply the old manifest again, new pods cannot connect.",
+		    secrets[i]->source.name);
+		strv_add_once(&plan->warnings, warning);
+	}
+}
+
+/* ------------------------------------------------------------------------------------ certificates and CA */
+
+static const char *datacenter_of(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self.datacenter)
+			return server->view.self.datacenter;
+	return MANIFEST_DATACENTER;
+}
+
+struct renew_request rotation_renewal_of(const struct rotation_request *request,
+                                         const struct rotation_observed *observed)
+{
+	const bool only_loads = observed->is_chart && !request->authority &&
+	                        chart_only_loads(&observed->state, &observed->chart, request->own_ca != NULL);
+
+	return (struct renew_request){
+		.chart = observed->is_chart ? &observed->chart : NULL,
+		.datacenter = request->datacenter ? request->datacenter : datacenter_of(&observed->state),
+		.cluster_domain = request->cluster_domain,
+		.authority = request->own_ca,
+		.key_in_use = request->key_in_use,
+		.new_authority = request->authority,
+		.added = request->added,
+		.dropped = request->dropped,
+		.only_loads = request->only_loads || only_loads,
+		.overwrites = request->overwrites,
+		.pauses = request->pause == TRISTATE_YES,
+	};
+}
+
+/* Users who keep their CA's key pass the current CA for every renewal, which must not count as a change of the CA. */
+static bool passes_other_ca(const struct rotation_request *request, const struct rotation_observed *observed)
+{
+	_cleanup_free_ char *passed = fingerprint_of(request->own_ca ? request->own_ca->certificate : NULL);
+	_cleanup_free_ char *current = fingerprint_of(observed->tls.authority.certificate);
+
+	return passed && !str_equal(passed, current);
+}
+
+static void plan_intent(const struct rotation_request *request, const struct rotation_observed *observed,
+                        const struct unfinished_change *change, struct rotation_plan *plan)
+{
+	_cleanup_free_ char *current = fingerprint_of(observed->tls.authority.certificate);
+	struct unfinished_change *intent = &plan->intent;
+
+	if (request->is_renewal || !(observed->is_chart || statefulset_is_ours(&observed->state.set)))
+		return;
+	/* Both rotations share one record, so a certificate does not replace the intent to rotate the CA. */
+	if (plan->course == RENEW_KEEPS_CA && change->phase == UNFINISHED_PLANNED && !plan->renewal.new_authority)
+		return;
+	if (plan->renewal.has_begun) {
+		*intent = observed->state.unfinished.of[UNFINISHED_CA];
+		return;
+	}
+	*intent = (struct unfinished_change){ .kind = UNFINISHED_CERTIFICATE, .phase = UNFINISHED_STARTED };
+	if (plan->course == RENEW_KEEPS_CA)
+		return;
+	intent->kind = UNFINISHED_CA;
+	intent->wants_pause = tristate_of(plan->pauses);
+	if (plan->pauses && change->phase == UNFINISHED_PAUSED)
+		intent->phase = UNFINISHED_PAUSED;
+	intent->goal.has_own_ca = plan->is_resumed ? change->goal.has_own_ca : request->own_ca != NULL;
+	snprintf(intent->goal.replaced_ca, sizeof(intent->goal.replaced_ca), "%s", current);
+}
+
+static int plan_certificates(const struct rotation_request *request, const struct rotation_observed *observed,
+                             struct rotation_plan *plan, struct err *err)
+{
+	const struct unfinished_changes changes = unfinished_in_secrets(observed);
+	const struct unfinished_change *change = &changes.of[UNFINISHED_CA];
+	const bool switches = !observed->is_chart && !request->is_renewal && passes_other_ca(request, observed);
+	const struct change_request asked =
+	    change_request_of(request, request->authority || switches, observed->is_chart);
+	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
+	struct renew_request *renewal = &plan->renewal;
+	struct renew_order order;
+
+	if (check_unfinished(&changes, &asked, &observed->state, err) < 0)
+		return -1;
+	*renewal = rotation_renewal_of(request, observed);
+	renewal->new_authority |= switches;
+	renewal->prefers_pause = unfinished_decide(change, &asked) == UNFINISHED_CONTINUE_TO_PAUSE;
+	renewal->has_begun =
+	    request->authority && !renewal->pauses && !passes_other_ca(request, observed) && has_replaced_ca(observed);
+	/* The servers may all have loaded another tool's certificate before the interruption. */
+	renewal->only_loads |= observed->tls.renewer && !request->overwrites && asked.kind == REQUESTED_CERTIFICATE &&
+	                       !request->cluster_domain && unfinished_has(&changes, UNFINISHED_CERTIFICATE);
+	plan->is_resumed = observed->tls.next.certificate || renewal->has_begun;
+	order = renew_order_of(renewal, &observed->state);
+	order.now_s = observed->now_s;
+	order.settled = observed->is_settled;
+	order.begun = plan->is_resumed;
+	if (renew_next(&observed->tls, &order, &step, err) < 0)
+		return -1;
+	plan->course = renewal->has_begun ? RENEW_CONTINUES_CHANGE : step.course;
+	if (observed->is_chart && request->authority)
+		warn_of_manifests(&observed->chart, plan);
+	if (plan->course != RENEW_KEEPS_CA && plan_clients(request, observed, change, plan, err) < 0)
+		return -1;
+	plan_intent(request, observed, change, plan);
+	return 0;
+}
+
+/* --------------------------------------------------------------------------------------------- gossip key */
+
+static int plan_gossip_key(const struct rotation_observed *observed, struct rotation_plan *plan, struct err *err)
+{
+	const struct gossip_state *gossip = &observed->gossip;
+	struct keyring_step step;
+
+	if (keyring_next(&observed->state, gossip, &step, err) < 0)
+		return -1;
+	plan->is_resumed = step.kind != KEYRING_STEP_PREPARE;
+	if (observed->is_chart || statefulset_is_ours(&observed->state.set))
+		plan->intent = (struct unfinished_change){ .kind = UNFINISHED_GOSSIP_KEY, .phase = UNFINISHED_STARTED };
+	if (gossip->is_applied)
+		strv_addf(&plan->warnings,
+		          "secret/%s was written by `kubectl apply`. Put the new key in its manifest, because applying "
+		          "the old key again keeps new agents from joining.",
+		          gossip->secret_name);
+	keyring_describe_outsiders(&observed->state, &plan->notes);
+	return 0;
+}
+
+int rotation_plan(const struct rotation_request *request, const struct rotation_observed *observed,
+                  struct rotation_plan *ret, struct err *err)
+{
+	if (rotation_changes_tls(request))
+		return plan_certificates(request, observed, ret, err);
+	return plan_gossip_key(observed, ret, err);
+}
