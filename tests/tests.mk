@@ -114,10 +114,12 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 		tests/tools/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
 
 # The simulated cluster: plan and act against random faults. SEEDS says how many are tried, DEPLOY_SEEDS the same for
-# `deploy`, and YEAR_SEEDS for an operator's year. SEED replays one; add GOAL=deploy or GOAL=year for those stories.
+# `deploy`, YEAR_SEEDS for an operator's year, and CHART_SEEDS for rotations on HashiCorp's chart. SEED replays one; add
+# GOAL=deploy, year, chart or matrix for those stories.
 SEEDS         ?= 3000
 DEPLOY_SEEDS  ?= 1000
 YEAR_SEEDS    ?= 500
+CHART_SEEDS   ?= 50
 CATALOG_SEEDS ?= 6000
 
 $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
@@ -129,12 +131,19 @@ sim: $(BUILD)/sim
 	$(Q)$(if $(SEED)$(filter no,$(SLOW)),,tests/tools/run script sim-rare tests/sim/rare $<)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DEPLOY_SEEDS) deploy)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) year)
+	$(Q)$(if $(SEED),,tests/tools/run sim $< $(CHART_SEEDS) chart)
 	$(Q)$(if $(SEED),,tests/tools/run script sim-catalog $< --catalog --seeds $(CATALOG_SEEDS))
 
 # Only the years.
 .PHONY: years
 years: $(BUILD)/sim
 	$(Q)tests/tools/run sim $< $(YEAR_SEEDS) year
+	$(Q)tests/tools/run sim $< $(CHART_SEEDS) chart
+
+# Every change, interrupted after each of its writes, and followed by every command. 0 seeds stands for all rows.
+.PHONY: matrix
+matrix: $(BUILD)/sim
+	$(Q)tests/tools/run sim $< 0 matrix
 
 # Random histories of a schedule against the scripts that remove old snapshots.
 HISTORIES     ?= 15
@@ -186,7 +195,7 @@ CHECK_REST    := printed advice kubectl-cases completion sim retention fuzz-repl
 .PHONY: check-quick check-rest
 check-quick: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $$(tests/tools/run shuffled $(CHECK_QUICK) sim) SLOW=no \
-		SEEDS=150 DEPLOY_SEEDS=50 YEAR_SEEDS=15 CATALOG_SEEDS=1000
+		SEEDS=150 DEPLOY_SEEDS=50 YEAR_SEEDS=15 CHART_SEEDS=4 CATALOG_SEEDS=1000
 
 check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k cli unit $(CHECK_REST) SLOW=only
@@ -232,7 +241,7 @@ suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60 all unit cli sim fuzz-replay
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60 CHART_SEEDS=8 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
 # ------------------------------------------------------------------------------------------- fuzzing

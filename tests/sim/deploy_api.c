@@ -46,6 +46,7 @@ static void add_revision(struct api *api, const cJSON *set)
 	revision->number = ++api->last_number;
 	revision->tls = manifest_tls_of(config);
 	revision->acls = manifest_acls_of(config);
+	api->model->set.denies[api->known_revisions] = revision->acls == MANIFEST_ACLS_DENY;
 }
 
 /* Other users change the template and the number of replicas, and the controller changes the status. */

@@ -114,7 +114,7 @@ void deploy_clients_follow(struct deploy_story *deploy, const struct strv *lines
 			continue;
 		trace(model, "the user updates %s", texts[kind].name);
 		deploy->clients[kind].uses_tls =
-		    servers->tls && !manifest_is_disabling_tls(api_get(&deploy->api, API_SET_PATH));
+		    servers->tls && !unfinished_deploy_of(api_get(&deploy->api, API_SET_PATH)).goal.ends_without_tls;
 		deploy->clients[kind].has_token = deploy->has_tokens;
 		if (!works(deploy, kind, servers))
 			rules_violation(model->rules, "clients", "%s does not work after its update", texts[kind].name);

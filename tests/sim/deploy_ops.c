@@ -343,6 +343,22 @@ static int replace_pods(void *context, const struct deploy_round *round, struct 
 	return pursue(deploy, &(struct goal){ .kind = GOAL_ROLLOUT, .applied_revision = revision }, err);
 }
 
+void deploy_set_tokens(struct deploy_story *deploy, bool exist)
+{
+	struct model *model = &deploy->story->model;
+
+	deploy->has_tokens = exist;
+	model->lacks_management_token = model->lacks_probe_token = !exist && model->traits.needs_tokens;
+}
+
+static bool leader_has_acls(struct deploy_story *deploy)
+{
+	const struct model *model = &deploy->story->model;
+	const int leader = raft_leader(model);
+
+	return leader >= 0 && api_revision(&deploy->api, model->servers[leader].pod.revision)->acls;
+}
+
 /* Only a leader with ACLs can create tokens. */
 static int create_tokens(struct deploy_story *deploy, struct err *err)
 {
@@ -351,14 +367,29 @@ static int create_tokens(struct deploy_story *deploy, struct err *err)
 
 	if (deploy->has_tokens)
 		return 0;
-	while (raft_leader(model) < 0 ||
-	       !api_revision(&deploy->api, model->servers[raft_leader(model)].pod.revision)->acls)
+	while (!leader_has_acls(deploy))
 		if (pause_a_second(deploy, deadline_ms, err) < 0)
 			return -1;
+	if (model->lacks_management_token) {
+		if (begin_write(deploy, NULL, 0, err) < 0)
+			return -1;
+		model->lacks_management_token = false;
+		if (world_answer(&deploy->story->sim, err) < 0)
+			return -1;
+	}
 	if (begin_write(deploy, NULL, 0, err) < 0)
 		return -1;
-	deploy->has_tokens = true;
+	deploy_set_tokens(deploy, true);
 	return world_answer(&deploy->story->sim, err);
+}
+
+/* As in cmd/deploy, only an interruption fails the run. */
+static int try_to_create_tokens(struct deploy_story *deploy, struct err *err)
+{
+	if (leader_has_acls(deploy) && create_tokens(deploy, err) < 0 && err->kind == ERR_INTERRUPTED)
+		return -1;
+	err_release(err);
+	return 0;
 }
 
 static int look_for_progress(struct deploy_story *deploy, bool *ret_is_done, struct err *err)
@@ -380,14 +411,18 @@ static int wait_for_servers(void *context, const struct deploy_round *round, con
 {
 	struct deploy_story *deploy = context;
 	const int64_t deadline_ms = deploy->story->model.now + WAIT_MS;
+	const bool sets_up = round->wanted.sets_up_acls && stage->step.acls;
+	const bool awaits_tokens = sets_up && deploy->story->model.lacks_probe_token;
 	bool is_done = false;
 
 	while (look_for_progress(deploy, &is_done, err) < 0 || !is_done) {
 		err_release(err);
+		if (awaits_tokens && try_to_create_tokens(deploy, err) < 0)
+			return -1;
 		if (pause_a_second(deploy, deadline_ms, err) < 0)
 			return -1;
 	}
-	return round->wanted.sets_up_acls && stage->step.acls ? create_tokens(deploy, err) : 0;
+	return sets_up ? create_tokens(deploy, err) : 0;
 }
 
 static int expand(struct deploy_story *deploy, const char *name, struct err *err)
@@ -422,6 +457,8 @@ static int perform(void *context, struct deploy_round *round, const struct deplo
 	if (stage->kind == STAGE_DELETE_SET)
 		return delete_one(deploy, apply_list_find(&round->observed.existing.objects, "StatefulSet", NULL),
 		                  NEED_RECREATE, err);
+	if (stage->kind == STAGE_MISSING_TOKENS)
+		return try_to_create_tokens(deploy, err);
 	return stage->kind == STAGE_TOKENS ? create_tokens(deploy, err) : 0;
 }
 

@@ -37,7 +37,8 @@ void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsig
 		violation(deploy, "%s is written without the Lease", name);
 	if (trail->has_waited)
 		violation(deploy, "%s is written with a plan from before a question or the Lease", name);
-	if (deploy->request.saves_snapshot && !trail->has_snapshot && trail->stage->kind != STAGE_RECREATE)
+	if (deploy->request.saves_snapshot && !trail->has_snapshot && trail->stage->kind != STAGE_RECREATE &&
+	    trail->stage->kind != STAGE_MISSING_TOKENS)
 		violation(deploy, "%s is written before the snapshot", name);
 	if (!resource)
 		return;

@@ -63,6 +63,9 @@ struct deploy_story {
 /* deploy_ops.c. Valid for one run. */
 struct deploy_ops deploy_sim_ops(struct deploy_story *deploy);
 
+/* deploy_ops.c. Creates or deletes all tokens in Consul. */
+void deploy_set_tokens(struct deploy_story *deploy, bool exist);
+
 /* story_uninstall.c. Runs `uninstall` with random options until it ends. */
 void deploy_uninstall(struct deploy_story *deploy);
 

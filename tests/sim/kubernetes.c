@@ -327,6 +327,8 @@ static bool passes_probe(const struct model *model, const struct server_truth *s
 
 	if (!server->agent.up || server->agent.leaving)
 		return false;
+	if (model->lacks_probe_token && model->set.denies[server->pod.revision] && server->agent.role != ROLE_LEADER)
+		return false;
 	/* The probe of deploy; that of its earlier releases needs no leader. */
 	if (model->traits.ready_is_voter && model->seed % 2 && !server->agent.leader_ip)
 		return false;

@@ -7,7 +7,8 @@
  *     sim --catalog [--seeds COUNT] [--from SEED | --seed SEED] the same for what dead pods have left: catalog.h
  *
  * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
- * deploy (deploy_state.h). With --first year, it is a sequence of many commands (year.h).
+ * deploy (deploy_state.h). With --first year, it is a sequence of many commands (year.h). story_state.h describes
+ * plain-year, chart and matrix. With --first matrix, --seeds 0 runs each row once.
  * Exit code 0: no rule was violated.
  */
 #include <inttypes.h>
@@ -78,6 +79,8 @@ static int parse(int argc, char **argv, struct options *options)
 		if (number && (++i == argc || str_to_uint64(argv[i], number) < 0))
 			return -1;
 	}
+	if (options->first == story_kind("matrix") && options->seeds == 0)
+		options->seeds = (uint64_t)story_matrix_rows();
 	if (options->workers < 1 || options->workers > WORKERS_MAX)
 		return -1;
 	return 0;
@@ -129,6 +132,31 @@ static void print_years(const struct totals *totals)
 	       totals->reported_losses, totals->foreign_requests);
 }
 
+static void print_rotations(const struct totals *totals)
+{
+	printf("sim: %" PRId64 " certificates, %" PRId64 " CAs (%" PRId64 " pauses) and %" PRId64
+	       " gossip keys rotated; %" PRId64 " printed commands finished changes\n",
+	       totals->rotated_certificates, totals->rotated_cas, totals->paused_cas, totals->rotated_gossip_keys,
+	       totals->resumed);
+}
+
+static void print_details(int first, const struct totals *totals)
+{
+	if (first == story_kind("matrix"))
+		printf("sim: %" PRId64 " cells, %" PRId64 " faulty; %" PRId64
+		       " refused with a command that made progress, %" PRId64 " refused in the finished state too\n",
+		       totals->cells, totals->faulty_cells, totals->redirected_cells, totals->impossible_cells);
+	else if (first < story_kind("deploy"))
+		print_goals(totals);
+	else if (first != story_kind("chart"))
+		printf("sim: %" PRId64 " rollbacks, %" PRId64 " pauses, %" PRId64 " uninstalls\n", totals->rollbacks,
+		       totals->pauses, totals->uninstalls);
+	if (first == story_kind("year"))
+		print_years(totals);
+	if (first == story_kind("year") || first == story_kind("chart"))
+		print_rotations(totals);
+}
+
 static int run_many(const struct options *options)
 {
 	struct shared *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -161,27 +189,21 @@ static int run_many(const struct options *options)
 	       " orders in %" PRId64 " simulated hours\n",
 	       totals.seeds, totals.violations, totals.reached, totals.refused, totals.lost, totals.runs, totals.killed,
 	       totals.orders, totals.minutes / 60);
-	if (options->first != story_kind("deploy") && options->first != story_kind("year"))
-		print_goals(&totals);
-	else
-		printf("sim: %" PRId64 " rollbacks, %" PRId64 " pauses, %" PRId64 " uninstalls\n", totals.rollbacks,
-		       totals.pauses, totals.uninstalls);
-	if (options->first == story_kind("year"))
-		print_years(&totals);
+	print_details(options->first, &totals);
 	return fine && totals.violations == 0 ? 0 : 1;
 }
 
 int main(int argc, char **argv)
 {
 	struct options options;
-	struct totals totals = { 0 };
+	struct totals *totals = mmap(NULL, sizeof(*totals), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	if (parse(argc, argv, &options) < 0)
+	if (totals == MAP_FAILED || parse(argc, argv, &options) < 0)
 		return usage();
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (options.catalog)
 		return options.one ? catalog_run_seed(options.from) : catalog_run_seeds(options.from, options.seeds);
 	if (!options.one)
 		return run_many(&options);
-	return story_run(options.from, options.first, options.verbose, &totals) ? 0 : 1;
+	return story_run(options.from, options.first, options.verbose, totals) ? 0 : 1;
 }

@@ -57,6 +57,7 @@ struct traits {
 	bool no_shell;           /* in the image: nothing can be done by exec */
 	bool claims_hidden;      /* recover may not list them */
 	bool has_acls;           /* as the chart's: a server that has had no leader since its start knows no token */
+	bool needs_tokens;       /* with the policy "deny", no follower is ready until Consul knows the probe's token */
 	enum home home;
 };
 
@@ -242,6 +243,7 @@ struct set_truth {
 	int expect;              /* bootstrap_expect, as processes that start have it */
 	struct volume_kind volume; /* of the claim template */
 	int minors[REVISIONS_MAX]; /* the Consul version of each revision; 0: traits.minor */
+	bool denies[REVISIONS_MAX]; /* whether each revision has the default ACL policy "deny" */
 	bool is_deleted;         /* without its pods, which have no controller until it is created again */
 };
 
@@ -282,6 +284,8 @@ struct model {
 
 	int origin;                   /* how often the servers have started again without any data */
 	bool awaits_bootstrap;        /* they have not yet formed that new cluster */
+
+	bool lacks_management_token, lacks_probe_token; /* only with traits.needs_tokens */
 
 	/* faults */
 	bool faults_on;

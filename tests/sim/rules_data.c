@@ -37,10 +37,31 @@ void rules_check_data(struct rules *rules, enum order order, const bool *servers
 		                rules_order_name(order), (unsigned long long)kept + 1, (unsigned long long)erased);
 }
 
+bool rules_keep_no_lasting_copy(const struct rules *rules, int replicas)
+{
+	const struct seen *seen = &rules->seen;
+	bool has_other = false;
+
+	for (int i = 0; i < ORDINALS; i++) {
+		const struct seen_server *server = &seen->servers[i];
+		const bool lasts = outlives(rules->model, server, true);
+
+		if (rules_seen_wanted(rules, i, replicas) && (lasts || !server->pod_exists))
+			return false;
+		has_other |= lasts && server->has_data;
+	}
+	return has_other;
+}
+
 void rules_check_data_of(struct rules *rules, enum order order, int subject)
 {
 	bool servers[ORDINALS] = { false };
 
+	if (order == ORDER_DELETE_CLAIM && rules->wish.scale && rules->wish.replicas <= rules->seen.replicas &&
+	    rules_keep_no_lasting_copy(rules, rules->seen.replicas))
+		rules_violation(rules, "10 data",
+		                "the claim of server %d is deleted, and all servers lose their data with their pods",
+		                subject);
 	if (order == ORDER_RESTART || order == ORDER_LEAVE)
 		servers[subject] = true;
 	for (int i = 0; order == ORDER_REPLICAS && i < ORDINALS; i++)

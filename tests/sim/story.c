@@ -23,8 +23,14 @@
 #define RECOVER_PERCENT 92
 
 /* Not among the random goals, because they need a cluster that `deploy` has created. */
-#define DEPLOY_KIND 100
-#define YEAR_KIND   101
+#define DEPLOYED_KIND 100
+static const struct {
+	const char *name;
+	void (*tell)(struct story *story);
+} deployed_stories[] = {
+	{ "deploy", story_deploy }, { "year", story_year },     { "plain-year", story_plain_year },
+	{ "chart", story_chart },   { "matrix", story_matrix },
+};
 
 #define UNBLOCK_PERMILLE 150 /* after the goals */
 
@@ -254,6 +260,8 @@ static bool is_right(const struct story *story, const struct err *err)
 		return false;
 	if (!wish->force && (wish->replicas % 2 == 0 || wish->replicas < 3))
 		return true;
+	if (rules_keep_no_lasting_copy(&story->rules, wish->replicas))
+		return true;
 	if (!wish->force && !wish->delete_claims && has_old_claim(story))
 		return true;
 	if (!wish->delete_claims && has_claim_of_unknown_origin(story))
@@ -406,10 +414,9 @@ void story_pursue(struct story *story, const struct goal *goal, const struct pur
 
 int story_kind(const char *name)
 {
-	if (str_equal(name, "deploy"))
-		return DEPLOY_KIND;
-	if (str_equal(name, "year"))
-		return YEAR_KIND;
+	for (int i = 0; i < (int)ARRAY_SIZE(deployed_stories); i++)
+		if (str_equal(name, deployed_stories[i].name))
+			return DEPLOYED_KIND + i;
 	if (str_equal(name, "replace"))
 		return REPLACE_PERCENT - 1;
 	if (str_equal(name, "sealed"))
@@ -462,7 +469,7 @@ static void run_deployed(struct story *story, uint64_t seed, void (*tell)(struct
 	struct random first = { seed ^ 0x51ed };
 	const int servers = random_chance(&first, 750) ? 3 : random_chance(&first, 500) ? 1 : 5;
 
-	model_init_deployed(&story->model, seed, servers, verbose);
+	model_init_deployed(&story->model, seed, tell == story_matrix ? story_matrix_servers(seed) : servers, verbose);
 	model_advance(&story->model, SETTLE_MS);
 	tell(story);
 }
@@ -473,8 +480,8 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 
 	story.model.rules = &story.rules;
 	story.rules.model = &story.model;
-	if (first == DEPLOY_KIND || first == YEAR_KIND)
-		run_deployed(&story, seed, first == YEAR_KIND ? story_year : story_deploy, verbose);
+	if (first >= DEPLOYED_KIND)
+		run_deployed(&story, seed, deployed_stories[first - DEPLOYED_KIND].tell, verbose);
 	else
 		run_goals(&story, seed, first, verbose);
 	if (story.rules.violations)

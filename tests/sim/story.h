@@ -26,6 +26,9 @@ struct totals {
 	int64_t reported_losses;  /* runs of `health` that had to report a loss */
 	int64_t unprovable_losses; /* see year_rules_evidence */
 	int64_t foreign_requests; /* runs that were asked to add a server whose PVC has foreign data */
+	int64_t rotated_certificates, rotated_cas, paused_cas, rotated_gossip_keys;
+	int64_t resumed;     /* printed commands that the rule "resume" has run */
+	int64_t cells, redirected_cells, impossible_cells, faulty_cells; /* see story_matrix.c */
 	int64_t minutes;     /* of the model's time */
 
 	/* Rollouts without faults, by how long there was no leader, in steps of the model; the last one: or longer. */
@@ -38,8 +41,10 @@ void totals_add_leaderless(struct totals *totals, int64_t milliseconds);
 /* The time that so many of a thousand do not exceed; -1: there was no rollout. */
 int64_t totals_leaderless_ms(const struct totals *totals, int permille);
 
-/* The kind of goal with this name: year, deploy, replace, sealed or recovery. -1: there is none. */
+/* The kind of goal with this name: one of those that main.c lists. -1: there is none. */
 int story_kind(const char *name);
+
+int story_matrix_rows(void);
 
 /* True when no rule was violated. first: the story_kind of the first goal, or -1 for any. */
 bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals);

@@ -70,6 +70,16 @@ void story_recover(struct story *story);
 /* An operator's year (year.h), on a cluster of model_init_deployed. No goal may follow. */
 void story_year(struct story *story);
 
+/* A year without rotations, in which no server needs a token to become ready. The seeds of tests/sim/rare use it. */
+void story_plain_year(struct story *story);
+
+/* Only the rotations of a year, on the stand-in for HashiCorp's chart in keys.h. */
+void story_chart(struct story *story);
+
+/* One row of the matrix of unfinished changes, on so many servers. */
+void story_matrix(struct story *story);
+int story_matrix_servers(uint64_t seed);
+
 /* A drill. */
 void story_drill(struct story *story);
 

@@ -1,7 +1,7 @@
 /* See year.h: chooses the events of a year, and the time between them. */
 #include "year.h"
 
-enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32 };
+enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32, CHART_EVENTS = 12 };
 
 typedef void year_event(struct year *year);
 
@@ -85,20 +85,94 @@ static void live(struct year *year)
 		calendar.events[i](year);
 		if (year_chance(year, 500))
 			year_health(year);
+		if (year->model->traits.needs_tokens && rules->violations == 0)
+			year_rotate_sometimes(year, calendar.count - i - 1);
 	}
 	if (rules->violations == 0 && __builtin_popcount(year->commands) < COMMANDS_MIN)
 		rules_violation(rules, "year", "fewer than %d different commands have run", COMMANDS_MIN);
 }
 
-void story_year(struct story *story)
+struct year *year_new(struct story *story)
 {
-	_cleanup_free_ struct year *year = xcalloc(1, sizeof(*year));
+	struct year *year = xcalloc(1, sizeof(*year));
 
 	year->story = year->deploy.story = story;
 	year->model = year->deploy.api.model = &story->model;
+	year->may_fail = true;
+	year->model->traits.needs_tokens = true;
 	choose_traits(year);
-	year_deploy_first(year);
-	live(year);
+	return year;
+}
+
+void year_free(struct year *year)
+{
+	keys_release(&year->keys);
 	sim_journal_delete(&year->journal);
 	api_release(&year->deploy.api);
+	free(year->last.line);
+	free(year->last.message);
+	free(year->last.hint);
+	free(year);
+}
+
+void year_stop_faults(struct year *year)
+{
+	struct model *model = year->model;
+
+	year->may_fail = false;
+	model->traits.disturbance = 0;
+	model->traits.prompt = true;
+	while (model->faults_on || model->now <= model->quiet_at)
+		model_advance(model, SECONDS(10));
+}
+
+/* Servers that have lost their quorum, or that use another cluster's data, need a repair that no resumed run makes. */
+static bool needs_repair(const struct year *year)
+{
+	const struct model *model = year->model;
+
+	for (int i = 0; i < model->set.replicas; i++)
+		if (is_foreign(model, i))
+			return true;
+	return raft_leader(model) < 0;
+}
+
+static void tell_year(struct story *story, bool is_plain)
+{
+	struct year *year = year_new(story);
+
+	year->model->traits.needs_tokens = !is_plain;
+	year_deploy_first(year);
+	year_keys_begin(year, false, false);
+	live(year);
+	if (!is_plain && story->rules.violations == 0) {
+		year_stop_faults(year);
+		year_settle(year);
+		if (!needs_repair(year))
+			year_finish_changes(year);
+	}
+	year_free(year);
+}
+
+void story_year(struct story *story)
+{
+	tell_year(story, false);
+}
+
+void story_plain_year(struct story *story)
+{
+	tell_year(story, true);
+}
+
+void story_chart(struct story *story)
+{
+	struct year *year = year_new(story);
+
+	year_deploy_with(year, false, YEAR_ACLS_OFF);
+	year_keys_begin(year, true, false);
+	for (int left = CHART_EVENTS - 1; left >= 0 && story->rules.violations == 0; left--)
+		year_rotate_sometimes(year, left);
+	year_stop_faults(year);
+	year_finish_changes(year);
+	year_free(year);
 }

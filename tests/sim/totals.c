@@ -24,6 +24,15 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->reported_losses += from->reported_losses;
 	to->foreign_requests += from->foreign_requests;
 	to->unprovable_losses += from->unprovable_losses;
+	to->rotated_certificates += from->rotated_certificates;
+	to->rotated_cas += from->rotated_cas;
+	to->paused_cas += from->paused_cas;
+	to->rotated_gossip_keys += from->rotated_gossip_keys;
+	to->resumed += from->resumed;
+	to->cells += from->cells;
+	to->redirected_cells += from->redirected_cells;
+	to->impossible_cells += from->impossible_cells;
+	to->faulty_cells += from->faulty_cells;
 	to->minutes += from->minutes;
 	for (int i = 0; i < LEADERLESS_MAX; i++)
 		to->leaderless[i] += from->leaderless[i];

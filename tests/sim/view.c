@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "consul/model/labels.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -435,6 +436,35 @@ void view_ask(const struct model *model, int ordinal, struct agent_view *view)
 	view_peers(model, ordinal, view);
 }
 
+void view_at_once(const struct model *model, struct cluster_state *snapshot)
+{
+	view_kubernetes(model, snapshot);
+	ARRAY_FOR_EACH (server, snapshot->servers, snapshot->server_count)
+		if (view_can_ask(server) && model->servers[server->ordinal].agent.up)
+			view_ask(model, (int)server->ordinal, &server->view);
+}
+
+void view_tokens(const struct model *model, struct cluster_state *snapshot)
+{
+	if (!model->lacks_probe_token || !model->set.denies[model->set.template])
+		return;
+	replace_string(&snapshot->set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
+	strv_add_once(&snapshot->set.secrets, "consul-acl");
+	snapshot->token.source = TOKEN_FOUND;
+	/* The plugin falls back to the recovery token, which may not read Raft's configuration. */
+	ARRAY_FOR_EACH (server, snapshot->servers, model->lacks_management_token ? snapshot->server_count : 0) {
+		struct agent_view *view = &server->view;
+
+		if (!view->self_known || !view->peers_known)
+			continue;
+		view->peers_source = PEERS_SELF;
+		err_release(&view->peers_err);
+		err_set(&view->peers_err, ERR_FORBIDDEN, "Consul denied access to /v1/agent/self: ACL not found");
+		view->peers_err.cause = ERR_CAUSE_ACL;
+	}
+	unfinished_observe_tokens(snapshot);
+}
+
 void view_refuse(const struct model *model, int ordinal, struct agent_view *view)
 {
 	const struct server_truth *server = &model->servers[ordinal];
@@ -493,4 +523,10 @@ void view_autopilot(const struct model *model, struct cluster_state *snapshot, b
 	autopilot->has_min_quorum = model->traits.minor >= 8;
 	autopilot->min_quorum = model->min_quorum;
 	autopilot->cleans_up = model->traits.cleans_up;
+}
+
+int view_no_set(struct err *err)
+{
+	err_set(err, ERR_NOT_FOUND, "there is no StatefulSet");
+	return err_hint(err, "to re-create it: kubectl consul deploy -n sim");
 }

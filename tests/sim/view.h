@@ -39,6 +39,12 @@ bool view_can_ask(struct server *server);
 /* What the process of the ordinal says of itself now. */
 void view_ask(const struct model *model, int ordinal, struct agent_view *view);
 
+/* All of the above, in no time and without faults. */
+void view_at_once(const struct model *model, struct cluster_state *snapshot);
+
+/* Adds the signs of tokens that Consul lacks, and what the plugin concludes from them. */
+void view_tokens(const struct model *model, struct cluster_state *snapshot);
+
 /* The server knows no token, and tells only what needs none. */
 void view_refuse(const struct model *model, int ordinal, struct agent_view *view);
 
@@ -53,5 +59,8 @@ void view_lose_plane(struct agent_view *view, int plane);
 
 void view_expect(const struct model *model, struct cluster_state *snapshot, bool known);
 void view_autopilot(const struct model *model, struct cluster_state *snapshot, bool known);
+
+/* Stands in for the error of consul/discovery about pods without a StatefulSet. Returns -1. */
+int view_no_set(struct err *err);
 
 #endif

@@ -133,7 +133,7 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 		return world_api_error(sim, err);
 	}
 	if (sim->model->set.is_deleted)
-		return err_set(err, ERR_NOT_FOUND, "there is no StatefulSet");
+		return view_no_set(err);
 	rules_look_begins(sim->rules);
 	view_kubernetes(sim->model, ret_snapshot);
 	read_logs(sim->model, ret_snapshot);
@@ -152,6 +152,8 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 	view_expect(sim->model, ret_snapshot, !world_api_fails(sim));
 	view_autopilot(sim->model, ret_snapshot, has_leader);
 	watch_stores(sim->model, ret_snapshot);
+	if (sim->amend.observe)
+		sim->amend.observe(sim->amend.context, ret_snapshot);
 	sim_journal_observe(sim->journal, sim->model, ret_snapshot);
 	rules_look_ends(sim->rules, true);
 	return world_dies(sim) ? world_interrupted(err) : 0;
@@ -167,6 +169,8 @@ static int world_check_start(void *context, struct cluster_state *seen, struct e
 	if (sim->model->now < sim->model->barred_until)
 		start_blockers_add(&seen->blockers, BLOCKER_POD, "the namespace refuses a new pod")->hint =
 		    xstrdup("wait");
+	if (sim->amend.check_start)
+		sim->amend.check_start(sim->amend.context, seen);
 	return 0;
 }
 

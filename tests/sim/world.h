@@ -10,6 +10,13 @@
 #include "model.h"
 #include "rules.h"
 
+/* A story adds what it knows to each observation, and to each start check. */
+struct sim_amendment {
+	void *context;
+	void (*observe)(void *context, struct cluster_state *state);
+	void (*check_start)(void *context, struct cluster_state *state);
+};
+
 struct sim_world {
 	struct model *model;
 	struct rules *rules;
@@ -19,6 +26,7 @@ struct sim_world {
 	bool hides_claims;    /* they cannot be listed */
 	int64_t min_sleep_ms; /* the tool observes less often than it asks to, which saves CPU time */
 	struct sim_journal *journal; /* NULL: the cluster has none */
+	struct sim_amendment amend;
 	int64_t calls;
 	int writes;           /* that have had their effect in this run */
 	int last_write;       /* the tool is killed after this write; 0: it is not */

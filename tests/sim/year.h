@@ -7,17 +7,20 @@
  *   writes     No acknowledged write is lost, except by a disaster, a restore or `uninstall --delete-data`.
  *   requested  A run changes only what was requested, or completes an interrupted run.
  *   loss       `health` proves no loss that did not happen, and is not HEALTHY after a loss that follows a journal entry.
+ *   resume     From the state at the end of the year, the printed commands finish every unfinished change.
  *
- * The last rule has one exception, which the totals count: see year_rules_evidence.
+ * Each year also rotates the gossip key and, with TLS, the certificate and the CA. keys.h has the rules for rotations.
+ * The rule "loss" has one exception, which the totals count: see year_rules_evidence.
  *
  * The planners and executors are the plugin's own. The code in src/cmd does not run: prompts, the Lease, `snapshot save`
- * and `snapshot restore` are stand-ins. Certificates do not age, gossip keys are not rotated, and ACLs hide nothing.
+ * and `snapshot restore` are stand-ins. Certificates do not age, and ACLs hide nothing.
  */
 #ifndef SIM_YEAR_H
 #define SIM_YEAR_H
 
 #include "deploy_state.h"
 #include "journal.h"
+#include "keys.h"
 
 enum year_command {
 	YEAR_DEPLOY, YEAR_ROLLBACK, YEAR_SCALE, YEAR_RESTART, YEAR_REPLACE, YEAR_REAP, YEAR_RECOVER, YEAR_FAILOVER,
@@ -38,7 +41,7 @@ enum year_field {
 };
 
 enum year_acls { YEAR_ACLS_OFF, YEAR_ACLS_ALLOW, YEAR_ACLS_DENY };
-enum { OMITTED = -1, PRIORITY_MANUAL = 9 };
+enum { OMITTED = -1, EVERY_SERVER = -1, PRIORITY_MANUAL = 9 };
 
 struct year_values {
 	int of[FIELDS];
@@ -48,7 +51,7 @@ struct year_values {
 struct year_request {
 	enum year_command command;
 	struct year_values values; /* of a rollback: OMITTED until its first plan is known */
-	bool yes, pause;
+	bool yes, pause, resets_acls;
 	bool deletes[ORDINALS];    /* the PVCs that it asks to delete */
 };
 
@@ -63,12 +66,25 @@ struct year_change {
 	uint64_t earlier; /* a bit for each value to which a rollback may return */
 };
 
+/* How the last run has ended. */
+struct year_end {
+	enum year_outcome outcome;
+	bool is_refusal, was_killed;
+	char *line, *message, *hint; /* Only year_run_command sets the line. */
+};
+
 struct year {
 	struct deploy_story deploy; /* first, because it is the context of the deploy's operations */
 	struct story *story;
 	struct model *model;
 	struct sim_journal journal;
 	unsigned commands;          /* a bit for each enum year_command that has run */
+
+	struct keys keys;
+	unsigned rotations;         /* a bit for each kind of rotation that has started */
+	bool may_fail;              /* runs meet random faults, and are killed */
+	int kill_after;             /* without such faults, runs are killed after this write; 0: they are not */
+	struct year_end last;
 
 	/* The run in progress. */
 	struct year_request request;
@@ -89,6 +105,14 @@ struct year {
 #define year_chance(year_, permille_) random_chance(&(year_)->model->random, permille_)
 #define year_int(year_, low_, high_)  random_int(&(year_)->model->random, low_, high_)
 
+/* ------------------------------------------------------------------------------------------ story_year.c */
+
+struct year *year_new(struct story *story);
+void year_free(struct year *year);
+
+/* Waits until the faults have ended. No later run meets a fault. */
+void year_stop_faults(struct year *year);
+
 /* -------------------------------------------------------------------------------------------- year_run.c */
 
 /* Returns a request that names no value. */
@@ -97,6 +121,9 @@ struct year_request year_request(enum year_command command);
 /* Every run of the plugin lies between these two calls. The second one lets the cluster settle, and checks the rules. */
 void year_begin_run(struct year *year, const struct year_request *request);
 enum year_outcome year_end_run(struct year *year, int status, bool has_paused, const struct err *err);
+
+/* Sets year->last, except for the outcome. */
+void year_note_end(struct year *year, const struct err *err, bool was_killed);
 
 /* Returns whether all servers are ready voters, and Kubernetes has nothing left to do. */
 bool year_is_settled(const struct year *year);
@@ -107,6 +134,9 @@ bool year_settle(struct year *year);
 /* ----------------------------------------------------------------------------------------- year_deploy.c */
 
 void year_deploy_first(struct year *year);
+void year_deploy_with(struct year *year, bool has_tls, enum year_acls acls); /* the first one, with these settings */
+enum year_outcome year_deploy_once(struct year *year, const struct year_request *request);
+void year_uninstall(struct year *year, bool deletes_data);
 void year_deploy_change(struct year *year);
 void year_deploy_security(struct year *year); /* changes TLS or ACLs, often with --pause, or ends a pause */
 void year_deploy_monthly(struct year *year);
@@ -114,6 +144,10 @@ void year_roll_back(struct year *year);       /* sometimes as in `deploy || upgr
 void year_reinstall(struct year *year);
 
 /* --------------------------------------------------------------------------------------- year_commands.c */
+
+enum year_outcome year_scale_to(struct year *year, const struct goal *goal);
+enum year_outcome year_restart_server(struct year *year, int ordinal); /* or EVERY_SERVER */
+enum year_outcome year_replace_server(struct year *year, int ordinal); /* or EVERY_SERVER */
 
 void year_scale(struct year *year);
 void year_restart(struct year *year);
@@ -132,7 +166,41 @@ void year_replace_by_hand(struct year *year); /* the volume of every server, one
 void year_lose_one(struct year *year);
 void year_lose_majority(struct year *year);
 void year_lose_all(struct year *year);
+void year_lose_data(struct year *year);       /* the same, without the user's reaction */
 void year_lose_journal(struct year *year);
+
+/* -------------------------------------------------------------------------------------- year_rotations.c */
+
+void year_keys_begin(struct year *year, bool is_chart, bool has_all_clients);
+
+/* These functions complete an observation and a start check of the other commands. The context is the year. */
+void year_keys_view(void *context, struct cluster_state *state);
+void year_keys_check_start(void *context, struct cluster_state *state);
+
+enum year_outcome year_rotate(struct year *year, const struct rotation_request *request);
+enum year_outcome year_upgrade_chart(struct year *year); /* if the plugin advises that */
+enum year_outcome year_restart_agents(struct year *year);
+
+/* Replaces the record of a rotation by the one that 11991bd8 writes, which lacks the intent. */
+void year_forget_intent(struct year *year);
+
+/* May start a kind of rotation that has not run yet, or continue or disturb an unfinished one. */
+void year_rotate_sometimes(struct year *year, int events_left);
+
+/* ---------------------------------------------------------------------------------------- year_printed.c */
+
+/* Runs the plugin's arguments, as a user who confirms. year_follow also runs the commands that refusals print. */
+enum year_outcome year_run_command(struct year *year, const char *line);
+enum year_outcome year_follow(struct year *year, const char *line);
+
+/* Returns the arguments of the command that the last run's error has printed, as a new string, or NULL. */
+char *year_hinted_command(const struct year *year);
+
+/* Runs the command that `health` prints for an unfinished rotation, once. */
+void year_resume_rotation(struct year *year);
+
+/* Checks the rule "resume". The faults must have stopped. */
+void year_finish_changes(struct year *year);
 
 /* ---------------------------------------------------------------------------------- year_rules_requested.c */
 

@@ -21,7 +21,7 @@ static enum year_outcome run_command(struct year *year, enum year_command comman
 
 /* ------------------------------------------------------------------------------------------------- servers */
 
-static enum year_outcome scale(struct year *year, const struct goal *goal)
+enum year_outcome year_scale_to(struct year *year, const struct goal *goal)
 {
 	const int replicas = (int)goal->replicas;
 	struct year_request request = year_request(YEAR_SCALE);
@@ -37,6 +37,16 @@ static enum year_outcome scale(struct year *year, const struct goal *goal)
 	return pursue(year, &request, goal);
 }
 
+/* An interrupted `rotate gossip-key` or `replace` must be finished first. */
+static bool names_unfinished_change(const struct year *year)
+{
+	_cleanup_free_ char *command = year_hinted_command(year);
+
+	if (command && str_starts_with(command, "rotate gossip-key"))
+		return year->keys.marks->child || year->keys.has_lost_record;
+	return year->model->servers[0].claim.deleting;
+}
+
 void year_scale(struct year *year)
 {
 	const struct model *model = year->model;
@@ -47,21 +57,21 @@ void year_scale(struct year *year)
 		goal.replicas = year_int(year, 1, 5);
 	goal.force = year_chance(year, 500);
 	goal.delete_claims = year_chance(year, 150);
-	outcome = scale(year, &goal);
+	outcome = year_scale_to(year, &goal);
 	if (outcome == YEAR_INTERRUPTED && year_chance(year, 600))
-		outcome = scale(year, &goal);
+		outcome = year_scale_to(year, &goal);
 	if (outcome != YEAR_REFUSED || !year_is_settled(year) || year_chance(year, 500))
 		return;
 	/* Until the loss is resolved, the leftover PVCs may have the last copy of the data. */
 	if (year->is_lost)
 		year_restore(year);
 	goal.force = goal.delete_claims = true;
-	if (scale(year, &goal) == YEAR_REFUSED && model->traits.disturbance == 0 &&
-	    !is_foreign(model, model->set.replicas - 1))
+	if (year_scale_to(year, &goal) == YEAR_REFUSED && model->traits.disturbance == 0 &&
+	    !is_foreign(model, model->set.replicas - 1) && !names_unfinished_change(year))
 		rules_violation(model->rules, "9 liveness", "--force and --delete-claims do not resolve a refusal");
 }
 
-void year_restart(struct year *year)
+enum year_outcome year_restart_server(struct year *year, int ordinal)
 {
 	struct model *model = year->model;
 	struct wish *wish = &year->story->rules.wish;
@@ -70,29 +80,31 @@ void year_restart(struct year *year)
 	struct goal goal = { .kind = GOAL_ROLLOUT, .created_before = view_wall_s(model->now) };
 
 	*wish = (struct wish){ .rollout = true, .replicas = model->set.replicas, .created_before = model->now };
-	if (year_chance(year, 750)) {
-		const int ordinal = year_int(year, 0, model->set.replicas - 1);
-
+	if (ordinal != EVERY_SERVER) {
 		wish->named[ordinal] = wish->any_named = true;
 		strv_take(&names, view_pod_name(ordinal));
 		goal.servers = &names;
 	}
 	trace(model, "GOAL restart %s", names.count > 0 ? names.items[0] : "all servers");
-	pursue(year, &request, &goal);
+	return pursue(year, &request, &goal);
 }
 
-void year_replace(struct year *year)
+void year_restart(struct year *year)
+{
+	year_restart_server(year,
+	                    year_chance(year, 750) ? year_int(year, 0, year->model->set.replicas - 1) : EVERY_SERVER);
+}
+
+enum year_outcome year_replace_server(struct year *year, int ordinal)
 {
 	struct model *model = year->model;
 	struct wish *wish = &year->story->rules.wish;
 	struct year_request request = year_request(YEAR_REPLACE);
 	_cleanup_strv_ struct strv uids = STRV_INIT;
-	const int chosen = year_int(year, 0, model->set.replicas - 1);
-	const bool replaces_all = year_chance(year, 300);
 
 	*wish = (struct wish){ .rollout = true, .replace = true, .replicas = model->set.replicas };
 	for (int i = 0; i < model->set.replicas; i++) {
-		if (i != chosen && !replaces_all)
+		if (i != ordinal && ordinal != EVERY_SERVER)
 			continue;
 		trace(model, "GOAL replace the PVC of server %d", i);
 		request.deletes[i] = true;
@@ -100,7 +112,14 @@ void year_replace(struct year *year)
 		wish->old_ids[i] = model->servers[i].claim.data.id;
 		strv_addf(&uids, "uid-%d", wish->old_claims[i]);
 	}
-	pursue(year, &request, &(struct goal){ .kind = GOAL_ROLLOUT, .old_claims = &uids });
+	return pursue(year, &request, &(struct goal){ .kind = GOAL_ROLLOUT, .old_claims = &uids });
+}
+
+void year_replace(struct year *year)
+{
+	const int chosen = year_int(year, 0, year->model->set.replicas - 1);
+
+	year_replace_server(year, year_chance(year, 300) ? EVERY_SERVER : chosen);
 }
 
 void year_reap(struct year *year)
@@ -205,6 +224,8 @@ static void restore(struct year *year, const struct cluster_state *state)
 		log->last = year->snapshot_index;
 	raft_append(year->model, leader);
 	year->story->totals->restores++;
+	if (year->model->lacks_probe_token)
+		deploy_set_tokens(&year->deploy, true);
 	accept_data(year, state);
 }
 

@@ -47,6 +47,7 @@ static struct deploy_request make_request(const struct year *year, struct reques
 		request.values = NULL;
 	request.rollback = year->request.command == YEAR_ROLLBACK;
 	request.pause = year->request.pause ? PAUSE_ASKED : PAUSE_NEVER;
+	request.reset_acls = year->request.resets_acls;
 	request.can_confirm = year->request.yes;
 	return request;
 }
@@ -111,7 +112,7 @@ static int data_minor(const struct year *year)
 	return newest;
 }
 
-static enum year_outcome run_once(struct year *year, const struct year_request *request)
+enum year_outcome year_deploy_once(struct year *year, const struct year_request *request)
 {
 	struct deploy_story *deploy = &year->deploy;
 	const int *named = request->values.of;
@@ -152,19 +153,20 @@ static enum year_outcome run_once(struct year *year, const struct year_request *
 
 static bool is_unusable(const struct year *year)
 {
-	return year->model->set.is_deleted ||
-	       (year->values.of[FIELD_ACLS] == YEAR_ACLS_DENY && !year->deploy.has_tokens);
+	const bool lacks_tokens = year->values.of[FIELD_ACLS] == YEAR_ACLS_DENY && !year->deploy.has_tokens;
+
+	return year->model->set.is_deleted || (lacks_tokens && !year->model->traits.needs_tokens);
 }
 
 /* The operator sometimes repeats an unfinished run at once, and always if it has left the cluster unusable. */
 static enum year_outcome run(struct year *year, const struct year_request *request)
 {
-	enum year_outcome outcome = run_once(year, request);
+	enum year_outcome outcome = year_deploy_once(year, request);
 
 	if ((outcome == YEAR_INTERRUPTED || outcome == YEAR_PAUSED) && year_chance(year, 250))
-		outcome = run_once(year, request);
+		outcome = year_deploy_once(year, request);
 	for (int i = 0; i < TRIES_MAX && is_unusable(year); i++)
-		outcome = run_once(year, request);
+		outcome = year_deploy_once(year, request);
 	if (is_unusable(year))
 		rules_violation(year->model->rules, "9 liveness", "deploy leaves no StatefulSet, or no tokens");
 	return outcome;
@@ -184,19 +186,26 @@ static void forget_changes(struct year *year)
 	year->is_unfinished = false;
 }
 
-void year_deploy_first(struct year *year)
+void year_deploy_with(struct year *year, bool has_tls, enum year_acls acls)
 {
 	struct year_values values = { { [FIELD_MINOR] = MINOR_FIRST, [FIELD_PRIORITY] = 1 } };
 
 	values.of[FIELD_REPLICAS] = year->model->set.replicas;
-	values.of[FIELD_TLS] = year_chance(year, 250) ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
-	values.of[FIELD_ACLS] = year_int(year, YEAR_ACLS_OFF, YEAR_ACLS_DENY);
+	values.of[FIELD_TLS] = has_tls ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
+	values.of[FIELD_ACLS] = (int)acls;
 	year->deploy.old = to_deploy_values(&values);
 	year->file_priority = values.of[FIELD_PRIORITY];
 	deploy_create_cluster(&year->deploy);
 	if (year_chance(year, 500))
 		deploy_clients_choose(&year->deploy);
 	forget_changes(year);
+}
+
+void year_deploy_first(struct year *year)
+{
+	const bool has_tls = year_chance(year, 250);
+
+	year_deploy_with(year, has_tls, (enum year_acls)year_int(year, YEAR_ACLS_OFF, YEAR_ACLS_DENY));
 }
 
 static void add_change(struct year *year, struct year_request *request)
@@ -272,7 +281,7 @@ void year_roll_back(struct year *year)
 	run(year, &request);
 }
 
-static void uninstall(struct year *year, bool deletes_data)
+void year_uninstall(struct year *year, bool deletes_data)
 {
 	struct year_request request = year_request(YEAR_UNINSTALL);
 
@@ -283,7 +292,10 @@ static void uninstall(struct year *year, bool deletes_data)
 	if (deletes_data) {
 		trace(year->model, "the data is deleted on request");
 		raft_start_over(year->model);
-		year->is_lost = year->deploy.has_tokens = false;
+		year->is_lost = false;
+		deploy_set_tokens(&year->deploy, false);
+		keys_release(&year->keys);
+		year_keys_begin(year, false, !year->may_fail);
 		memset(year->deploy.clients, 0, sizeof(year->deploy.clients));
 		forget_changes(year);
 	}
@@ -300,7 +312,7 @@ void year_reinstall(struct year *year)
 	if (!year_is_settled(year))
 		return;
 	request.yes = true;
-	uninstall(year, deletes_data);
+	year_uninstall(year, deletes_data);
 	if (deletes_data) {
 		request.values = year_present_values(year);
 		named[FIELD_TLS] = named[FIELD_TLS] == MANIFEST_TLS_ON ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;

@@ -99,7 +99,7 @@ static void add_foreign_server(struct year *year)
 }
 
 /* The PVCs that a scale-down has left remain, and hold foreign data from now on. */
-static void start_over(struct year *year)
+void year_lose_data(struct year *year)
 {
 	struct model *model = year->model;
 
@@ -111,7 +111,14 @@ static void start_over(struct year *year)
 	year->is_loss_recorded = year->journal.entry.exists;
 	year->lost_at = model->now;
 	year->story->totals->total_losses++;
+	if (model->traits.needs_tokens && year_present_values(year).of[FIELD_ACLS] == YEAR_ACLS_DENY)
+		deploy_set_tokens(&year->deploy, false);
 	year_settle(year);
+}
+
+static void start_over(struct year *year)
+{
+	year_lose_data(year);
 	if (year_chance(year, 500))
 		year_health(year);
 	if (year_chance(year, 500))

@@ -75,19 +75,31 @@ void year_begin_run(struct year *year, const struct year_request *request)
 	year->commands |= 1u << command;
 	note_before(year);
 	year_rules_evidence(year);
+	keys_notice_starts(&year->keys, false);
 	story_begin_run(story);
+	story->sim.amend = (struct sim_amendment){ year, year_keys_view, year_keys_check_start };
 	story->deadline_ms = year->model->now + RUN_MS;
 	story->sim.journal = &year->journal;
 	/* A drill measures times, so it keeps its own interval. */
 	story->sim.min_sleep_ms = command == YEAR_FAILOVER ? 0 : POLL_MS;
 	if (command == YEAR_HEALTH || command == YEAR_SAVE)
 		return;
-	if (year_chance(year, KILL_PERMILLE))
+	story->sim.last_write = year->kill_after;
+	if (year->may_fail && year_chance(year, KILL_PERMILLE))
 		story->sim.last_write = year_int(year, 1, deploys ? 14 : 3);
-	faults_begin(year->model, SECONDS(year_int(year, 0, 60)));
+	if (year->may_fail)
+		faults_begin(year->model, SECONDS(year_int(year, 0, 60)));
 	/* A deploy takes the Lease only after its plan was confirmed. */
 	if (!deploys)
 		sim_journal_lock(&year->journal);
+}
+
+void year_note_end(struct year *year, const struct err *err, bool was_killed)
+{
+	replace_string(&year->last.message, xstrdup_null(err->message));
+	replace_string(&year->last.hint, xstrdup_null(err->hint));
+	year->last.is_refusal = err->kind == ERR_REFUSED || err->kind == ERR_NOT_FOUND;
+	year->last.was_killed = was_killed;
 }
 
 enum year_outcome year_end_run(struct year *year, int status, bool has_paused, const struct err *err)
@@ -102,7 +114,10 @@ enum year_outcome year_end_run(struct year *year, int status, bool has_paused, c
 	story->totals->reached += outcome == YEAR_DONE;
 	story->totals->pauses += outcome == YEAR_PAUSED;
 	story->totals->refused += outcome == YEAR_REFUSED;
+	year_note_end(year, err, story->sim.killed);
+	year->last.outcome = outcome;
 	year_settle(year);
+	keys_notice_starts(&year->keys, true);
 	year_rules_changes(year);
 	year_rules_outcome(year, outcome);
 	year_rules_data(year);
