@@ -28,7 +28,7 @@ keep_writing() {
 	read -r server _ < <(addresses_of server)
 	while [ -e "$scratch/writing" ]; do
 		round=$((round + 1))
-		put "http://$agent:8500/v1/kv/load/agent-$round"
+		put --cacert "$scratch/ca.pem" "https://$agent:8501/v1/kv/load/agent-$round"
 		put --cacert "$scratch/ca.pem" --resolve "consul.example.org:8501:$server" \
 			"https://consul.example.org:8501/v1/kv/load/server-$round"
 		sleep 0.1

@@ -5,7 +5,7 @@ source "$(dirname "$0")/../support/helm/values.sh"
 
 agents() { kube get pods -l component=client -o "jsonpath={.items[*].$1}"; } # FIELD
 agents_are_ready() { kube rollout status daemonset m-consul-client --timeout 10m; }
-agent_api() { curl -fsS -m 20 -H "X-Consul-Token: $token" "${@:2}" "http://$(agents status.podIP):8500/v1/$1"; } # PATH [OPTION…]
+agent_api() { curl -fsSk -m 20 -H "X-Consul-Token: $token" "${@:2}" "https://$(agents status.podIP):8501/v1/$1"; } # PATH [OPTION…]
 has_one_agent() { [ "$(agents spec.nodeName)" = "$agent_node" ]; }
 
 new_namespace values-one

@@ -21,6 +21,29 @@ start_shop() {
 		kube create -f - && kube rollout status deployment/shop --timeout 5m
 }
 
+# This writer has the Secret and the pod spec of `client app`, which sends it to its node's agent.
+start_cart() {
+	local image spec
+	image=$(tests/e2e/support/shop/get image) && spec=$("$KUBECTL_CONSUL" client app cart -n "$namespace" --key-prefix app/) || return
+	grep 'https://$(HOST_IP)' <<<"$spec" || return
+	kube create --dry-run=client -o json -f - <<END |
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart}
+spec:
+  selector: {matchLabels: {app: cart}}
+  template:
+    metadata: {labels: {app: cart}}
+    spec:
+      ${spec//$'\n'/$'\n'      }
+END
+		jq --arg image "$image" '.spec.template.spec.containers[0] +=
+			{image: $image, command: ["shop", "-do=put", "-rate=2", "-reconnect", "-log=all"]}' |
+		kube create -f - && kube rollout status deployment/cart --timeout 5m
+}
+
+cart_writes() { kube logs deployment/cart --since 5s | tail -n 1 | grep ' INFO '; }
+
 shop_log() { kube logs deployment/shop --all-containers --prefix --timestamps "$@"; }
 shop_writes() { [ "$(shop_log --tail 1 | grep -c ' INFO ')" = 2 ]; }
 
@@ -83,13 +106,16 @@ reach_the_pause() {
 	kc_until 0 health
 	expect 'health names the command that continues' 0 CON531 'next +kubectl consul rotate ca'
 	plugin rotate ca -n "$namespace" --yes
-	expect 'the rotation pauses, also in a script' 0 '^paused' 'rollout restart deployment/shop' 'restart --agents'
+	expect 'the rotation pauses, also in a script' 0 '^paused' 'rollout restart .*deployment/shop' 'rollout restart .*deployment/cart' \
+		'restart --agents'
 }
 
 replace_ca() {
 	local processes paused follower
 	check 'the application starts' start_shop
 	check 'and writes' until_true 300 shop_writes
+	check 'an application of client app starts' start_cart
+	check 'and writes through an agent' until_true 300 cart_writes
 	shop_log --follow --tail 1 >"$scratch/shop" &
 	follower=$!
 	stored_ca >"$scratch/old.crt"
@@ -102,12 +128,15 @@ replace_ca() {
 	kc rotate ca --yes
 	expect 'the rotation does not cut off the agents' 4 'daemonset/m-consul-client' 'restart --agents'
 	follow_ca_steps "$paused"
+	check 'the application of client app writes through the new agents' until_true 300 cart_writes
 	check 'stage 2 is interrupted' interrupt 'step 2 of 3' ca --yes
 	check 'stage 3 is interrupted' interrupt 'step 3 of 3' ca --yes
 	check 'the printed command finishes, and no client remains' lacks 'paused|follow these steps' \
 		run_step "$(grep -o 'kubectl consul rotate ca.*' <<<"$paused")"
 
 	check 'the application writes with the new CA' until_true 300 shop_writes
+	check 'and so does the application of client app' until_true 300 cart_writes
+	check 'which has never rejected a certificate' lacks 'x509|tls: ' kube logs deployment/cart
 	kill "$follower" 2>/dev/null
 	shop_log >>"$scratch/shop"
 	check 'the application has never rejected a certificate' lacks 'x509|tls: ' cat "$scratch/shop"
@@ -119,7 +148,7 @@ replace_ca() {
 	check 'the old key is saved' diff "$scratch/old.key" <(secret_of m-consul-ca-key 'previous\.key')
 	kc health --deep
 	check 'health finds no client with the old CA' does_not_say 'CON531|CON64[0-4]'
-	kube delete deployment shop --wait=false >/dev/null
+	kube delete deployment shop cart --wait=false >/dev/null
 
 	stored_ca >"$scratch/new.crt"
 	check 'helm upgrade accepts the new CA' set_values server.logLevel=info

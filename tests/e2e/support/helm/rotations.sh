@@ -34,7 +34,7 @@ all_pods_are_members() {
 all_agents_write() {
 	local addresses address
 	addresses=$(addresses_of client) || return
-	for address in $addresses; do [ "$(put "http://$address:8500/v1/kv/agent")" = true ] || return; done
+	for address in $addresses; do [ "$(put --insecure "https://$address:8501/v1/kv/agent")" = true ] || return; done
 }
 
 # Stops the rotation when it reports LINE. Fails if the rotation finished before the signal arrived.

@@ -14,7 +14,6 @@ rpc: {{ add 8300 $shift }}
 agentLAN: {{ add 8301 $shift }}
 serverLAN: {{ add .Values.server.ports.serflan.port $shift }}
 wan: {{ add 8302 $shift }}
-hostHTTP: {{ add $first 5 }}
 hostHTTPS: {{ add $first 6 }}
 hostGRPC: {{ add $first 7 }}
 {{- end }}

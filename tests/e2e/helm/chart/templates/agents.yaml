@@ -62,6 +62,7 @@ spec:
         env:
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.{{ ternary "hostIP" "podIP" $exposed }}}}}
+        - {name: CONSUL_HTTP_ADDR, value: "https://localhost:8501"}
         {{- if $auto }}
         - {name: CONSUL_HTTP_SSL_VERIFY, value: "false"}
         {{- else }}
@@ -82,7 +83,7 @@ spec:
           {{- end }}
           -retry-interval=3s -serf-lan-port={{ $ports.agentLAN }} -server-port={{ $ports.rpc }}
           -hcl='leave_on_terminate = true' -hcl='disable_update_check = true'
-          -domain={{ $domain }} -hcl='ports { https = 8501 }'
+          -domain={{ $domain }} -hcl='ports { https = 8501, http = -1 }'
           -hcl='tls { defaults { ca_file = "/consul/tls/ca/tls.crt", verify_outgoing = true } }'
           {{- if $auto }}
           -hcl='auto_encrypt { tls = true }' -hcl="auto_encrypt { ip_san = [\"$OWN_IP\"] }"
@@ -92,13 +93,12 @@ spec:
           {{- end }}
           -hcl='acl { enabled = true, default_policy = "deny", tokens { agent = "{{ .Values.token }}" } }'
         ports:
-        - {name: http, containerPort: 8500, hostPort: {{ $ports.hostHTTP }}}
         - {name: https, containerPort: 8501, hostPort: {{ $ports.hostHTTPS }}}
         - {name: grpc, containerPort: 8502, hostPort: {{ $ports.hostGRPC }}}
         - {{ include "port" (list "serflan-tcp" "TCP" $ports.agentLAN $exposed) }}
         - {{ include "port" (list "serflan-udp" "UDP" $ports.agentLAN $exposed) }}
         readinessProbe:
-          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :{{ $ports.rpc }}']}
+          httpGet: {scheme: HTTPS, port: 8501, path: /v1/catalog/nodes} # needs a leader
           periodSeconds: 5
           timeoutSeconds: 10
         volumeMounts:
