@@ -69,9 +69,9 @@ ours health
 out=$(tr -s ' \n' ' ' <<<"$out") # The cause is wrapped.
 expect 'health tells of the pause' 0 CON531 'only when all clients trust both the old CA and the new CA' 'rotate ca -n'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --dry-run
-expect 'a dry run with other names refuses' 4 'a CA change is in progress'
+expect 'a dry run with other names refuses' 4 'a rotation of the CA is paused'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --yes
-expect 'other names do not end the pause' 4 'a CA change is in progress'
+expect 'other names do not end the pause' 4 'a rotation of the CA is paused'
 ours deploy
 check 'nor does a deploy' publishes 2
 copy late >/dev/null
