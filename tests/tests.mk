@@ -62,11 +62,11 @@ unit: $(UNIT)
 cli: $(BINARY) $(BUILD)/suites/cli
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/tools/run suites $(BUILD)/suites/cli
 
-# Writes the output that the manual shows, and the README's picture. `cli` and `test-core` check them.
+# Writes the output that the manual shows, and the README's picture. `cli` and `quotations-check` notice outdated output.
 .PHONY: screens
 screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/tools/run suites $(BUILD)/suites/cli
-	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/core/screens.sh tests/e2e/backup/top.sh'
+	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/support/screens/screens.sh tests/e2e/backup/top.sh'
 	$(Q)tests/tools/quotations --update
 
 # Creates fault states on the lab, and records what the cluster returns to `health`. STATES: names of tests/e2e/states/faults, or all.

@@ -1,8 +1,8 @@
 /*
  * A block of the manual that starts with "$ kubectl consul" shows what that command prints on a terminal. This file
  * checks the blocks that come from scripted clusters or recorded logs, and writes them for `make screens`. Every other
- * block must come from a real cluster: from tests/e2e/core/screens.sh, or from tests/e2e/core/tutorial.sh for the
- * tutorial.
+ * block must come from a real cluster: from tests/e2e/support/screens/screens.sh, or from tests/e2e/core/tutorial.sh
+ * for the tutorial.
  *
  * The table of keys in values.md is checked and written in the same way.
  */
@@ -170,9 +170,10 @@ static bool is_from_real_cluster(const char *page, const char *line)
 	_cleanup_buf_ struct buf script = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(file_read(str_equal(name, "top.md") ? "tests/e2e/backup/top.sh" : "tests/e2e/core/screens.sh",
-	                       &script, &err),
-	             0, "%s", err.message);
+	cr_assert_eq(
+	    file_read(str_equal(name, "top.md") ? "tests/e2e/backup/top.sh" : "tests/e2e/support/screens/screens.sh",
+	              &script, &err),
+	    0, "%s", err.message);
 	return strstr(buf_text(&script), call) != NULL;
 }
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs the commands whose output the manual and the README's picture show, one after the other on one cluster. Each line that
 # the documentation shows must still be printed. `make screens` sets RENEW_SCREENS=1, which writes the output instead.
+# No group runs this file, because `make test` notices a reworded message: see tests/tools/quotations.
 # shellcheck source=tests/e2e/lib.sh
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../../lib.sh"
 needs_default_timers
 
 the_rest_is_long 'the output that the manual shows'
