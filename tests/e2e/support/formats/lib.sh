@@ -3,7 +3,8 @@
 # changes and upgrades it. Data, objects and settings must stay, and no server may restart without need.
 #
 # $form names the case in each check. `remember` stores the state that later checks compare with. $size is the number of
-# servers. Formats 1, 6 and 8 are upgraded with three servers. What the other formats add does not depend on that number.
+# servers. Formats 1 and 8 are upgraded with three servers. What the other formats add does not depend on that number.
+# Formats 1, 5 and 8 return after uninstall. For the others, tests/cli/uninstalled.c tests that return from stored objects.
 
 size=3
 
@@ -46,8 +47,11 @@ file=$scratch/cluster.yaml
 deploy_again() { plugin deploy -n "$namespace" --timeout 9m "$@"; }
 job_completes() { kube create job "$1" --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m "job/$1"; }
 
+# One agent is enough. It runs on the node of consul-0.
 apply_agents() { # PROGRAM [OPTION...]
-	"$1" client agent -n "$namespace" "${@:2}" | kube apply -f - && kube rollout status daemonset consul-agent --timeout=10m
+	"$1" client agent -n "$namespace" "${@:2}" | kubectl create --dry-run=client -o json -f - |
+		jq --arg node "$(node_of consul-0)" 'select(.kind == "DaemonSet").spec.template.spec.nodeName = $node' | kube apply -f - &&
+		kube rollout status daemonset consul-agent --timeout=10m
 }
 agents() { kube get daemonset consul-agent -o json | jq -S '[.metadata.generation, .spec.template]'; }
 
@@ -72,16 +76,15 @@ objects_stay() { # New objects and keys are allowed.
 }
 
 server_pods() { # identities and restarts
-	kube get pods -l statefulset.kubernetes.io/pod-name -o \
-		jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid} {.status.containerStatuses[0].restartCount}{"\n"}{end}'
+	fetch 'pods?labelSelector=statefulset.kubernetes.io/pod-name' |
+		jq -r '.items[] | "\(.metadata.name) \(.metadata.uid) \(.status.containerStatuses[0].restartCount)"'
 }
 no_restart() { is_still "$servers" server_pods; }
 all_replaced() { [ -n "$servers" ] && lacks "$(cut -d ' ' -f 2 <<<"$servers")" server_pods; }
 
 keys='released/1:value-1 released/2:value-2 released/3:value-3'
 write_keys() {
-	local i
-	for i in 1 2 3; do consul_in consul-0 kv put "released/$i" "value-$i" || return; done
+	consul_in consul-0 kv import "$(jq -cn '[range(1; 4) | {key: "released/\(.)", value: "value-\(.)" | @base64}]')"
 }
 has_keys() { [ "$(consul_in "${1:-consul-$((size / 2))}" kv get -recurse released/ | sort | xargs)" = "$keys" ]; } # [POD]
 
@@ -107,6 +110,17 @@ fi
 
 echo '{"log_level": "debug"}' >"$scratch/debug.json"
 echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
+
+format_6_values() { # FIRST_HOST_PORT: host ports are exclusive on a node, so each test needs its own
+	cat <<END
+image: $E2E_IMAGE
+storageSize: 1Gi
+acls: true
+nodeAddresses: true
+hostPorts: {rpc: $1, gossip: $(($1 + 1)), wanGossip: $(($1 + 2)), agentGossip: $(($1 + 11))}
+ui: {ingress: {host: consul.example.com, className: none, tls: {secretName: missing}}}
+END
+}
 
 # ------------------------------------------------------------------------------------------------- the steps
 
@@ -174,15 +188,25 @@ is_upgraded() {
 	check "$form: all objects are there, with the same secrets" objects_stay
 }
 
-# Formats 1 and 2 have no record. The options are those that only the user knows after the release's uninstall.
-comes_back_without_record() { # OPTION...
-	kube delete configmap consul-record >/dev/null
+# The StatefulSet is deleted, but its pods keep running.
+is_adopted() {
 	kube delete statefulset consul --cascade=orphan >/dev/null
 	deploy_again
-	expect "$form: deploy adopts pods without a record" 0 'statefulset.apps/consul created' 'HEALTHY'
+	expect "$form: deploy adopts its pods" 0 'statefulset.apps/consul created' 'HEALTHY'
 	check "$form: no server has restarted" no_restart
-	check "$form: settings and keys are there, and a token is needed" is_back
+	objects=$(grep -v '^StatefulSet/consul ' <<<"$objects")
+}
 
+# Formats 1 and 2 have no record, so this deletes the record that the current program has added.
+is_adopted_without_record() {
+	kube delete configmap consul-record >/dev/null
+	is_adopted
+	check "$form: settings and keys are there, and a token is needed" is_back
+}
+
+# The options are those that only the user knows after the release's uninstall.
+comes_back_without_record() { # OPTION...
+	is_adopted_without_record
 	check "$form: is uninstalled" release_uninstalls
 	deploy_again
 	expect "$form: deploy does not guess the version" 4 'at least: --image IMAGE$'
@@ -190,10 +214,9 @@ comes_back_without_record() { # OPTION...
 	expect "$form: it asks before it may forget a setting" 1 'specify --set-config' 'nothing was changed'
 	deploy_again --image "$E2E_IMAGE" --yes "$@"
 	expect "$form: with the options it deploys" 0 'HEALTHY'
-	# Without a pod or a record, the cluster gets the current probe.
-	ignored='.spec.containers[0].readinessProbe.exec.command'
-	[ "$release" != 3058987 ] || ignored+=', .spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
-		(.spec.volumes[]? | select(.name == "config"))'
+	# Without a pod or a record, the cluster gets the current probe, and what format 2 has added to the pod template.
+	ignored='.spec.containers[0].readinessProbe.exec.command, .spec.topologySpreadConstraints,
+		.metadata.annotations["kubectl-consul/server"], (.spec.volumes[]? | select(.name == "config"))'
 	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
 	check "$form: settings and keys are there after that, and a token is needed" is_back
 	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
@@ -201,11 +224,7 @@ comes_back_without_record() { # OPTION...
 
 # From format 3 on, the cluster has a record, so deploy needs no option.
 comes_back_with_record() {
-	kube delete statefulset consul --cascade=orphan >/dev/null
-	deploy_again
-	expect "$form: deploy adopts its pods" 0 'statefulset.apps/consul created' 'HEALTHY'
-	check "$form: no server has restarted" no_restart
-
+	is_adopted
 	check "$form: is uninstalled" release_uninstalls
 	deploy_again
 	expect "$form: deploy brings it back" 0 'HEALTHY'
@@ -222,13 +241,13 @@ create_health_role() { git show "$release:src/manual/access.md" | sed -n '/^    
 
 # grant USER VERBS:RESOURCES...: the Role for health as the release's manual prints it, and these rights.
 grant() {
-	local user=$1 rule count=0
-	kube create rolebinding "$user" --role consul-health --user "$user" >/dev/null
-	for rule in "${@:2}"; do
-		count=$((count + 1))
-		kube create role "$user-$count" --verb "${rule%:*}" --resource "${rule#*:}" >/dev/null
-		kube create rolebinding "$user-$count" --role "$user-$count" --user "$user" >/dev/null
-	done
+	jq -n --arg user "$1" --args '{apiVersion: "rbac.authorization.k8s.io/v1"} as $head |
+		def binding($role): $head + {kind: "RoleBinding", metadata: {name: "\($user)-\($role)"},
+			roleRef: {kind: "Role", name: $role}, subjects: [{kind: "User", name: $user}]};
+		binding("consul-health"), binding($user), $head + {kind: "Role", metadata: {name: $user}, rules: [
+			$ARGS.positional[] | split(":") | (.[0] | split(",")) as $verbs | .[1] | split(",")[] |
+			capture("^(?<name>[^./]+)[.]?(?<group>[^/]*)(?<part>.*)") | {$verbs, apiGroups: [.group], resources: [.name + .part]}]}' \
+		"${@:2}" | kube create -f - >/dev/null
 }
 
 may() { # USER ARGUMENT...
