@@ -52,7 +52,7 @@ roles() {
 	may scaler scale 3 --yes --delete-claims --timeout 9m
 	may restarter restart consul-1 --yes --timeout 9m
 	may driller failover --yes --timeout 9m
-	kube create rolebinding deployer --role reaper-1 --user deployer >/dev/null # the release asks for the Lease by now, too
+	kube create rolebinding deployer --role reaper --user deployer >/dev/null # the release asks for the Lease by now, too
 	may deployer deploy --timeout 9m
 	# This user cannot renew the record, and the next one may not list the claims.
 	kube label statefulset consul edited=yes >/dev/null
@@ -63,26 +63,21 @@ roles() {
 	check 'the keys are there, and a token is needed' eval 'until_true 120 has_keys && is_closed'
 }
 
-options=(--set-config "$scratch/debug.json" --mesh --values "$scratch/values.yaml")
-
 size=1
 cp "$scratch/values.yaml" "$file"
-release_creates values --acls "${options[@]}"
-remember
-stays_unchanged
-sed -i 's/team: a/team: b/' "$file"
-deploy_again --values "$file" --set-config "$scratch/debug.json"
-expect "$form: a stored value is changed" 0 'service/consul-client configured' 'HEALTHY'
-check "$form: no server has restarted for the value" no_restart
-is_upgraded
-drop_namespace
-
-release_creates left --acls --datacenter north "${options[@]}"
+release_creates values --acls --datacenter north --set-config "$scratch/debug.json" --mesh --values "$file"
 release_schedules
 remember
 stays_unchanged
 check "$form: the schedule is still there" kube get cronjob consul-snapshot
-comes_back_without_record --replicas 1 "${options[@]}"
+for team in b a; do
+	sed -i "s/team: ./team: $team/" "$file"
+	deploy_again --values "$file" --set-config "$scratch/debug.json"
+	expect "$form: a stored value is changed to $team" 0 'service/consul-client configured' 'HEALTHY'
+done
+check "$form: no server has restarted for the value" no_restart
+is_adopted_without_record
+is_upgraded
 drop_namespace
 
 size=3

@@ -33,6 +33,6 @@ release_schedules --keep 2
 remember
 stays_unchanged
 keeps_its_snapshots
-comes_back_with_record
+is_adopted
 remember
 is_upgraded

@@ -42,8 +42,9 @@ its_remote() {
 }
 
 in_app() { in_pod app consul "$@"; }
-start_app() { # FILE: with the part of a pod
-	kube run app --image "$E2E_IMAGE" --dry-run=client -o yaml --command -- dumb-init sleep 7200 |
+start_app() { # FILE: with the part of a pod, which runs on the agent's node
+	kube run app --image "$E2E_IMAGE" --overrides "{\"spec\": {\"nodeName\": \"$(node_of consul-0)\"}}" \
+		--dry-run=client -o yaml --command -- dumb-init sleep 7200 |
 		kubectl patch --local -f - -o yaml -p "spec:"$'\n'"$(sed 's/^/  /' "$1")" | kube create -f - &&
 		kube wait --for=condition=Ready pod/app --timeout=5m
 }
@@ -60,7 +61,8 @@ connect_clients() { # PROGRAM
 		"$1" client dns -n "$namespace" >"$scratch/dns"
 }
 
-release_creates clients --acls --metrics
+release_creates clients --acls --datacenter north --set-config 'log_level = "debug"' --mesh --metrics --values "$scratch/values.yaml"
+release_schedules
 check "$form: agents run" apply_agents "$released"
 check "$form: the clients get their Secrets" connect_clients "$released"
 check "$form: an application runs" start_app "$scratch/app"
@@ -70,18 +72,12 @@ stays_unchanged
 
 check "$form: the clients are connected again" connect_clients "$KUBECTL_CONSUL"
 check "$form: no server has restarted for the clients" no_restart
+is_adopted
 is_upgraded
 check "$form: the clients still work" until_true 120 clients_work
 plugin client app web -n "$namespace" --remove
 expect "$form: the application is removed" 0 'secret/consul-app-web deleted'
 check "$form: its token is revoked" until_true 120 is_revoked
-drop_namespace
-
-release_creates record --acls --datacenter north --set-config 'log_level = "debug"' --mesh --metrics --values "$scratch/values.yaml"
-release_schedules
-remember
-stays_unchanged
-comes_back_with_record
 drop_namespace
 
 its_remote

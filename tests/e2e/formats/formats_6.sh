@@ -8,12 +8,11 @@ source "$(dirname "$0")/../support/formats/lib.sh"
 
 the_rest_is_long 'format 6'
 use_release 998cf7e5 || exit 0
+size=1
 
 ingress() { kube get ingress consul-ui -o json | jq -S '[.metadata.annotations, .spec]'; }
 machines() { kube get configmap consul-machines -o json | jq -eS .data; }
-voters_are_at_nodes() {
-	is_still "$(kube get pods consul-{0,1,2} -o 'jsonpath={range .items[*]}{.status.hostIP}:17300{"\n"}{end}' | sort)" voter_addresses
-}
+voters_are_at_nodes() { is_still "$(pod_field consul-0 .status.hostIP):17300" voter_addresses; }
 voter_addresses() { consul_in consul-0 operator raft list-peers | awk '$5 == "true" { print $3 }' | sort; }
 keeps_its_additions() { # WHEN
 	check "$form: the voters are at their nodes $1" until_true 120 voters_are_at_nodes
@@ -21,15 +20,8 @@ keeps_its_additions() { # WHEN
 	check "$form: the machine's record is the same $1" is_still "$machines" machines
 }
 
-# Host ports are exclusive on a node, so no other test may use these. No agent runs for the machine.
-cat >"$file" <<END
-image: $E2E_IMAGE
-storageSize: 1Gi
-acls: true
-nodeAddresses: true
-hostPorts: {rpc: 17300, gossip: 17301, wanGossip: 17302, agentGossip: 17311}
-ui: {ingress: {host: consul.example.com, className: none, tls: {secretName: missing}}}
-END
+# No agent runs for the machine.
+format_6_values 17300 >"$file"
 release_creates nodes --values "$file"
 check "$form: a machine is added" "$released" client machine vm1 "$scratch/vm1" -n "$namespace"
 remember
@@ -39,9 +31,8 @@ renders_same_template
 stays_unchanged --values "$file"
 keeps_its_additions 'after deploy'
 
-comes_back_with_record
-keeps_its_additions 'after its return'
-remember
+is_adopted
+keeps_its_additions 'after the adoption'
 takes_values
 
 # ------------------------------------------------------------------------------------------------- the machine

@@ -30,8 +30,7 @@ check "$form: the Service has its earlier type" is_still ClusterIP kube get serv
 check "$form: no server has restarted for the rollback" no_restart
 
 remember
-comes_back_with_record
-remember
+is_adopted
 takes_values
 is_upgraded
 drop_namespace
