@@ -86,13 +86,21 @@ show_last() { printf '%s\n%s\n' "$out" "$err" | sed 's/^/#   /'; }
 
 # until_true SECONDS COMMAND…: again and again until it succeeds. The only place that sleeps: between two tries, five times as
 # long as a try took, from 0.2 to 3 s. So asking does not take the processors from the servers.
-until_true() {
-	local end=$((SECONDS + $1)) tried tenths
-	shift
+until_true() { poll 0 "$@"; }
+
+# The same for a state that lasts once it is reached, so a late try cannot miss it. The pause grows with the time already waited.
+until_lasting() { poll 60 "$@"; }
+
+poll() { # LONGEST_GROWN_PAUSE_IN_TENTHS SECONDS COMMAND…
+	local longest_grown=$1 polling_since=$SECONDS end=$((SECONDS + $2)) tried tenths grown
+	shift 2
 	while tried=${EPOCHREALTIME//[!0-9]/} && ! "$@" >/dev/null 2>&1; do
 		[ "$SECONDS" -lt "$end" ] || return 1
 		tenths=$(((${EPOCHREALTIME//[!0-9]/} - tried) / 20000))
 		tenths=$((tenths < 2 ? 2 : tenths > 30 ? 30 : tenths))
+		grown=$((2 * (SECONDS - polling_since)))
+		grown=$((grown > longest_grown ? longest_grown : grown))
+		tenths=$((grown > tenths ? grown : tenths))
 		sleep "$((tenths / 10)).$((tenths % 10))"
 	done
 }
@@ -361,7 +369,7 @@ delete_pods() { # ARGUMENT… of kubectl delete pod
 	local deleted deleted_pods
 	deleted=$(kube delete pod "$@" --wait=false -o name) || return
 	mapfile -t deleted_pods <<<"$deleted"
-	[ -z "$deleted" ] || until_true 300 none_terminates "${deleted_pods[@]}"
+	[ -z "$deleted" ] || until_lasting 300 none_terminates "${deleted_pods[@]}"
 }
 
 # Their claims, their data and their pods, at once.
