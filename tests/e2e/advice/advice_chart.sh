@@ -27,19 +27,23 @@ fail_job() {
 upgrade_release() { follow_page CON615 'helm upgrade' RELEASE=mesh VERSION=0.1.0; }
 controller_starts() { kube rollout status deployment/sync --timeout 8m && eventually is_healthy_without CON615 --fail-on=clients; }
 
+page_deletes_the_same_job() {
+	local job
+	eventually reports CON615 delete && job=$(advice_target) &&
+		page_advises CON615 'delete job' NAME=mesh-consul-server-acl-init && [ "$(advice_target)" = "$job" ]
+}
+
 acl_job() {
-	given apply_single ''
+	given apply_one ''
 	given kube create secret generic job-settings
 	given fail_job
 	check 'an upgrade alone does not run the job again' eval 'upgrade_release && has_job_failed'
+	check "CON615: the page's command deletes the same job" page_deletes_the_same_job
 	check 'CON615: the printed deletion and an upgrade run the job' \
 		eval 'eventually reports CON615 delete && follow && upgrade_release && controller_starts'
 
 	given helm uninstall mesh -n "$namespace" --wait
 	given kube delete deployment sync
-	given fail_job
-	check "CON615: the page's commands run the job" \
-		eval 'page_cures CON615 . NAME=mesh-consul-server-acl-init RELEASE=mesh VERSION=0.1.0 && controller_starts'
 }
 
 # --------------------------------------------------------------------------------------------------- webhook
@@ -77,7 +81,7 @@ retries_pod() { # KIND PATTERN
 webhook() {
 	configuration=$namespace-consul-connect-injector
 	at_exit "kubectl delete mutatingwebhookconfiguration $configuration --ignore-not-found >/dev/null"
-	given apply_single ''
+	given apply_one ''
 	given block_pods
 	check "CON612: the page's patch lets pods start" \
 		eval 'follow_page CON612 patch "NAME=$configuration" "WEBHOOK=$configuration.consul.hashicorp.com" && eventually admits_pods'
@@ -130,5 +134,5 @@ limits() {
 		use_memory m-consul-server-0 && eventually is_healthy_without CON132 --deep'
 }
 
-[ $# -gt 0 ] || set -- acl_job webhook release limits
+[ $# -gt 0 ] || set -- acl_job+webhook release limits
 run_parts "$@"

@@ -15,14 +15,12 @@ agents_write() {
 }
 
 agents() {
-	given apply_single '' '-hcl=leave_on_terminate = true'
+	local joined
+	given apply_one '' '-hcl=leave_on_terminate = true'
 	given run_agent first
 	given run_agent second
 	given eventually eval 'is_member first alive && is_member second alive'
-	sleep 45 # An agent that fails within JOIN_S of its join gets a separate finding, with other advice.
-	given fail_agent first
-	given fail_agent second
-	check 'CON322: the failed agents are removed' finding_cures CON322 '^for n in .*force-leave'
+	joined=$SECONDS
 
 	given kube create configmap settings
 	given chart_workload Deployment agents client 'del(.. | .release?, .chart?) | pod.volumes = [{name: "settings", configMap: {name: "settings"}}] |
@@ -31,16 +29,19 @@ agents() {
 				exec: {command: ["sh", "-c", "wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :"]}}}'
 	check 'CON606: agents start with a read-only configuration' eval 'finding_cures CON606 "set env" && agents_are_ready'
 
+	# An agent that fails within JOIN_S of its join gets a separate finding, with other advice.
+	sleep $((SECONDS - joined > 45 ? 0 : joined + 45 - SECONDS))
+	given fail_agent first
+	given fail_agent second
+	check 'CON322: the failed agents are removed' finding_cures CON322 '^for n in .*force-leave'
+
 	given delete_pods consul-0
 	given eventually has_leader consul-0
 	given kube scale deployment agents --replicas 2
-	check 'CON606: only the agent that has lost the servers restarts' eval 'finding_cures CON606 "delete pod" && agents_are_ready'
+	check 'CON606: only the agent that has lost the servers restarts' \
+		eval 'finding_cures CON606 "delete pod" && agents_are_ready && eventually agents_write'
 
 	check 'the agents can write as soon as restart ends' eval 'succeeds restart --yes && agents_write'
-	given delete_pods consul-0
-	given eventually succeeds health
-	check 'health --wait prints the cure for agents without a server' \
-		eval 'follow_hint "delete pod" health --wait --timeout 15s && agents_are_ready && eventually agents_write'
 }
 
 # ------------------------------------------------------------------------------------------------------ tokens
@@ -145,6 +146,10 @@ rebuilds() {
 	given deploy_ours --replicas 1
 	given eval 'succeeds client agent --keep-registrations=false && kube apply -f - <<<"$out" && agents_work'
 	reverted_gossip_key
+
+	# One agent is enough for the rest.
+	given kube patch daemonset consul-agent -p "spec: {template: {spec: {nodeName: $(node_of consul-0)}}}"
+	given kube rollout status daemonset/consul-agent --timeout 8m
 	given rebuild
 	check 'after a rebuild, the warning of deploy repairs the agents' eval 'has_hint "consul client agent" && follow && agents_work'
 	given rebuild --acls

@@ -33,8 +33,8 @@ objects() {
 	check 'the hint creates the StatefulSet again' hint_unblocks 'consul deploy' health
 
 	given scale_to_zero
-	check 'scale: the hint starts stopped servers' eval 'hints scale scale 3 && fill_in N=1 && follow && has_key'
-	given scale_to_zero
+	check 'scale advises starting stopped servers' \
+		eval 'hints "scale .* --replicas=N" scale 3 && fill_in N=1 && test "$(advice_target)" = statefulset.apps/consul'
 	check 'CON552: the servers start again' eval 'page_cures CON552 scale N=1 && has_key'
 }
 
@@ -65,7 +65,7 @@ downgrade() {
 	check 'CON112: the downgrade is rolled back' eval 'finding_cures CON112 --rollback && has_key'
 	ours deploy --yes --force --skip-preflight --image "$old"
 	given eventually reports CON112 ''
-	given eventually consul_in consul-0 members # After each start, the old version responds until it reads the entry.
+	given catch consul_in consul-0 members # After each start, the old version responds until it reads the entry.
 	check 'CON112: upgrade returns to the newer image' upgrade_by_page
 }
 
@@ -95,12 +95,10 @@ data() {
 
 	given kube delete pvc data-consul-0 --wait=false
 	given eventually reports CON116 ''
-	given delete_pods consul-0
-	check 'CON116: the snapshot brings the data back' eval 'page_advises CON116 restore && restores_key'
-
 	given scale_to_zero
-	given kube delete pvc data-consul-0
+	given eventually has_no pvc/data-consul-0
 	check 'recover: the hint starts stopped servers' eval 'hints scale recover && fill_in N=1 && follow && eventually runs_empty'
+	check 'CON116: the snapshot brings the data back' eval 'page_advises CON116 restore && restores_key'
 }
 
 # --------------------------------------------------------------------------------------------------- removal
@@ -139,5 +137,5 @@ deny_updates_by_tenant() {
 
 patch_retention() { kube patch statefulset other -p 'spec: {persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}'; }
 
-[ $# -gt 0 ] || set -- objects settings downgrade data removal
+[ $# -gt 0 ] || set -- objects settings+downgrade+data removal
 run_parts "$@"

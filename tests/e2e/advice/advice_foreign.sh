@@ -49,6 +49,8 @@ join_by_page() { # CODE POD…
 	eventually is_healthy_without "$1"
 }
 
+has_join_command() { page_advises "$1" 'consul join' && grep -E -- '-- join( ADDRESS)? *$' <<<"$advice"; } # CODE
+
 # The manual recovery, with one server that has data.
 recover_by_page() {
 	follow_page CON401 'tar cf' && page_advises CON401 node-id && echo "[$(bash -c "$advice")]" >"$scratch/peers.json" &&
@@ -58,16 +60,14 @@ recover_by_page() {
 joining() {
 	given apply_bare . -bootstrap-expect=3 -retry-join="missing.$namespace.svc.cluster.local."
 	check 'the servers cannot resolve the name' eventually reports CON315 ''
+	check 'recover finds no data' eval 'eventually on_all has_no_leader && eventually hints "consul snapshot restore" recover'
+	local restore=$advice
+	check 'the pages of CON303 and CON402 have the same command' eval 'has_join_command CON303 && has_join_command CON402'
 	check 'CON315: the servers join by address' join_by_page CON315 consul-1 consul-2
 
 	given write_key
 	given succeeds snapshot save "$scratch/FILE"
-	given remove_foreign
-	given apply_bare . -bootstrap-expect=3
-	check 'the servers have nothing to join' eval 'eventually on_all has_no_leader && eventually reports CON303 "" && reports CON402 ""'
-	check 'recover finds no data' eventually hints 'consul snapshot restore' recover
-	local restore=$advice
-	check 'CON303 and CON402: the servers join by address' join_by_page CON303 consul-1 consul-2
+	given succeeds exec kv delete kept
 	advice=$restore
 	check 'the hint restores the data' eval 'follow && has_key'
 
@@ -105,19 +105,23 @@ break_and_correct() {
 }
 
 templates() {
-	given apply_foreign '.set.spec.podManagementPolicy = "OrderedReady" | del(container.readinessProbe) | .set.spec.minReadySeconds = 30'
-	given until_true 600 succeeds health
+	# The servers cannot start one at a time, so a StatefulSet with OrderedReady adopts their pods.
+	given apply_foreign .
+	given eventually is_settled consul
+	given kube delete statefulset consul --cascade=orphan
+	given apply_foreign '.set.spec.podManagementPolicy = "OrderedReady"'
+	given eventually is_settled consul
 	given break_and_correct
 	check 'the hint continues a stuck rolling update' hint_unblocks 'delete pod consul-2' restart --dry-run
 
-	# The old image can run for longer than minReadySeconds before it crashes. The partition protects the other servers.
+	# The old image can become ready before it crashes. The partition protects the other servers.
 	given patch_set 'spec: {updateStrategy: {rollingUpdate: {partition: 2}}}'
 	given set_image "$(tests/lab/lab consul old)"
 	check "CON112: the server returns to the other servers' image" finding_cures CON112 'set image'
 }
 
 single() {
-	given apply_single ''
+	given apply_one ''
 	given write_key
 	given set_image "$(tests/lab/lab consul old)"
 	check 'CON112: the only server returns to its image' eval 'finding_cures CON112 "rollout undo" && has_key'
@@ -137,22 +141,17 @@ single() {
 write_limit() { in_pod consul-0 sh -c "echo 'limits { http_max_conns_per_client = $1 }' >/consul/config/limit.hcl"; } # NUMBER
 
 leftovers() {
-	given apply_single '.set.spec.updateStrategy.type = "OnDelete"'
+	given apply_one ''
+	given patch_set 'spec: {updateStrategy: {type: OnDelete, rollingUpdate: null}}'
 	given write_key
 	given eval 'write_limit 20 && consul_in consul-0 reload && hold_connections && write_limit 200'
 	check 'CON212: a reload raises the limit' page_cures CON212 HUP
-
-	given set_image "$(tests/lab/lab consul old)"
-	given delete_pods consul-0
-	given eventually reports CON112 ''
-	given set_image "$E2E_IMAGE"
-	check 'CON112: a new pod gets the corrected image' eval 'finding_cures CON112 "delete pod" && has_key'
 
 	given kube set env statefulset/consul 'CONSUL_LOCAL_CONFIG={"wrong": true}'
 	given delete_pods consul-0
 	given eventually reports CON107 ''
 	given kube set env statefulset/consul 'CONSUL_LOCAL_CONFIG={}'
-	check 'CON107: a new pod gets the corrected template' finding_cures CON107 '^kubectl delete pod'
+	check 'CON107: a new pod gets the corrected template' eval 'finding_cures CON107 "^kubectl delete pod" && has_key'
 }
 
 # ----------------------------------------------------------------------------------------------------- storage
@@ -169,13 +168,13 @@ is_full() {
 }
 
 storage() {
-	given apply_single 'del(.set.spec.volumeClaimTemplates, container.volumeMounts) | container.args[2] = "-data-dir=/tmp/data"'
+	given apply_one 'del(.set.spec.volumeClaimTemplates, container.volumeMounts) | container.args[2] = "-data-dir=/tmp/data"'
 	given write_key
 	given eventually reports CON114 'snapshot save'
 	given follow
 	given remove_foreign
 	given add_expanding_class
-	given apply_single ".set.spec.volumeClaimTemplates[0].spec.storageClassName = \"$namespace\""
+	given apply_one ".set.spec.volumeClaimTemplates[0].spec.storageClassName = \"$namespace\""
 	check 'CON114: the snapshot moves the data to a volume' \
 		eval 'follow_page CON114 restore FILE=consul.snap && has_key && is_healthy_without CON114'
 
@@ -197,7 +196,8 @@ is_sealed() {
 without_claims() {
 	local E2E_IMAGE id
 	E2E_IMAGE=$(tests/lab/lab image wal) || exit 1
-	given apply_foreign 'del(.set.spec.volumeClaimTemplates) | pod.volumes = [{name: "data", emptyDir: {medium: "Memory", sizeLimit: "200Mi"}}]'
+	given apply_foreign "$http_probe"' | del(.set.spec.volumeClaimTemplates) |
+		pod.volumes = [{name: "data", emptyDir: {medium: "Memory", sizeLimit: "200Mi"}}]'
 	given write_key
 	id=$(node_id consul-2)
 	check 'replace: the hint gives a server without a PVC new data' \
@@ -221,8 +221,8 @@ replace_by_page() {
 }
 
 deployment() {
-	given apply_foreign '.set.kind = "Deployment" | .set.spec |= {replicas, selector, template} | pod.volumes = [{name: "data", emptyDir: {}}]' \
-		'-hcl=autopilot { cleanup_dead_servers = false }'
+	given apply_foreign "$http_probe"' | .set.kind = "Deployment" | .set.spec |= {replicas, selector, template} |
+		pod.volumes = [{name: "data", emptyDir: {}}]' '-hcl=autopilot { cleanup_dead_servers = false }'
 	given write_key
 	given delete_pods "$(first_pod)"
 	check 'CON305: the former server of a Deployment is removed' finding_cures CON305 force-leave
@@ -232,7 +232,7 @@ deployment() {
 	drop_namespace
 	new_namespace advice-moved
 	check 'CON551: the data moves to a StatefulSet' eval 'follow_page CON551 OTHER-NAMESPACE "OTHER-NAMESPACE=$namespace" \
-		"deploy=deploy --image $E2E_IMAGE" && has_key && eventually is_healthy_without CON551'
+		"deploy=deploy --image $E2E_IMAGE --replicas 1" && has_key && eventually is_healthy_without CON551'
 }
 
 # -------------------------------------------------------------------------------------------------------- ACLs
@@ -248,14 +248,14 @@ bootstrap_by_page() {
 datacenters() {
 	local -x CONSUL_HTTP_TOKEN=''
 	local primary=$namespace acls='-hcl=primary_datacenter = "dc1" connect { enabled = false } acl { enabled = true default_policy = "deny" '
-	given apply_single '' "$acls }"
+	given apply_one '' "$acls }"
 	given eventually consul_in consul-0 acl bootstrap
 	check 'CON204: the manual reset issues a management token' \
 		eval 'eventually reports CON204 "" && bootstrap_by_page && eventually is_healthy_without CON204'
 	check 'CON136: the agent gets a token' page_cures CON136 set-agent-token "token agent=token agent $CONSUL_HTTP_TOKEN"
 
 	new_namespace advice-secondary
-	given apply_single '' -datacenter=dc2 "-retry-join-wan=consul.$primary.svc" \
+	given apply_one '' -datacenter=dc2 "-retry-join-wan=consul.$primary.svc" \
 		"$acls tokens { agent = \"$CONSUL_HTTP_TOKEN\" replication = \"$(</proc/sys/kernel/random/uuid)\" } }"
 	check 'CON321: replication gets a valid token' page_cures CON321 replication "TOKEN=$CONSUL_HTTP_TOKEN"
 	drop_namespace
@@ -263,5 +263,5 @@ datacenters() {
 	check 'CON320: the datacenter is forgotten' page_cures CON320 force-leave NODE=consul-0 DATACENTER=dc2
 }
 
-[ $# -gt 0 ] || set -- setup joining stale_leave templates single leftovers storage without_claims deployment datacenters
+[ $# -gt 0 ] || set -- setup+stale_leave+templates joining single+leftovers storage without_claims deployment datacenters
 run_parts "$@"

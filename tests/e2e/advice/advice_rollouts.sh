@@ -5,11 +5,7 @@
 source "$(dirname "$0")/../support/advice/lib.sh"
 
 on_delete='.set.spec.updateStrategy.type = "OnDelete"'
-newest=${E2E_IMAGE##*:} previous=1.13.9
-
-versions() { consul_in consul-0 members | awk '$3 == "alive" { print $5 }' | sort -u | xargs; }
-runs() { [ "$(versions)" = "$*" ]; } # VERSION…
-image_of() { echo "${E2E_IMAGE%:*}:$1"; } # VERSION
+host_port='container.ports += [{containerPort: 28517, hostPort: 28517}]'
 
 # ----------------------------------------------------------------------------------------------------- files
 
@@ -66,31 +62,6 @@ kept_data() {
 	expect 'restart reports a truncated copy' 1 'are truncated' 'delete secret'
 }
 
-has_new_pod() { [[ $(kube get pods consul-{0,1,2} -o 'jsonpath={..spec..image}') == *"$E2E_IMAGE"* ]]; }
-
-mixed() {
-	given image_that_reports "$previous"
-	given deploy_ours --no-tls --image "$(image_of "$previous")"
-	given stop_when has_new_pod upgrade "$E2E_IMAGE" --yes --snapshot "$scratch/mixed.snap"
-	given eventually runs "$previous" "$newest"
-	ours upgrade --rollback --yes
-	check 'the hint finishes an upgrade that cannot be undone' \
-		eval 'has_hint_after "to finish the upgrade" "consul deploy" && follow && eventually runs "$newest" && exactly 3'
-}
-
-held() {
-	given image_that_reports "$previous"
-	E2E_IMAGE=$(image_of "$previous") given apply_foreign .
-	given eventually is_settled consul
-	given apply_foreign '.set.spec.updateStrategy.rollingUpdate.partition = 2'
-	given eventually runs "$previous" "$newest"
-	given eventually is_settled consul
-	given apply_foreign "$on_delete"
-	check 'CON502: the advice is the same with OnDelete' eventually reports CON502 'consul restart'
-	given apply_foreign '.set.spec.updateStrategy = {type: "RollingUpdate", rollingUpdate: {partition: 2}}'
-	check 'CON502: a restart gives all servers the same version' eval 'finding_cures CON502 "consul restart" && runs "$newest"'
-}
-
 set_expect() { kube patch configmap settings -p "{\"data\": {\"size.hcl\": \"bootstrap_expect = $1\"}}"; } # NUMBER
 is_bootstrapping() { grep "^$1 .*alive.*bootstrap=1" <<<"$(consul_in "$1" members -detailed)"; } # POD
 
@@ -127,7 +98,7 @@ host_ports() {
 	node=$(kubectl get nodes -o 'jsonpath={.items[0].metadata.name}')
 	given apply_foreign "$on_delete | pod.nodeSelector = {\"kubernetes.io/hostname\": \"$node\"}"
 	given eventually is_settled consul
-	given apply_foreign "$on_delete | container.ports += [{containerPort: 28517, hostPort: 28517}]"
+	given apply_foreign "$on_delete | $host_port"
 	check 'the hint moves servers that need the same host port' eval 'follow_hint "consul replace" restart --dry-run &&
 		follow_hint "consul replace" restart --dry-run && succeeds restart --yes && exactly 3'
 }
@@ -144,7 +115,7 @@ add_unnamed_peers() {
 }
 
 unnamed_peer() {
-	given apply_single ''
+	given apply_one ''
 	given add_unnamed_peers
 	given deny CREATE pods true
 	given kube scale statefulset consul --replicas 2
@@ -156,7 +127,7 @@ unnamed_peer() {
 follow_recovery() { out=$(follow) err='' && has_hint_after "to perform the recovery" "consul recover" && follow; }
 
 recovery() {
-	given apply_foreign .
+	given apply_foreign "$on_delete | $host_port"
 	given eventually is_settled consul
 	given write_key
 	given deny CREATE pods 'request.name == "consul-0"'
@@ -178,15 +149,16 @@ recovery() {
 # health runs without a token. recover needs one for its last steps.
 no_token() {
 	token=$(</proc/sys/kernel/random/uuid)
-	given apply_foreign . "-hcl=acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$token\" } }"
-	given eventually is_settled consul
+	given apply_bare '.set.spec.replicas = 2' -bootstrap-expect=2 -retry-join="consul.$namespace.svc" \
+		"-hcl=acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$token\" } }"
+	given eventually exactly 2
 	given consul_in consul-0 kv put kept yes
 	given kube scale statefulset consul --replicas 1
-	given kube delete pvc data-consul-1 data-consul-2
+	given kube delete pvc data-consul-1
 	check 'CON402: recover works when only the status is readable' \
 		eval 'eventually reports CON402 "consul recover" && CONSUL_HTTP_TOKEN=$token follow_recovery &&
 		eventually consul_in consul-0 kv get kept'
 }
 
-[ $# -gt 0 ] || set -- files kept_data mixed held bootstrap_mode host_ports unnamed_peer recovery no_token
+[ $# -gt 0 ] || set -- files kept_data bootstrap_mode host_ports+recovery unnamed_peer no_token
 run_parts "$@"

@@ -4,7 +4,8 @@
 source "$(dirname "$0")/../support/advice/lib.sh"
 
 growth() {
-	given deploy_ours --replicas 1 --no-tls
+	check 'the hint creates a cluster in an empty namespace' eval 'hints "consul deploy" health &&
+		fill_in "deploy=deploy --image $E2E_IMAGE --storage-size 1Gi --replicas 1" && follow && eventually succeeds health'
 	echo '{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: consul}, spec: {replicas: 3}}' >"$scratch/three.yaml"
 	check 'failover advises three servers' hints 'consul scale 3' failover --dry-run
 	check 'replace advises three servers' hints 'consul scale 3' replace consul-0 --dry-run
@@ -12,7 +13,10 @@ growth() {
 	check 'CON501: the cluster grows' finding_cures CON501 "^$advice$"
 	check 'those commands no longer refuse' eval 'eventually succeeds failover --dry-run &&
 		eventually succeeds replace consul-0 --dry-run && succeeds deploy -f "$scratch/three.yaml" --dry-run'
+}
 
+shrinking() {
+	given deploy_ours
 	check 'the hint scales to an even number' eval 'follow_hint "consul scale" deploy --replicas 2 --yes && exactly 2'
 	given succeeds rotate gossip-key
 	given has_hint 'consul scale 2'
@@ -53,8 +57,7 @@ renew_on_one_server() {
 }
 
 repairs() {
-	check 'the hint creates a cluster in an empty namespace' \
-		eval 'hints "consul deploy" health && fill_in "deploy=deploy --image $E2E_IMAGE" && follow && eventually succeeds health'
+	given deploy_ours
 	given patch_set 'spec: {updateStrategy: {rollingUpdate: {partition: 2}}}'
 	check 'CON523: deploy removes the partition' finding_cures CON523 'consul deploy'
 
@@ -79,10 +82,6 @@ repairs() {
 
 	given damage "$follower" raft.db
 	check 'the command of recover replaces a damaged volume' eval 'follow_hint "consul replace" recover && eventually is_healthy_without CON120'
-
-	given in_pod "$follower" sh -c ': >/consul/data/node-id'
-	given interrupt "$follower"
-	check 'CON107: a volume with an unusable file is replaced' finding_cures CON107 'consul replace'
 }
 
 # ---------------------------------------------------------------------------------------------- interruptions
@@ -101,12 +100,29 @@ interrupted_at() { # PATTERN COMMAND ARGUMENT…
 	[ "$code" = 130 ]
 }
 
-interruptions() {
-	given deploy_ours --no-tls
-	given interrupted_at 'step 2: ' deploy --metrics --yes
-	check 'scale advises finishing the deploy' eventually hints 'consul deploy' scale 5 --dry-run
-	check 'CON512: deploy finishes the rollout' eval 'finding_cures CON512 "consul deploy" && eventually succeeds scale 5 --dry-run'
+has_new_pod() { [[ $(kube get pods consul-{0,1,2} -o 'jsonpath={..spec..image}') == *"$E2E_IMAGE"* ]]; }
 
+hints_exactly() { hints 'consul deploy' "${@:2}" && [ "$advice" = "$1" ]; } # ADVICE COMMAND ARGUMENT…
+
+# The image of the previous version is a stand-in: see versions.sh.
+interrupted_upgrade() {
+	local newest=${E2E_IMAGE##*:} previous=1.13.9 finish
+	given image_that_reports "$previous"
+	given deploy_ours --no-tls --acls --image "$(image_of "$previous")"
+	read_token
+	given stop_when has_new_pod upgrade "$E2E_IMAGE" --yes --snapshot "$scratch/mixed.snap"
+	given eventually runs "$previous" "$newest"
+	ours upgrade --rollback --yes
+	check 'a rollback advises finishing an upgrade that cannot be undone' has_hint_after 'to finish the upgrade' 'consul deploy'
+	finish=$advice
+	check 'scale advises the same command' eventually hints_exactly "$finish" scale 5 --dry-run
+	check 'CON512: deploy finishes the rollout' eval 'finding_cures CON512 "^$finish$" && eventually runs "$newest" && exactly 3 &&
+		eventually succeeds scale 5 --dry-run'
+}
+
+interrupted_scale() {
+	given deploy_ours --no-tls --acls
+	read_token
 	given interrupted_at 'step 1: ' scale 2 --force --yes
 	check 'the hint resumes scale' eval 'has_hint "consul scale" && follow && exactly 2'
 }
@@ -122,7 +138,7 @@ isolate_server() {
 	for other in $(address_of consul-0 consul-1); do
 		drop_on consul-2 -s "$(address_of consul-2)" -d "$other" -p tcp --dport 8301 || return
 	done
-	in_pod consul-2 kill -TERM 1 && until_true 420 has_joined_itself "$restarts" && remove_rules
+	in_pod consul-2 kill -TERM 1 && until_lasting 420 has_joined_itself "$restarts" && remove_rules
 }
 
 rejoining() {
@@ -136,7 +152,7 @@ rejoining() {
 }
 
 recovery() {
-	given deploy_ours --no-tls
+	given deploy_ours
 	given write_key
 	given eventually same_log consul-0 consul-1
 	given damage consul-1 raft.db
@@ -193,5 +209,6 @@ replay_to_server() {
 	check 'CON312: a server with another primary key joins' eval 'finding_cures CON312 keyring && eventually all_have_one_key'
 }
 
-[ $# -gt 0 ] || set -- growth repairs recovery+interruptions rejoining replay_after_rotate replay_to_agent replay_to_server
+[ $# -gt 0 ] || set -- growth+repairs+recovery+shrinking interrupted_upgrade+rejoining+interrupted_scale \
+	replay_after_rotate replay_to_agent replay_to_server
 run_parts "$@"

@@ -24,14 +24,14 @@ rollout() {
 	check 'a new cluster has no past' has_no_past
 	given sleep 15 # A pod counts as a replacement only if it is clearly younger than its PVC.
 	given kube rollout restart statefulset/consul
-	check 'the settings that prevent an outage are named' eventually shows '^change .*leave_on_terminate.*raft_multiplier'
+	check 'the settings that prevent an outage are named' catch shows '^change .*leave_on_terminate.*raft_multiplier'
 	check 'the rollout is named' grep '^change .*statefulset/consul .*kubectl-rollout' <<<"$out"
+
+	# The rest of the rollout already has those settings.
+	given apply_foreign 'pod.terminationGracePeriodSeconds = 30' '-hcl=leave_on_terminate = true' '-hcl=performance { raft_multiplier = 1 }'
 	given has_rolled_out
 	check 'the healthy screen points to history' eventually shows '^recent +3 server pods replaced .*history'
 	check 'logs does not guess CPU or the network' guesses_no_overload
-
-	given apply_foreign 'pod.terminationGracePeriodSeconds = 30' '-hcl=leave_on_terminate = true' '-hcl=performance { raft_multiplier = 1 }'
-	given has_rolled_out
 	check 'the settings end CON508' eventually is_healthy_without CON508
 	[ -n "${E2E_TIMED:-}" ] || { echo '# skipped: the outage during a rollout with the advised settings' && return; }
 	given start_writer
@@ -47,26 +47,27 @@ freeze_once() {
 		signal_agent CONT && eventually is_member flapper alive
 }
 
-clients() {
+own_restart() {
 	given deploy_ours --replicas 1 --no-tls
 	given succeeds restart --yes
 	check "the plugin's own restart is not trouble" has_no_past
-	given chart_workload Deployment sync sync-catalog 'container.args = ["sleep", "15"]'
-	check 'a crash loop is reported while the pod is up' eventually shows 'CON323 .*deployment/sync'
 }
 
 agents() {
 	local agent="consul agent -data-dir /tmp/data -retry-join consul.$namespace.svc"
-	given apply_single ''
+	given apply_one ''
+	given chart_workload Deployment sync sync-catalog 'container.args = ["sleep", "15"]'
 	given chart_workload DaemonSet agent client "container.args = [\"sh\", \"-c\", \"exec $agent\"]"
 	given kube rollout status daemonset/agent --timeout 8m
 	given kube run flapper --image "$E2E_IMAGE" --command -- sh -c "$agent & echo \$! >/tmp/pid; sleep 86400"
 	given eventually is_member flapper alive
 	check 'a member that keeps failing is reported while it is alive' eventually eval 'freeze_once && shows "CON323 +flapper"'
+	check 'a crash loop is reported while the pod is up' catch shows 'CON323 .*deployment/sync'
+	given kube delete deployment sync
 	given kube set resources daemonset/agent --requests cpu=1000
 	check 'the node without an agent is named' eventually shows 'node .* has no agent'
 	check 'the change and the reason are named' grep -z 'change  *daemonset/agent .*kubectl-set.*Insufficient' <<<"$out"
 }
 
-[ $# -gt 0 ] || set -- rollout clients agents
+[ $# -gt 0 ] || set -- rollout own_restart agents
 run_parts "$@"

@@ -13,7 +13,8 @@ mkdir "$scratch/bin" && ln -s "$(realpath "$KUBECTL_CONSUL")" "$scratch/bin/kube
 PATH=$scratch/bin:$PATH
 advice='' out='' err=''
 
-# With FIRST+SECOND, two parts share a cluster. Both must deploy the same cluster, and the first must leave it healthy.
+# Parts that are joined with + share a cluster. Each part must leave a healthy cluster, which the next part's deploy or apply
+# keeps running.
 run_parts() { # FUNCTION[+FUNCTION]…
 	local parts part
 	for parts; do
@@ -27,7 +28,8 @@ run_parts() { # FUNCTION[+FUNCTION]…
 
 ours() { plugin "$1" -n "$namespace" "${@:2}" </dev/null; } # COMMAND ARGUMENT…
 succeeds() { ours "$@" && [ "$code" = 0 ] || { show_last && false; }; } # COMMAND ARGUMENT…
-eventually() { until_true "${ADVICE_SECONDS:-420}" "$@" || "$@"; } # COMMAND…
+eventually() { until_lasting "${ADVICE_SECONDS:-420}" "$@" || "$@"; } # COMMAND…
+catch() { until_true "${ADVICE_SECONDS:-420}" "$@" || "$@"; } # COMMAND…: for a state that passes within seconds
 
 # Prepares a fault. The checks after a failed preparation would be meaningless, so the test ends.
 given() { # COMMAND…
@@ -44,6 +46,9 @@ follow() {
 	[ -n "$advice" ] || return
 	python3 tests/e2e/support/answer.py /dev/null env -C "$scratch" bash -eo pipefail -c "$advice" || [ $? = 3 ]
 }
+
+# Prints the object that $advice would change, if the API server accepts the command.
+advice_target() { bash -c "$advice --dry-run=server -o name" | grep .; }
 
 fill_in() { # PLACEHOLDER=VALUE…
 	local pair
@@ -118,6 +123,13 @@ hint_unblocks() { # START COMMAND ARGUMENT…
 
 # ---------------------------------------------------------------------------------------------------- faults
 
+# For servers whose readiness is not under test. An exec probe starts several programs every three seconds.
+http_probe='container.readinessProbe = {periodSeconds: 3, timeoutSeconds: 5, httpGet: {path: "/v1/status/leader", port: 8500}}'
+apply_one() { apply_single "$http_probe${1:+ | $1}" "${@:2}"; } # FILTER [FLAG…]
+
+image_of() { echo "${E2E_IMAGE%:*}:$1"; } # VERSION
+runs() { [ "$(consul_in consul-0 members | awk '$3 == "alive" { print $5 }' | sort -u | xargs)" = "$*" ]; } # VERSION…
+
 write_key() { eventually succeeds exec kv put kept yes; }
 has_key() { eventually succeeds exec kv get kept; }
 has_no() { prints_nothing kube get "$@" --ignore-not-found -o name; } # OBJECT…
@@ -162,11 +174,11 @@ fail_agent() { # POD
 	kube delete pod "$1" --now && eventually is_member "$1" failed
 }
 
-# One agent is enough.
+# One agent is enough. The node is not in the last applied configuration, so it stays when advice applies the manifest again.
 apply_agent() {
 	succeeds client agent --keep-registrations=false && kubectl create --dry-run=client -o json -f - <<<"$out" |
 		jq --arg node "$(node_of consul-0)" 'select(.kind == "DaemonSet").spec.template.spec.nodeName = $node' | kube apply -f - &&
-		kube rollout status daemonset/consul-agent --timeout 8m
+		kube apply set-last-applied -f - <<<"$out" && kube rollout status daemonset/consul-agent --timeout 8m
 }
 
 revoke_agent_token() {
@@ -214,7 +226,7 @@ stop_when() { # CONDITION COMMAND ARGUMENT…
 	: >"$scratch/out"
 	"$KUBECTL_CONSUL" "$2" -n "$namespace" "${@:3}" >"$scratch/out" 2>&1 &
 	pid=$!
-	eventually eval "! kill -0 $pid || { $1; }" || status=1
+	catch eval "! kill -0 $pid || { $1; }" || status=1
 	kill "$pid" || status=1
 	wait "$pid"
 	out=$(<"$scratch/out") err=''

@@ -329,6 +329,23 @@ Test(assess_raft, scaling_down_leaves_the_other_servers_healthy)
 	sample_expect(&snapshot, "HEALTHY even-voters pod-going(consul-3) pod-going(consul-4)");
 }
 
+Test(assess_raft, version_skew_advises_restart_if_kubernetes_replaces_no_pod)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	sample_roll(&snapshot, 0);
+	replace_string(&snapshot.servers[0].view.self.version, xstrdup("1.13.9"));
+	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
+	sample_check_finding(&snapshot, "version-skew", NULL, NULL, "kubectl rollout status statefulset consul -n ns");
+	snapshot.set.partition = 1;
+	sample_check_finding(&snapshot, "version-skew", NULL, NULL, "kubectl consul restart -n ns");
+	snapshot.set.partition = 0;
+	replace_string(&snapshot.set.update_strategy, xstrdup("OnDelete"));
+	sample_check_finding(&snapshot, "version-skew", NULL, NULL, "kubectl consul restart -n ns");
+	cluster_state_release(&snapshot);
+}
+
 Test(assess_raft, versions_nodes_and_settings)
 {
 	struct cluster_state snapshot;
