@@ -85,6 +85,10 @@ last_copy() {
 	check 'the hint gives the last server a lasting PVC' hint_unblocks 'consul replace' scale 1 --force --delete-claims --yes
 	given delete_pods consul-0
 	check 'the key survives the deletion of the pod' has_key
+
+	# A change of the volumes can stop in this state.
+	given kube delete statefulset consul --cascade=orphan
+	check 'the hint of a rollback re-creates the StatefulSet' eval 'follow_hint "consul deploy" upgrade --rollback && has_set'
 }
 
 [ $# -gt 0 ] || set -- ca_pause tokens_by_advice tokens_before_rollout last_copy
