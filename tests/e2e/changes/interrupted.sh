@@ -20,12 +20,13 @@ stop_rotation() { # PROGRAM
 		fails_with denied "$1" rotate ca --pause -n "$namespace" && allow
 }
 
-resumes_with_pause() { # WHOSE
+resumes_with_pause() { # WHOSE ADVICE
+	check "$1: health recommends $2" reports CON531 "$2"
 	ours rotate certs
 	expect "$1: rotate certs does not skip the pause" 4 'kubectl consul rotate ca'
-	check "$1: health recommends rotate ca" eventually reports CON531 'rotate ca'
+	[ "$2" = 'rotate ca' ] || has_hint 'consul rotate ca' >/dev/null
 	out=$(bash -c "$advice" </dev/null 2>&1) code=$? err=''
-	expect "$1: in a script, that command stops at the pause" 0 '^paused'
+	expect "$1: in a script, the printed command stops at the pause" 0 '^paused'
 	check "$1: a client with the old CA still connects" connects_with old
 	publish_to both
 	check "$1: the next advice finishes the rotation" finding_cures CON531 'rotate ca'
@@ -36,11 +37,11 @@ resumes_with_pause() { # WHOSE
 ca_pause() {
 	given deploy_ours --replicas 1
 	given stop_rotation "$KUBECTL_CONSUL"
-	resumes_with_pause 'this release'
-	# That release does not record whether a pause was requested.
+	resumes_with_pause 'this release' 'rotate ca'
+	# That release records neither the pause nor that the CA changes. Only the Secrets show that, and health does not read them.
 	use_release 11991bd8 || return 0
 	given stop_rotation "$released"
-	resumes_with_pause 11991bd8
+	resumes_with_pause 11991bd8 'rotate certs'
 }
 
 # ------------------------------------------------------------------------------------------------ missing tokens
