@@ -166,7 +166,8 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 
 	switch (change->kind) {
 	case UNFINISHED_TOKENS:
-		return xstrdup(change->lacks_management_token ? "deploy --reset-acls" : "deploy");
+		/* If the followers lack their token too, the ACLs probably have never been bootstrapped. */
+		return xstrdup(change->blocks_servers ? "deploy" : "deploy --reset-acls");
 	case UNFINISHED_DEPLOY:
 		return xstrdup(deploy_arguments(change));
 	case UNFINISHED_RESTART:

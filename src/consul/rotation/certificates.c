@@ -329,6 +329,8 @@ static void notify_end(const struct run *run, const struct rotation_round *round
 		progress_notify(&run->ops->progress,
 		                "an earlier run has already replaced the CA: to replace it once more, "
 		                "run the command again");
+	else if (round->plan.is_resumed && !request->new_authority && !round->is_paused)
+		progress_notify(&run->ops->progress, "this run has finished the interrupted rotation of the CA");
 	else if (request->chart && !request->only_loads && !request->new_authority && !round->has_written)
 		progress_notify(
 		    &run->ops->progress,

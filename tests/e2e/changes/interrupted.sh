@@ -50,8 +50,9 @@ has_set() { kube get statefulset consul; }
 all_are_ready() { [ "$(kube get statefulset consul -o 'jsonpath={.status.readyReplicas}')" = 3 ]; }
 
 stop_before_tokens() {
-	deny CREATE pods true && stop_when has_set deploy --image "$E2E_IMAGE" --no-tls --acls --storage-size 1Gi && allow &&
-		eventually reports CON109 'consul deploy'
+	deny CREATE pods true &&
+		stop_when has_set deploy --image "$E2E_IMAGE" --no-tls --acls --storage-size 1Gi --skip-preflight &&
+		allow && eventually reports CON109 'consul deploy'
 }
 
 tokens_by_advice() {

@@ -206,7 +206,7 @@ static void choose(struct deploy_existing *existing, const cJSON *list)
 	                                          json_int_at(existing->set, "status.replicas", 0);
 
 	/* The last deploy has paused before its first change. */
-	if (change.phase == UNFINISHED_PAUSED && !change.has_applied && !change.goal.is_rollback &&
+	if (deploy_has_pause_mark(existing) && !change.has_applied && !change.goal.is_rollback &&
 	    !change.has_later_run) {
 		existing->earlier.values = TAKE(present);
 		existing->earlier.undoes = UNDOES_PAUSE;

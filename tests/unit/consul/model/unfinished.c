@@ -118,5 +118,7 @@ Test(unfinished, no_server_is_restarted_while_the_followers_lack_their_tokens)
 	expect_resumed_by(change, "deploy");
 	change.lacks_management_token = true;
 	cr_expect_eq(answer_to(change, REQUESTED_GOSSIP_KEY), UNFINISHED_REFUSE);
+	expect_resumed_by(change, "deploy");
+	change.blocks_servers = false;
 	expect_resumed_by(change, "deploy --reset-acls");
 }
