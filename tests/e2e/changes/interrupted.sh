@@ -49,6 +49,11 @@ ca_pause() {
 has_set() { kube get statefulset consul; }
 all_are_ready() { [ "$(kube get statefulset consul -o 'jsonpath={.status.readyReplicas}')" = 3 ]; }
 
+has_rolled_out() {
+	kube get statefulset consul -o json | jq -e '.spec.updateStrategy.type == "RollingUpdate" and .status.updatedReplicas == 3' &&
+		all_are_ready
+}
+
 stop_before_tokens() {
 	deny CREATE pods true &&
 		stop_when has_set deploy --image "$E2E_IMAGE" --no-tls --acls --storage-size 1Gi --skip-preflight &&
@@ -67,13 +72,13 @@ tokens_before_rollout() {
 	given stop_before_tokens
 	ours deploy --metrics --yes
 	expect_success 'a rollout first creates the tokens' 'ACLs bootstrapped'
-	given write_key
 
+	# The verdict stays CRITICAL until the loss is resolved, so the exit code does not tell the result.
 	given destroy consul-0 consul-1 consul-2
-	given eventually reports CON109 'consul deploy'
+	given eventually reports CON109 ''
 	ours deploy --metrics=false --yes
-	expect 'after a total loss, a rollout does not wait for the tokens' 4 'kubectl consul'
-	check 'CON109: the advice makes the servers ready' eval 'follow; eventually all_are_ready'
+	expect 'so does a rollout after a total loss' "$code" 'ACLs bootstrapped'
+	check 'the rollout has ended, and all servers are ready' eventually has_rolled_out
 }
 
 # ------------------------------------------------------------------------------------------------- the last copy
