@@ -2,7 +2,7 @@
 #ifndef CONSUL_CLIENTS_ACCESS_H
 #define CONSUL_CLIENTS_ACCESS_H
 
-#include "consul/clients/grants.h"
+#include "consul/model/tokens/grants.h"
 #include "consul/clients/list.h"
 
 /*

@@ -1,6 +1,6 @@
 /*
  * consul/clients/record.h - accesses the ConfigMaps that have one key for each client: NAME-machines
- * (consul/model/inventory/machines.h) and NAME-clients (consul/clients/grants.h).
+ * (consul/model/inventory/machines.h) and NAME-clients (consul/model/tokens/grants.h).
  *
  * Each request changes one key, so runs for different clients can overlap. The functions block. They fail with
  * ERR_REFUSED if another tool has created a ConfigMap of that name. They need the RBAC permissions get, create, patch

@@ -8,6 +8,7 @@
 #ifndef CONSUL_SECURITY_ACL_TOKEN_H
 #define CONSUL_SECURITY_ACL_TOKEN_H
 
+#include "consul/model/tokens/grants.h"
 #include "consul/run/progress.h"
 #include "util/json_stream.h"
 #include "util/str.h"
@@ -22,17 +23,6 @@ struct acl_caller {
 	const struct access *access;
 	int64_t deadline_ms;
 	struct lease_check lease;
-};
-
-/*
- * This struct describes a token's permissions. The token gets the policy named `policy`. If `policy` is NULL, the token
- * gets a service identity for `service` instead. `rules` is used to create the policy. If the policy already exists,
- * its rules are not changed.
- */
-struct acl_grant {
-	const char *policy;
-	const char *rules;
-	const char *service;
 };
 
 /* Reads the secret of the token with this accessor ID. Free it with free_secret. */

@@ -1,7 +1,7 @@
-/* consul/clients/grants.h. */
+/* consul/model/tokens/grants.h. */
 #include <criterion/criterion.h>
 
-#include "consul/clients/grants.h"
+#include "consul/model/tokens/grants.h"
 
 #define RECORD                                                                                                         \
 	"{\"read-prefix\":[\"a "                                                                                       \

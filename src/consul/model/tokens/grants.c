@@ -1,7 +1,8 @@
-#include "consul/clients/grants.h"
+#include "consul/model/tokens/grants.h"
 
 #include <zlib.h>
 
+#include "util/buf.h"
 #include "util/format.h"
 #include "util/hcl.h"
 #include "util/json.h"

@@ -1,13 +1,25 @@
 /*
- * consul/clients/grants.h - the options that give permissions to `client app` and `client token`. Sends no requests.
+ * consul/model/tokens/grants.h - the options that give permissions to `client app` and `client token`. Pure.
  *
  * The options are recorded in the ConfigMap NAME-clients in the servers' namespace. A record in the application's
  * Secret would let anyone who can edit that Secret choose the permissions that the next repair grants.
  */
-#ifndef CONSUL_CLIENTS_GRANTS_H
-#define CONSUL_CLIENTS_GRANTS_H
+#ifndef CONSUL_MODEL_TOKENS_GRANTS_H
+#define CONSUL_MODEL_TOKENS_GRANTS_H
 
-#include "consul/security/acl_token.h"
+#include "util/err.h"
+#include "util/str.h"
+
+/*
+ * This struct describes a token's permissions. The token gets the policy named `policy`. If `policy` is NULL, the token
+ * gets a service identity for `service` instead. `rules` is used to create the policy. If the policy already exists,
+ * its rules are not changed.
+ */
+struct acl_grant {
+	const char *policy;
+	const char *rules;
+	const char *service;
+};
 
 enum grant_option { GRANT_READ, GRANT_WRITE, GRANT_LOCK, GRANT_POLICY, GRANT_OPTIONS };
 
