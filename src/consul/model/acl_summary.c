@@ -8,25 +8,19 @@ enum { NAME_SHOWN_MAX = 80 };
 
 /* If two rules have the same resource and name, Consul applies the higher level. */
 enum level { READ, WRITE, DENY, LEVELS };
-enum { KEY, SERVICE, NODE };
+enum { KEY, SERVICE, NODE, SESSION, AGENT, EVENT, QUERY, INTENTIONS, ACL };
 
 static const char *const verbs[LEVELS] = { "reads", "writes", "is denied" };
 
 static const struct {
 	const char *rule, *noun;
 } resources[] = {
-	[KEY] = { "key", "keys" },
-	[SERVICE] = { "service", "services" },
-	[NODE] = { "node", "nodes" },
-	{ "session", "sessions" },
-	{ "agent", "agents" },
-	{ "event", "events" },
-	{ "query", "queries" },
-	{ "intentions", "intentions" },
-	{ "acl", "ACLs" },
-	{ "operator", "operator data" },
-	{ "keyring", "gossip keys" },
-	{ "mesh", "mesh settings" },
+	[KEY] = { "key", "keys" },        [SERVICE] = { "service", "services" },
+	[NODE] = { "node", "nodes" },     [SESSION] = { "session", "sessions" },
+	[AGENT] = { "agent", "agents" },  [EVENT] = { "event", "events" },
+	[QUERY] = { "query", "queries" }, [INTENTIONS] = { "intentions", "intentions" },
+	[ACL] = { "acl", "ACLs" },        { "operator", "operator data" },
+	{ "keyring", "gossip keys" },     { "mesh", "mesh settings" },
 	{ "peering", "peerings" },
 };
 
@@ -222,6 +216,8 @@ char *acl_summary(const cJSON *token)
 		add_links(&rules, token, role);
 	if (rules.is_management)
 		strv_add(&phrases, "full access (management token)");
+	else if (strv_contains(&rules.names[ACL][WRITE], "*") && rules.names[ACL][DENY].count == 0)
+		strv_add(&phrases, "reads all data through snapshots");
 	add_phrases(&rules, KEY, KEY, &phrases);
 	if (phrases.count == 0 && rules.unknown.count == 0 && !allows)
 		strv_add(&phrases, "no access to keys");

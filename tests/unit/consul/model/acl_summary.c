@@ -19,7 +19,8 @@ Test(acl_summary, describes_rules_in_hcl_and_json)
 		  "reads all keys; is denied keys vault/" },
 		{ "{\"key_prefix\": {\"b/\": {\"policy\": \"read\"}, \"a/\": {\"policy\": \"read\"}}, \"acl\": "
 		  "\"write\"}",
-		  "reads keys a/ and b/; writes ACLs" },
+		  "reads all data through snapshots; reads keys a/ and b/; writes ACLs" },
+		{ "acl = \"write\"", "reads all data through snapshots; writes ACLs" },
 		{ "{\"key\": [{\"a\": [{\"policy\": \"write\"}]}]}", "writes key a" },
 		{ "service \"web\" { policy = \"write\" } service \"web-sidecar-proxy\" { policy = \"write\" } "
 		  "node_prefix \"\" { policy = \"read\" }",
