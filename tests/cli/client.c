@@ -3,6 +3,7 @@
  */
 #include "cli.h"
 #include "kept.h"
+#include "scripted.h"
 
 #include <string.h>
 
@@ -12,28 +13,105 @@
 #include "util/yaml.h"
 
 #define SECRET_PATH "/api/v1/namespaces/shop/secrets/consul-app-web"
+#define RECORD_PATH CORE "configmaps/consul-clients"
 #define APP         "client", "app", "web", "--to-namespace", "shop"
 #define OURS        "{\"AccessorID\":\"ours\",\"Description\":\"app web in namespace shop, made by kubectl-consul\"}"
 #define THEIRS      "{\"AccessorID\":\"theirs\",\"Description\":\"app web in namespace bank, made by kubectl-consul\"}"
-#define METRICS     "\"MetricsPrefix\":\"consul\",\"PrometheusOpts\":{\"Expiration\":\"5m0s\"},\"DisableHostname\":"
+#define ADMIN                                                                                                          \
+	"{\"AccessorID\":\"admin\",\"SecretID\":\"top-secret\",\"Description\":\"break "                               \
+	"glass\",\"Policies\":[{\"ID\":\"00000000-0000-0000-0000-000000000001\"}]}"
+#define CI      "client", "token", "ci"
+#define METRICS "\"MetricsPrefix\":\"consul\",\"PrometheusOpts\":{\"Expiration\":\"5m0s\"},\"DisableHostname\":"
 
 /* Three servers with ACLs and without TLS. The rows' answers may be changed between runs. */
 struct scene {
 	struct kept kept;
 	struct cluster *cluster;
 	char *self;
-	const char *token_self; /* NULL: Consul does not know the token */
+	cJSON *tokens;          /* Consul's tokens by accessor ID */
+	const char *token_self; /* replaces the token that a request has, unless it is NULL */
+	const char *not_found;  /* if set, Consul responds to a deletion with 404 and this text */
+	int ignored_deletions;  /* so many deletions leave the token */
+	int conflicts;          /* so many patches of the record fail, because another user writes first */
 	const char *agents;     /* the DaemonSet of a chart; NULL: none */
-	struct apiserver_route routes[13];
+	struct apiserver_route routes[18];
 };
+
+static const cJSON *token_with_secret(const struct scene *scene, const char *secret)
+{
+	JSON_FOR_EACH (token, scene->tokens)
+		if (str_equal(json_string_at(token, "SecretID"), secret))
+			return token;
+	return NULL;
+}
 
 static void answer_token(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	const struct scene *scene = context;
+	_cleanup_free_ char *secret = apiserver_request_header(request, "X-Consul-Token");
+	const cJSON *token = secret ? token_with_secret(scene, secret) : NULL;
+
+	answer->status = scene->token_self || token ? 200 : 403;
+	if (scene->token_self || !token)
+		answer->body = scene->token_self ? scene->token_self : "ACL not found";
+	else
+		scripted_answer(answer, token);
+}
+
+static void answer_tokens(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct scene *scene = context;
+	_cleanup_json_ cJSON *list = cJSON_CreateArray();
 
 	(void)request;
-	answer->status = scene->token_self ? 200 : 403;
-	answer->body = scene->token_self ? scene->token_self : "ACL not found";
+	JSON_FOR_EACH (token, scene->tokens)
+		cJSON_AddItemToArray(list, cJSON_Duplicate(token, true));
+	scripted_answer(answer, list);
+}
+
+static void put_token(struct scene *scene, const char *text)
+{
+	cJSON *token = cJSON_Parse(text);
+	const char *accessor = json_string_at(token, "AccessorID");
+
+	if (accessor)
+		json_set(scene->tokens, accessor, token);
+	else
+		cJSON_Delete(token);
+}
+
+static void answer_one_token(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct scene *scene = context;
+	const char *accessor = strrchr(request->path, '/') + 1;
+
+	answer->body = "{}";
+	if (str_equal(request->method, "PUT")) {
+		put_token(scene, request->body);
+	} else if (str_equal(request->method, "GET")) {
+		scripted_answer(answer, json_get(scene->tokens, accessor));
+	} else {
+		if (scene->ignored_deletions-- <= 0)
+			json_set(scene->tokens, accessor, NULL);
+		if (scene->not_found)
+			*answer = (struct http_answer){ .status = 404, .body = scene->not_found };
+	}
+}
+
+static void answer_record(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct scene *scene = context;
+	cJSON *record = json_member(scene->kept.objects, RECORD_PATH);
+
+	if (str_equal(request->method, "PATCH") && scene->conflicts > 0) {
+		_cleanup_free_ char *key = xasprintf("token.other%d", scene->conflicts--);
+
+		json_set(json_member(record, "data"), key, json_string("{}"));
+		json_set(json_member(record, "metadata"), "resourceVersion", json_string(key));
+	}
+	scene->kept.merges = true;
+	kept_answer(&scene->kept, request, answer);
+	scene->kept.merges = false;
 }
 
 static void answer_agents(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -49,6 +127,7 @@ static void begin(struct scene *scene, const char *telemetry)
 {
 	*scene = (struct scene){
 		.kept = { .objects = cJSON_CreateObject(), .lists = true },
+		.tokens = cJSON_CreateObject(),
 		.self = xasprintf(
 		    "{\"Config\":{\"Datacenter\":\"dc1\",\"NodeName\":\"consul-0\",\"Server\":true,\"Version\":\"1.14."
 		    "11\"},"
@@ -59,11 +138,16 @@ static void begin(struct scene *scene, const char *telemetry)
 	const struct apiserver_route routes[ARRAY_SIZE(scene->routes)] = {
 		{ .pod = "consul-0", .path = "/v1/agent/self", .answer.body = scene->self },
 		{ .pod = "*", .path = "/v1/acl/token/self", .make = answer_token, .context = scene },
-		{ .pod = "*", .path = "/v1/acl/tokens", .answer.body = "[" OURS "," THEIRS "]" },
+		{ .pod = "*", .path = "/v1/acl/tokens", .make = answer_tokens, .context = scene },
 		{ .pod = "*",
 		  .method = "GET",
-		  .path = "/v1/acl/token/*2",
+		  .path = "/v1/acl/token/00000000-*2",
 		  .answer.body = "{\"Description\":\"kept\",\"Policies\":[{\"ID\":\"1\",\"Name\":\"theirs\"}]}" },
+		{ .pod = "*", .path = "/v1/acl/token*", .make = answer_one_token, .context = scene },
+		{ .path = "*/configmaps/consul-clients", .make = answer_record, .context = scene },
+		{ .path = "*/configmaps/consul-clients",
+		  .answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" } },
+		{ .method = "POST", .path = "*/configmaps", .make = kept_answer, .context = &scene->kept },
 		{ .pod = "*", .path = "/v1/acl/*", .answer.body = "{}" },
 		{ .path = "*/daemonsets/consul-client", .make = answer_agents, .context = scene },
 		{ .path = "*/services/consul", .answer.body = "{\"spec\":{\"publishNotReadyAddresses\":true}}" },
@@ -77,6 +161,8 @@ static void begin(struct scene *scene, const char *telemetry)
 		  .answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" } },
 	};
 
+	put_token(scene, OURS);
+	put_token(scene, THEIRS);
 	memcpy(scene->routes, routes, sizeof(routes));
 	scene->cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = scene->routes });
 }
@@ -85,6 +171,7 @@ static void end(struct scene *scene)
 {
 	cluster_stop(scene->cluster);
 	cJSON_Delete(scene->kept.objects);
+	cJSON_Delete(scene->tokens);
 	free(scene->self);
 }
 
@@ -105,7 +192,6 @@ static const char *body_of(struct scene *scene, const char *path)
 
 Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 {
-	static const char *const others[] = { NULL, THEIRS };
 	_cleanup_free_ char *first = NULL, *second = NULL, *address = NULL, *output = NULL;
 	_cleanup_scene_ struct scene scene = { 0 };
 
@@ -119,14 +205,15 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 	cr_expect(strstr(body_of(&scene, "/v1/acl/token"), "\"ServiceIdentities\":[{\"ServiceName\":\"web\"}]"));
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "Policies"));
 
-	scene.token_self = OURS;
 	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "can register this service");
 	second = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
 	cr_expect_str_eq(first, second);
 	cr_expect_eq(count(&scene, "PUT", "*"), 1);
 
-	for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
-		scene.token_self = others[i];
+	/* First the token is lost, and then the Secret has the token of another client. */
+	for (int i = 0; i < 2; i++) {
+		json_set(scene.tokens, json_string_at(token_with_secret(&scene, second), "AccessorID"), NULL);
+		scene.token_self = i == 0 ? NULL : THEIRS;
 		cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "ACL token created");
 		replace_string(&first, TAKE(second));
 		second = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
@@ -134,7 +221,7 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 	}
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 0, "secret/consul-app-web deleted");
 	cr_expect_eq(count(&scene, "DELETE", "/v1/acl/token/ours"), 1);
-	cr_expect_eq(count(&scene, "DELETE", "/v1/*"), 1);
+	cr_expect(cJSON_GetArraySize(scene.tokens) == 1 && json_get(scene.tokens, "theirs"));
 	cr_expect_null(json_get(scene.kept.objects, SECRET_PATH));
 }
 
@@ -217,9 +304,10 @@ Test(client, a_dry_run_and_a_refusal_write_nothing)
 	cli_expect_on(scene.cluster, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "ConsulNoLeader");
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		cli_expect_on(scene.cluster, RUN_ARGV("client", "app", names[i]), 1, "invalid service name");
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "app", "web", "--to-namespace", "a.b"), 1,
+	              "name of a namespace");
 	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
 	cli_expect_on(scene.cluster, RUN_ARGV(APP), 4, "was not created for this client");
-	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 4, "was not created for this client");
 	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "DELETE", "*"), 0);
 	for (size_t i = 0; i < count(&scene, "PATCH", "*"); i++)
 		cr_expect(strstr(apiserver_find(cluster_api(scene.cluster), "PATCH", "*", i)->query, "dryRun=All"));
@@ -338,7 +426,6 @@ Test(client, a_key_prefix_stays_text_in_its_policy)
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0,
 	              "These permissions were not checked");
 	cr_expect_eq(count(&scene, "PUT", "*"), 0);
-	scene.token_self = OURS;
 	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--key-prefix", "a\" {} acl = \"write"), 0, "attached");
 	policy = cJSON_Parse(body_of(&scene, "/v1/acl/policy"));
 	cr_expect(str_starts_with(json_string_at(policy, "Rules"), "key_prefix \"a\\\" {} acl = \\\"write\" {"));
@@ -390,11 +477,14 @@ Test(client, token_prints_only_the_token_and_rejects_bad_options)
 Test(client, list_matches_its_schema_and_marks_what_is_missing)
 {
 	_cleanup_scene_ struct scene scene = { 0 };
-	_cleanup_free_ char *json = NULL;
+	_cleanup_free_ char *json = NULL, *secret = NULL;
 
 	begin(&scene, "");
 	cli_expect_on(scene.cluster, RUN_ARGV("client", "list"), 0, "(secret-missing)");
 	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "created");
+	secret = kept_secret_text(&scene.kept, SECRET_PATH, "CONSUL_HTTP_TOKEN");
+	json_set(scene.tokens, json_string_at(token_with_secret(&scene, secret), "AccessorID"), NULL);
+	put_token(&scene, ADMIN);
 	json = cli_output_on(scene.cluster, RUN_ARGV("client", "list", "-o", "json"), 0, "token-missing");
 	cli_validate(json, "json", RUN_ARGV("src/consul/clients/clients.schema.json"));
 	cli_validate(json, "json-and-more", RUN_ARGV("tests/cli/fixtures/11991bd8/clients.schema.json"));
@@ -411,6 +501,124 @@ Test(client, remove_changes_nothing_unless_it_finds_one_client)
 	cli_expect_on(scene.cluster, RUN_ARGV("client", "app", "web", "--remove"), 4, "bank and shop");
 	cli_expect_on(scene.cluster, RUN_ARGV("client", "app", "wbe", "--remove"), 0, "nothing was revoked");
 	cr_expect_eq(count(&scene, "DELETE", "*"), 0);
+}
+
+/* Runs `client token`, and returns the printed token's accessor ID as a new string. */
+static char *issue(struct scene *scene, const char *const *words, const char *message)
+{
+	_cleanup_free_ char *output = cli_output_on(scene->cluster, words, 0, message);
+
+	output[strcspn(output, "\n")] = '\0';
+	cr_assert_not_null(token_with_secret(scene, output), "%s", output);
+	return xstrdup(json_string_at(token_with_secret(scene, output), "AccessorID"));
+}
+
+static const cJSON *record_of(const struct scene *scene)
+{
+	return json_get(json_get(scene->kept.objects, RECORD_PATH), "data");
+}
+
+Test(client, a_revived_token_is_listed_and_revoked_again_but_never_printed)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+	_cleanup_free_ char *leaked = NULL, *next = NULL, *saved = NULL, *record = NULL;
+
+	begin(&scene, "");
+	leaked = issue(&scene, RUN_ARGV(CI, "--write-prefix=a/"), "created");
+	saved = json_text(json_get(scene.tokens, leaked));
+	record = json_text(record_of(&scene));
+	cr_expect_null(strstr(record, json_string_at(json_get(scene.tokens, leaked), "SecretID")));
+	json_set(json_member(scene.tokens, leaked), "Description", json_string("ticket 4711"));
+	cli_expect_on(scene.cluster, RUN_ARGV(CI, "--remove"), 0, "ACL token revoked");
+	cr_expect_null(json_get(scene.tokens, leaked));
+
+	put_token(&scene, saved);
+	cli_expect_on(scene.cluster, RUN_ARGV("client", "list"), 0, "(revoked-token-valid)");
+	next = issue(&scene, RUN_ARGV(CI, "--read-prefix=a/"), "revoked again");
+	cr_expect_str_neq(next, leaked);
+	cr_expect_null(json_get(scene.tokens, leaked));
+	cr_expect_str_eq(json_get(record_of(&scene), "token.ci")->valuestring, "{\"read-prefix\":[\"a/\"]}");
+}
+
+Test(client, remove_succeeds_only_after_consul_no_longer_lists_the_token)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+
+	begin(&scene, "");
+	scene.not_found = "Cannot find token to delete";
+	scene.ignored_deletions = 2;
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 0, "ACL token revoked");
+	cr_expect_null(json_get(scene.tokens, "ours"));
+	cr_expect_eq(count(&scene, "DELETE", "/v1/acl/token/ours"), 3);
+}
+
+Test(client, remove_revokes_the_token_and_leaves_the_secret_of_another_cluster)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+
+	begin(&scene, "");
+	json_set(scene.kept.objects, SECRET_PATH,
+	         cJSON_Parse("{\"metadata\":{\"uid\":\"u\",\"labels\":{\"kubectl-consul/cluster\":\"production\"}}}"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 0, "left unchanged");
+	cr_expect_null(json_get(scene.tokens, "ours"));
+	cr_expect_not_null(json_get(scene.kept.objects, SECRET_PATH));
+}
+
+Test(client, remove_fails_if_an_unrecorded_token_may_be_the_clients)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+
+	begin(&scene, "");
+	json_set(json_member(scene.tokens, "ours"), "Description",
+	         json_string("OPS-12 app web in namespace shop, made by kubectl-consul"));
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--remove"), 4, "acl token delete -id ours");
+	cr_expect_eq(count(&scene, "DELETE", "*"), 0);
+}
+
+Test(client, concurrent_writes_of_the_record_are_kept)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+	_cleanup_free_ char *accessor = NULL;
+
+	begin(&scene, "");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP), 0, "created");
+	scene.conflicts = 2;
+	accessor = issue(&scene, RUN_ARGV(CI, "--read-only"), "created");
+	cr_expect(json_get(record_of(&scene), "token.other1") && json_get(record_of(&scene), "token.other2"));
+	cr_expect_not_null(json_get(record_of(&scene), accessor));
+	cr_expect_eq(count(&scene, "PATCH", RECORD_PATH), 3);
+	cr_expect_eq(count(&scene, "PUT", "/v1/acl/token"), 2);
+}
+
+Test(client, read_only_omits_the_service_identity_and_conflicts_with_writes)
+{
+	static const char *const writes[] = { "--write-prefix=a/", "--key-prefix=a/", "--policy=own" };
+	_cleanup_scene_ struct scene scene = { 0 };
+
+	begin(&scene, "");
+	cli_expect_on(scene.cluster, RUN_ARGV(APP, "--read-only"), 0, "can read all services and nodes");
+	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "ServiceIdentities"));
+	ARRAY_FOR_EACH (option, writes, ARRAY_SIZE(writes)) {
+		cli_expect_on(scene.cluster, RUN_ARGV(CI, "--read-only", *option), 1, "cannot be combined");
+		cli_expect_on(scene.cluster, RUN_ARGV(APP, *option), 4, "is read-only");
+	}
+	cr_expect_eq(count(&scene, "PUT", "/v1/acl/token*"), 1);
+}
+
+Test(client, the_wide_list_shows_the_tokens_of_others_without_secrets)
+{
+	_cleanup_scene_ struct scene scene = { 0 };
+	_cleanup_free_ char *wide = NULL, *json = NULL;
+
+	begin(&scene, "");
+	put_token(&scene, "{\"AccessorID\":\"plain\",\"Description\":\"by \\u001b[2Jhand\"}");
+	put_token(&scene, "{\"AccessorID\":\"login\",\"AuthMethod\":\"mesh\"}");
+	put_token(&scene, ADMIN);
+	wide = cli_output_on(scene.cluster, RUN_ARGV("client", "list", "-o", "wide"), 0, "others created: 3 (1 from");
+	json = cli_output_on(scene.cluster, RUN_ARGV("client", "list", "-o", "json"), 0, "break glass");
+	cr_expect(strstr(wide, "break glass") && strstr(wide, "break glass") < strstr(wide, "plain"), "%s", wide);
+	cr_expect(!strstr(wide, "top-secret") && !strstr(json, "top-secret") && !strchr(wide, '\033'));
+	cr_expect_null(strstr(json, "\"login\""));
 }
 
 Test(client, acl_and_token_lead_to_the_page)

@@ -42,10 +42,9 @@ static void answer_acl(void *context, const struct apiserver_request *request, s
 		return;
 	}
 	if (str_equal(request->method, "PUT")) {
-		cr_assert(!token || str_ends_with(request->path, "/accessor"));
+		cr_assert(!token || str_ends_with(request->path, json_string_at(token, "AccessorID")));
 		cJSON_Delete(token);
 		token = cJSON_Parse(request->body);
-		json_set(token, "AccessorID", json_string("accessor"));
 	} else if (str_equal(request->method, "DELETE")) {
 		cJSON_Delete(TAKE(token));
 	}
@@ -80,7 +79,7 @@ static void begin(void)
 	            "statefulset.apps/consul created");
 	routes[4] = kept.routes[0];
 	routes[5] = (struct apiserver_route){
-		.path = RECORD,
+		.path = CORE "configmaps/consul-*s",
 		.answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" },
 	};
 	cluster = cluster_start(&(struct cluster_options){ .count = 3, .deployed = true, .api.routes = routes });

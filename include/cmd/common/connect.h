@@ -40,6 +40,9 @@ void connect_notify_found(const struct cmd_context *context, const struct cluste
 int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
 		 struct term_live *live, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Returns a new string such as "alice@workstation". */
+char *connect_user(const struct cmd_context *context) __attribute__((warn_unused_result));
+
 /* Calls cluster_open_journal on behalf of the current user. */
 void connect_open_journal(const struct cmd_context *context, struct consul_cluster *cluster);
 

@@ -1,28 +1,53 @@
-/* consul/clients/access.h - gives a client its permissions, and revokes them. The functions block. */
+/*
+ * consul/clients/access.h - gives a client its token, and revokes it. The functions block.
+ *
+ * They carry out the plans of consul/model/tokens/plan.h on a real cluster. If the user may not access the record, they
+ * only warn, because the Roles of earlier releases have no access to ConfigMaps.
+ */
 #ifndef CONSUL_CLIENTS_ACCESS_H
 #define CONSUL_CLIENTS_ACCESS_H
 
-#include "consul/model/tokens/grants.h"
 #include "consul/clients/list.h"
+#include "consul/model/tokens/plan.h"
 
-/*
- * Creates or updates the client of `client app` or `client token`, and records its options. `texts`, ret_changed and
- * ret_token are as for client_secret_write. ret_grants receives all options, and must be released even after a failure.
- *
- * `given` is added to the earlier options. Those come from the client's token, so that a policy that the user has
- * detached stays detached, or from the record if the token is lost. The exception is a lost or expired token of `client
- * token`: if `given` has any permission, it replaces the earlier ones, because temporary access must not accumulate.
- */
-int client_access_give(const struct client_secret *client, const struct grants *given, const cJSON *texts,
-		       struct grants *ret_grants, bool *ret_changed, char **ret_token, struct err *err)
+/* Writes a token and whatever holds it. `client->new_accessor` is set if the token must be created. */
+typedef int client_writer(void *context, const struct client_secret *client, struct err *err);
+
+struct client_grant {
+	/* The caller sets these members. All pointers are borrowed, and may be NULL. */
+	const struct grants *given; /* The options of `client app` or `client token`. */
+	const cJSON *texts;         /* As for client_secret_write. */
+	client_writer *write;       /* Replaces the writing of the token and of the Secret. */
+	void *context;
+
+	/* The results. The caller releases `grants` and `token`, even after a failure. */
+	struct grants grants; /* The given and the earlier options. */
+	char *token;          /* NULL without ACLs and after a dry run. It is set before `write` is called. */
+	bool has_changed;     /* The contents of an existing Secret have changed. */
+};
+
+/* Creates or updates the client, and records its token and options. */
+int client_access_give(const struct client_secret *client, struct client_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Deletes the client's tokens, Secret and record. If any_namespace is true, the client may be in any namespace, and the
- * function fails with ERR_REFUSED if there are several. Scripts repeat the removal of a client that has a Secret, so
- * its absence is only a warning.
+ * Revokes the tokens of the client in client->namespace_name, and counts them. Fails with ERR_REFUSED afterward if a
+ * token remains that may also be the client's.
+ */
+int client_access_revoke_tokens(const struct client_secret *client, size_t *ret_count, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Revokes the client's tokens, and deletes its Secret. If any_namespace is true, the client may be in any namespace,
+ * and the function fails with ERR_REFUSED if there are several. Scripts repeat the removal of a client that has a
+ * Secret, so its absence is only a warning.
  */
 int client_access_revoke(const struct client_secret *client, bool any_namespace, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* These functions run their counterparts in consul/run/token_changes.h. cluster->kind is NULL. */
+int client_access_prepare_restore(const struct client_secret *cluster, const struct token_snapshot *snapshot,
+				  struct err *err) __attribute__((warn_unused_result));
+int client_access_repair(const struct client_secret *cluster, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * consul/clients/list.h - finds the clients that the plugin has set up.
  *
- * A client is found if any of its parts exists: a token with its description, its Secret, or its record. The functions
+ * A client is found if any of its parts exists: a token, its Secret, or its record. The functions
  * block. With ACLs, they need acl = "read". A Kubernetes object that the user may not read results in a note.
  */
 #ifndef CONSUL_CLIENTS_LIST_H
@@ -15,6 +15,11 @@ enum client_status {
 	CLIENT_TOKEN_MISSING,
 	CLIENT_OTHER_TOKEN, /* The Secret has a valid token that was not created for this client. */
 	CLIENT_NOT_CHECKED,
+	CLIENT_EXPIRED,
+	CLIENT_REVIVED,             /* A revoked token is valid. */
+	CLIENT_PERMISSIONS_MISSING, /* The token lacks recorded permissions. */
+	CLIENT_COPIED,              /* The client's token comes from another installation. */
+	CLIENT_FORMER_TOKEN,        /* The client has a valid token, but not a current one. */
 };
 
 struct client_entry {
@@ -22,8 +27,11 @@ struct client_entry {
 	char *secret_name;                  /* NULL if the kind has no Secret. */
 	cJSON *secret;
 	char *record;          /* The client's entry in its ConfigMap, or NULL. */
-	cJSON *tokens;         /* An array of all tokens with the client's description. */
-	const cJSON *token;    /* The token in the Secret, or otherwise the newest one that has not expired, or NULL. */
+	cJSON *tokens;         /* An array of all tokens of the client. */
+	const cJSON *token;    /* The token in the Secret, or otherwise the current or newest valid one, or NULL. */
+	const struct token_entry *current; /* Points into client_list.record. NULL if no token is current. */
+	char *held;            /* The accessor ID of the token in the Secret, or NULL if Consul does not know that token. */
+	int64_t expired_at;    /* Set with CLIENT_EXPIRED. */
 	enum client_status status;
 };
 
@@ -31,7 +39,10 @@ struct client_list {
 	const struct client_secret *client; /* Set by the caller. caller->server is NULL if the servers no longer exist. */
 	struct client_entry *items;
 	size_t count;
-	size_t other_tokens, login_tokens; /* The tokens that the plugin did not create, and the logins among them. */
+	cJSON *config_map;          /* NAME-clients, or NULL. */
+	struct err unread_record;   /* Why that ConfigMap is not accessible. */
+	struct token_record record; /* Its tokens omit the logins and the anonymous token. */
+	size_t login_tokens;
 	struct strv notes; /* What could not be read. */
 };
 
@@ -41,10 +52,14 @@ struct client_list {
  */
 int client_list_read(struct client_list *list, bool everywhere, struct err *err) __attribute__((warn_unused_result));
 
+/* Reads and compares only the record and the tokens. client_list_read includes this step. */
+int client_list_read_record(struct client_list *list, struct err *err) __attribute__((warn_unused_result));
+
 /* Reads the tokens' policies, and returns the object that clients.schema.json describes. It contains no secret. */
 int client_list_describe(const struct client_list *list, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The list can be read again afterward. */
 void client_list_release(struct client_list *list);
 
 #endif

@@ -1,17 +1,15 @@
 /*
- * consul/clients/record.h - accesses the ConfigMaps that have one key for each client: NAME-machines
- * (consul/model/inventory/machines.h) and NAME-clients (consul/model/tokens/grants.h).
+ * consul/clients/record.h - accesses the ConfigMaps that record the clients: NAME-machines
+ * (consul/model/inventory/machines.h) and NAME-clients (consul/model/tokens/record.h).
  *
- * Each request changes one key, so runs for different clients can overlap. The functions block. They fail with
- * ERR_REFUSED if another tool has created a ConfigMap of that name. They need the RBAC permissions get, create, patch
- * and delete on configmaps.
+ * The functions block. They fail with ERR_REFUSED if another tool has created a ConfigMap of that name. They need the
+ * RBAC permissions get, create, patch and delete on configmaps.
  */
 #ifndef CONSUL_CLIENTS_RECORD_H
 #define CONSUL_CLIENTS_RECORD_H
 
+#include "consul/model/tokens/record.h"
 #include "consul/security/client_secret.h"
-
-#define CLIENTS_SUFFIX "-clients"
 
 /* All pointers in this struct are borrowed. */
 struct client_record {
@@ -30,6 +28,13 @@ int client_record_save(const struct client_record *record, const char *name, cha
 
 /* Removes an entry. If that was the last entry, deletes the ConfigMap. */
 int client_record_remove(const struct client_record *record, const char *name, bool *ret_existed, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Replaces all entries with `data`, and deletes the ConfigMap if none remains. `live` is the result of
+ * client_record_read. Fails with ERR_CONFLICT if the ConfigMap has changed since then.
+ */
+int client_record_replace(const struct client_record *record, const cJSON *live, const cJSON *data, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

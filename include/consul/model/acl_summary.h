@@ -9,6 +9,7 @@
 #include <cjson/cJSON.h>
 
 #define ACL_MANAGEMENT_POLICY "00000000-0000-0000-0000-000000000001"
+#define ACL_ANONYMOUS_TOKEN   "00000000-0000-0000-0000-000000000002"
 
 /*
  * Returns a new, printable phrase such as "reads keys shop/; registers service web". `token` is the response of

@@ -2,7 +2,7 @@
  * consul/observe/token_holders.h - checks whether Consul recognizes the ACL tokens of the clients in the inventory.
  *
  * The functions block. They need the RBAC permissions in consul/agent/http.h, and get on the Secrets NAME-agent and
- * NAME-dataplane. They also need the ACL permission acl:read.
+ * NAME-dataplane and on the ConfigMap NAME-clients. They also need the ACL permission acl:read.
  */
 #ifndef CONSUL_OBSERVE_TOKEN_HOLDERS_H
 #define CONSUL_OBSERVE_TOKEN_HOLDERS_H
@@ -24,7 +24,7 @@ int token_holders_list_logins(struct kube_client *client, const struct access *a
 
 /*
  * Checks the clients' ACL tokens, and stores the results in state->diagnostics.tokens. Call inventory_read_holders
- * first. Sends no request if ACLs are disabled or no client has a token. Fails only when it is interrupted.
+ * first. Sends no request if ACLs are disabled. Fails only when it is interrupted.
  */
 int token_holders_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -8,13 +8,12 @@
 #ifndef CONSUL_SECURITY_ACL_TOKEN_H
 #define CONSUL_SECURITY_ACL_TOKEN_H
 
+#include "consul/model/acl_summary.h"
+#include "consul/model/tokens/client_key.h"
 #include "consul/model/tokens/grants.h"
 #include "consul/run/progress.h"
 #include "util/json_stream.h"
 #include "util/str.h"
-
-#define ACL_ANONYMOUS_TOKEN    "00000000-0000-0000-0000-000000000002"
-#define CLIENT_DESCRIPTION_END ", made by kubectl-consul"
 
 /* This struct specifies the server that receives the requests, and how to reach it. All pointers are borrowed. */
 struct acl_caller {
@@ -52,10 +51,10 @@ int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool 
 int acl_token_each(const struct acl_caller *caller, json_stream_fn *take, void *context, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds the accessor IDs of all tokens that have this description to accessors. */
-int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
-	__attribute__((warn_unused_result));
-
+/*
+ * Deletes a token. Also succeeds if Consul does not find the token, which is the same response as for an unknown token
+ * of the caller. To be sure, list the tokens afterward.
+ */
 int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -3,8 +3,7 @@
  * in that client's namespace.
  *
  * The Secret is marked with the labels from consul/model/tls/client_copy.h. A Secret without these labels is never
- * changed, and causes ERR_REFUSED. Tokens are found by their description, so they can be found even after the Secret
- * was deleted. The functions block, and report each change to progress. Required RBAC permissions in the client's
+ * changed. The functions block, and report each change to progress. Required RBAC permissions in the client's
  * namespace: get, create, patch and delete on Secrets.
  */
 #ifndef CONSUL_SECURITY_CLIENT_SECRET_H
@@ -17,6 +16,7 @@ struct client_secret {
 	const struct acl_caller *caller; /* sends requests to the leader */
 	const struct cluster_state *state;
 	const struct progress *progress;
+	const char *user;        /* who runs the command, for the record */
 	const char *kind;        /* "app" */
 	const char *namespace_name, *name; /* both are NULL for `client token`, which has no Secret and no service identity */
 	const char *token_key;
@@ -24,6 +24,8 @@ struct client_secret {
 	struct acl_grant grant; /* the token's permissions; grant.service, if set, is the client's name */
 	const struct acl_grant *policies; /* additional policies for the token; a policy without rules must already exist */
 	size_t policy_count;
+	const char *new_accessor; /* the accessor ID of the token to create, or NULL if the token exists */
+	bool is_read_only;        /* a new token gets no service identity */
 	int64_t lifetime_s; /* for a new token; 0 if it does not expire */
 	bool uses_agent; /* the application connects through its node's client agent (CLIENT_ANNOTATION_THROUGH) */
 	bool has_token; /* ACLs are enabled */
@@ -31,24 +33,22 @@ struct client_secret {
 };
 
 /*
- * Writes the client's token and the entries of `texts`, a JSON object of strings, to the Secret. An entry that the user
- * has edited is left unchanged. If the user has edited the CA, the function fails with ERR_CONFLICT instead.
- *
- * If Consul does not recognize the Secret's token as this client's token, a new token is generated. The old token is
- * never recreated, because it might have been revoked.
- *
- * Sets *ret_changed if the contents of an existing Secret have changed. *ret_token receives the token, except in a dry
- * run. Free it with free_secret.
+ * Writes `token` and the entries of `texts`, a JSON object of strings, to the Secret, and then calls
+ * client_secret_write_token. `token` is NULL if ACLs are disabled. An entry that the user has edited is left unchanged.
+ * If the user has edited the CA, the function fails with ERR_CONFLICT instead. Fails with ERR_REFUSED if the Secret
+ * is not this client's. Sets *ret_changed if the contents of an existing Secret have changed.
  */
-int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
+int client_secret_write(const struct client_secret *secret, const cJSON *texts, const char *token, bool *ret_changed,
 			struct err *err) __attribute__((warn_unused_result));
 
-/* These are the steps of client_secret_write that concern Consul. The second creates the token or adds its policies. */
+/* Checks that the policies can be attached. Call it before any change. */
 int client_secret_check_policies(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));
-int client_secret_write_token(const struct client_secret *secret, const char *token, bool is_new, struct err *err)
+
+/* Creates the token in Consul, or adds its policies. */
+int client_secret_write_token(const struct client_secret *secret, const char *token, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Deletes all tokens of this client, and then the Secret. */
+/* Deletes the Secret, unless it belongs to another client or cluster. */
 int client_secret_remove(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));
 
 /*

@@ -2,7 +2,7 @@
  * consul/security/client_tokens.h - ensures that the ACL tokens of clients still work after a snapshot is restored.
  *
  * This covers the tokens in the inventory's Secrets (OBSERVE_HOLDERS) and in the Secrets NAME-agent, NAME-dataplane and
- * NAME-snapshot. It also covers the tokens of machines and of `client token`, and the policy of `client dns`.
+ * NAME-snapshot. It also covers the other tokens in the record, and the policy of `client dns`.
  *
  * A token is recreated in Consul only if the plugin created it and it worked before the restore. It gets the same
  * secret ID and permissions. Finding a token in a Secret is not enough, because any user might have written that
@@ -11,6 +11,7 @@
 #ifndef CONSUL_SECURITY_CLIENT_TOKENS_H
 #define CONSUL_SECURITY_CLIENT_TOKENS_H
 
+#include "consul/model/tokens/record.h"
 #include "consul/security/acl_token.h"
 
 struct client_token {
@@ -30,8 +31,8 @@ struct client_tokens {
 };
 
 /* Reads the clients' tokens before the restore. Fails only if it is interrupted. */
-int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *ret_tokens,
-		       struct err *err) __attribute__((warn_unused_result));
+int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state, const struct token_record *record,
+		       struct client_tokens *ret_tokens, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Writes the tokens back after the restore. A policy that exists in the snapshot keeps the snapshot's rules. Each token

@@ -4,20 +4,13 @@
  * The token has a node identity and a service identity with the machine's name, and the policy kubectl-consul-machine,
  * which grants operator:read. Kubernetes does not store the token.
  *
- * The plugin finds it by its description, and reads the secret from Consul. The functions block, and need a token with
+ * The plugin reads the secret from Consul when it writes the files again. The functions block, and need a token with
  * acl = "write". Source: Consul's api-docs acl/tokens. Node identities are available since Consul 1.8.1.
  */
 #ifndef CONSUL_SECURITY_MACHINE_TOKEN_H
 #define CONSUL_SECURITY_MACHINE_TOKEN_H
 
 #include "consul/security/acl_token.h"
-
-/*
- * Reads the secret of the machine's token into *ret_token. Free it with free_secret. Leaves *ret_token unchanged if the
- * machine has no token.
- */
-int machine_token_read(const struct acl_caller *caller, const char *name, char **ret_token, struct err *err)
-	__attribute__((warn_unused_result));
 
 /*
  * These functions check that `name` is available for a new machine, and otherwise fail with ERR_REFUSED.
@@ -30,16 +23,12 @@ int machine_token_check_node(const struct acl_caller *caller, const char *name, 
 int machine_token_check_services(const struct acl_caller *caller, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Creates the machine's token with this secret. */
-int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
-			 struct err *err) __attribute__((warn_unused_result));
+/* Creates the machine's token with this accessor ID and secret. */
+int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *accessor,
+			 const char *token, struct err *err) __attribute__((warn_unused_result));
 
 /* Attaches the policy to a token that an earlier release created without it. A dry run only sets *ret_changed. */
 int machine_token_update(const struct acl_caller *caller, const char *token, bool dry_run, bool *ret_changed, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Deletes all tokens of the machine, and stores their number in *ret_count. A dry run only counts the tokens. */
-int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -19,6 +19,7 @@
 /* This struct describes the ACL tokens in a snapshot. */
 struct saved_tokens {
 	struct strv accessors, secrets;
+	cJSON *clients; /* the tokens of the plugin's clients, with their secrets, in the format of Consul's API; may be NULL */
 	struct strv management; /* the secrets of up to five non-expiring tokens with the policy global-management */
 };
 

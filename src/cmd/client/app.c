@@ -13,6 +13,10 @@ static const struct option app_option_table[] = {
 	    .help =
 	        "Namespace of the application, in which the Secret is created. Defaults to the servers' namespace."),
 	CLIENT_OPTIONS_GRANTS,
+	CLIENT_OPTION(grants.is_read_only, OPTION_FLAG, "read-only",
+	              .help =
+	                  "Do not allow the token to register a service. It can read all services and nodes, and the "
+	                  "keys of --read-prefix."),
 	CLIENT_OPTION(through, OPTION_CHOICE, "through", .choices = through_choices, .default_text = "auto",
 	              .help = "What the application connects to: \"agent\" for the client agent on the pod's node, or "
 	                      "\"servers\". With \"auto\", a new Secret points to the client agents if they are "
@@ -40,6 +44,8 @@ static int check_service_rights(const struct client_run *run, struct err *err)
 		{ "node", "", "read", false },
 	};
 
+	if (run->grants.is_read_only)
+		return client_check_read_only(run, err);
 	return client_check_rights(
 	    run, "The token can register this service and its sidecar proxy, and read all services and nodes.", rights,
 	    ARRAY_SIZE(rights), err);
@@ -52,9 +58,8 @@ static int connect_app(struct client_run *run, struct err *err)
 	bool changed = false;
 
 	if (client_add_address(run, texts, &advice, err) < 0 ||
-	    client_access_give(&run->secret, &run->options->grants, texts, &run->grants, &changed, &run->token, err) <
-	        0 ||
-	    check_service_rights(run, err) < 0 || (run->secret.has_token && client_tell_grants(run, err) < 0))
+	    client_give(run, &run->options->grants, texts, &changed, err) < 0 || check_service_rights(run, err) < 0 ||
+	    (run->secret.has_token && client_tell_grants(run, err) < 0))
 		return -1;
 	if (!run->secret.has_token && grants_count(&run->grants) > 0)
 		cmd_notify(run->context, "Warning: prefixes and policies have no effect because ACLs are disabled. Run "

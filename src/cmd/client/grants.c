@@ -25,7 +25,25 @@ int client_check_options(const struct client_options *options, const char *noun,
 		return err_set(
 		    err, ERR_USAGE,
 		    "--remove revokes the whole token, and cannot be combined with options that set up the client");
+	if (options->grants.is_read_only && grants_may_write(&options->grants))
+		return err_set(
+		    err, ERR_USAGE,
+		    "--read-only cannot be combined with --write-prefix, --key-prefix or --policy, because they "
+		    "can grant write access");
 	return grants_check(&options->grants, err);
+}
+
+int client_check_read_only(const struct client_run *run, struct err *err)
+{
+	struct acl_right rights[] = { { "service", "", "read", false },
+		                      { "node", "", "read", false },
+		                      { "key", "", "read", false } };
+
+	if (run->grants.reads_all_keys)
+		return client_check_rights(run, "The token can read all keys, services and nodes.", rights,
+		                           ARRAY_SIZE(rights), err);
+	return client_check_rights(run, "The token can read all services and nodes.", rights, ARRAY_SIZE(rights) - 1,
+	                           err);
 }
 
 static int check_key_rights(const struct client_run *run, enum grant_option option, struct err *err)

@@ -10,7 +10,8 @@ static const char *const output_choices[] = { "", "wide", "json", NULL };
 static const struct option list_option_table[] = {
 	CLIENT_OPTION(format, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "",
 	              .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	              .help = "Output format. One of: (json, wide). Both add the Secret's name and the accessor IDs."),
+	              .help = "Output format. One of: (json, wide). Both add the Secret's name, the accessor IDs, and "
+	                      "the tokens that others created."),
 	{ 0 },
 };
 
@@ -50,7 +51,10 @@ static void add_client(struct table *table, const cJSON *item, int64_t now_s, si
 	table_add(table, json_string_at(item, "name"));
 	table_add(table, json_string_at(item, "namespace"));
 	table_add(table, created_at ? age : "-");
-	table_add(table, expires_at ? left : permissions ? "never" : "-");
+	if (str_equal(status, "expired"))
+		table_add(table, "expired");
+	else
+		table_add(table, expires_at ? left : permissions ? "never" : "-");
 	table_add(table, json_string_at(item, "secretName"));
 	table_add(table, ids);
 	for (rest = text; width > 0 && (end = strstr(rest, "; ")); rest = end + strlen("; ")) {
@@ -68,6 +72,31 @@ static void add_client(struct table *table, const cJSON *item, int64_t now_s, si
 	table_add(table, *rest ? rest : "-");
 }
 
+static void print_others(const struct client_run *run, const cJSON *others)
+{
+	static const struct table_column other_columns[] = {
+		{ .title = "ACCESSOR" },    { .title = "AGE" },         { .title = "EXPIRES" },
+		{ .title = "PERMISSIONS" }, { .title = "DESCRIPTION" },
+	};
+	_cleanup_table_ struct table *table = table_new(other_columns, ARRAY_SIZE(other_columns));
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	table_set_wide(table, true);
+	JSON_FOR_EACH (token, others) {
+		const int64_t created_at = json_time_at(token, "created"), expires_at = json_time_at(token, "expires");
+		_cleanup_free_ char *age = clock_format_age(run->state.taken_at - created_at);
+		_cleanup_free_ char *left = clock_format_age(expires_at - run->state.taken_at);
+
+		table_add(table, json_string_at(token, "accessor"));
+		table_add(table, created_at ? age : "-");
+		table_add(table, expires_at ? left : "never");
+		table_add(table, json_string_at(token, "permissions"));
+		table_add(table, json_string_at(token, "description"));
+	}
+	table_render(table, &run->context->output_term, true, &out);
+	fputs(buf_text(&out), run->context->output);
+}
+
 static void print_table(const struct client_run *run, const struct client_list *list, const cJSON *json)
 {
 	const struct cmd_context *context = run->context;
@@ -81,8 +110,10 @@ static void print_table(const struct client_run *run, const struct client_list *
 	table_render(table, &context->output_term, true, &out);
 	fputs(list->count > 0 ? buf_text(&out) : "Found no client that the plugin has set up.\n", context->output);
 	if (run->secret.has_token)
-		cmd_print(context, "Tokens that others created: %zu (%zu from logins)", list->other_tokens,
-		          list->login_tokens);
+		cmd_print(context, "Tokens that others created: %d (%zu from logins)",
+		          (int)json_int_at(json, "otherTokens", 0), list->login_tokens);
+	if (is_wide && json_first(json_get(json, "others")))
+		print_others(run, json_get(json, "others"));
 	fflush(context->output);
 	if (run->self && (!run->self->acls_enabled || run->self->acls_allow == 1))
 		client_tell_rights(run, "Each client has only the listed permissions.");

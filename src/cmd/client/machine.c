@@ -12,7 +12,6 @@
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"
-#include "util/random.h"
 
 #define DATE_LENGTH 10 /* The length of the date part of an RFC 3339 time. */
 
@@ -43,6 +42,7 @@ struct machine_run {
 	struct key_pair authority;
 	struct machine_directory directory;
 	struct machine_files files;
+	struct client_grant grant;
 	bool has_new_token;
 	bool has_updated_token;
 };
@@ -50,6 +50,8 @@ struct machine_run {
 static void machine_run_release(struct machine_run *run)
 {
 	client_release(&run->client);
+	free_secret(run->grant.token);
+	grants_release(&run->grant.grants);
 	cluster_state_release(&run->chart);
 	key_pair_release(&run->authority);
 	machine_directory_release(&run->directory);
@@ -265,18 +267,6 @@ static void print_result(const struct machine_run *run)
 
 /* ----------------------------------------------------------------------------------------------- write */
 
-static int choose_token(struct machine_run *run, struct err *err)
-{
-	struct client_run *client = &run->client;
-
-	if (!client->self->acls_enabled)
-		return 0;
-	if (machine_token_read(&client->caller, run->name, &client->token, err) < 0)
-		return -1;
-	run->has_new_token = !client->token;
-	return run->has_new_token ? random_uuid(&client->token, err) : 0;
-}
-
 static int make_files(struct machine_run *run, struct err *err)
 {
 	struct client_run *client = &run->client;
@@ -297,17 +287,16 @@ static int make_files(struct machine_run *run, struct err *err)
 
 /*
  * Writes the files, creates the token, and records the machine. The files get their final names only after the token in
- * them is valid. The record is updated last, so that it never describes a certificate that was not written. If the
- * command is interrupted after it has created the token, the next run finds and reuses that token.
+ * them is valid. The record is updated last, so that it never describes a certificate that was not written.
  */
-static int write_all(struct machine_run *run, struct err *err)
+static int write_all(struct machine_run *run, const char *new_accessor, struct err *err)
 {
 	const struct client_run *client = &run->client;
 	const struct client_record record = record_of(run, false);
 
 	if (machine_directory_prepare(&run->directory, &run->files, err) < 0 ||
-	    (run->has_new_token &&
-	     machine_token_create(&client->caller, run->name, client->self->datacenter, client->token, err) < 0) ||
+	    (new_accessor && machine_token_create(&client->caller, run->name, client->self->datacenter, new_accessor,
+	                                          client->token, err) < 0) ||
 	    machine_directory_commit(&run->directory, err) < 0)
 		return -1;
 	if (client_record_save(&record, run->name, machine_encode(&run->files.machine), err) == 0)
@@ -317,19 +306,42 @@ static int write_all(struct machine_run *run, struct err *err)
 	                     "to add it, run this command again with --overwrite");
 }
 
+static int write_machine(void *context, const struct client_secret *wanted, struct err *err)
+{
+	struct machine_run *run = context;
+	const struct client_record trial = record_of(run, true);
+
+	run->client.token = xstrdup_null(run->grant.token);
+	run->has_new_token = wanted->new_accessor != NULL;
+	if (make_files(run, err) < 0)
+		return -1;
+	if (run->dry_run)
+		return 0;
+	if (client_record_save(&trial, run->name, machine_encode(&run->files.machine), err) < 0)
+		return -1;
+	return write_all(run, wanted->new_accessor, err);
+}
+
+static int open_machine(struct machine_run *run, struct err *err)
+{
+	if (client_open(&run->client, err) < 0)
+		return -1;
+	run->client.secret.kind = "machine";
+	run->client.secret.namespace_name = NULL;
+	run->client.secret.grant.service = run->name;
+	return 0;
+}
+
 static int add_machine(struct machine_run *run, struct err *err)
 {
 	const struct client_options *options = run->client.context->options;
-	struct client_record trial;
 
+	run->grant = (struct client_grant){ .write = write_machine, .context = run };
 	if (machine_directory_check(&run->directory, err) < 0 ||
 	    key_files_read_authority(&options->authority, clock_wall_s(), &run->authority, err) < 0 ||
-	    client_open(&run->client, err) < 0 || check_name_is_free(run, err) < 0 || choose_token(run, err) < 0 ||
-	    make_files(run, err) < 0)
+	    open_machine(run, err) < 0 || check_name_is_free(run, err) < 0)
 		return -1;
-	trial = record_of(run, true);
-	if (!run->dry_run && (client_record_save(&trial, run->name, machine_encode(&run->files.machine), err) < 0 ||
-	                      write_all(run, err) < 0))
+	if (client_access_give(&run->client.secret, &run->grant, err) < 0)
 		return -1;
 	if (run->client.token && !run->has_new_token &&
 	    machine_token_update(&run->client.caller, run->client.token, run->dry_run, &run->has_updated_token, err) <
@@ -348,9 +360,7 @@ static int remove_machine(struct machine_run *run, struct err *err)
 	size_t revoked = 0;
 	bool was_recorded = false;
 
-	if (client_open(client, err) < 0 ||
-	    (client->secret.has_token &&
-	     machine_token_revoke(&client->caller, run->name, run->dry_run, &revoked, err) < 0))
+	if (open_machine(run, err) < 0 || client_access_revoke_tokens(&client->secret, &revoked, err) < 0)
 		return -1;
 	if (revoked > 0)
 		print_line(run, "ACL token of machine %s revoked%s", run->name, dry_run_mark(run));

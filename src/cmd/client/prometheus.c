@@ -117,7 +117,6 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 	_cleanup_free_ char *cron_job = schedule_cron_job_name(run->state.set.name);
 	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
 	struct acl_right right = { "agent", "", "read", false };
-	bool changed = false;
 
 	json_set(run->values, "job", json_stringf("%s/%s", run->state.namespace_name, run->state.set.name));
 	json_set(run->values, "set", json_string(run->state.set.name));
@@ -130,7 +129,7 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 		return -1;
 	if (run->options->format != FORMAT_RULES) {
 		if (add_targets(run, err) < 0 || client_add_authority(run, texts, err) < 0 ||
-		    client_secret_write(&run->secret, texts, &changed, &run->token, err) < 0 ||
+		    client_give(run, NULL, texts, NULL, err) < 0 ||
 		    client_check_rights(run,
 		                        "The token can read the agents' metrics, settings and logs, because Consul has "
 		                        "no permission for metrics alone.",

@@ -3,6 +3,7 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
 #include "consul/model/tls/encryption.h"
+#include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
@@ -20,7 +21,9 @@ static void prepare(struct client_run *run, const struct server *leader)
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS),
 	};
 	run->progress = plain_progress(run->context, run->cluster);
+	run->user = connect_user(run->context);
 	run->secret = (struct client_secret){
+		.user = run->user,
 		.caller = &run->caller,
 		.state = &run->state,
 		.progress = &run->progress,
@@ -54,6 +57,17 @@ static int open_without_servers(struct client_run *run, struct err *err)
 	return 0;
 }
 
+/* The namespace becomes a part of the client's key. */
+static int check_namespace(const char *name, struct err *err)
+{
+	_cleanup_free_ char *key = client_key(CLIENT_KIND_UI, NULL, name);
+
+	if (client_key_is_valid(key))
+		return 0;
+	return err_set(err, ERR_USAGE,
+	               "--to-namespace must be the name of a namespace: lower-case letters, digits and -");
+}
+
 int client_open(struct client_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -62,6 +76,8 @@ int client_open(struct client_run *run, struct err *err)
 	if (!run->options)
 		run->options = context->options;
 	run->state = (struct cluster_state)CLUSTER_STATE_INIT;
+	if (run->options->namespace_name && check_namespace(run->options->namespace_name, err) < 0)
+		return -1;
 	if (connect_open(context, &run->cluster, err) < 0)
 		return -1;
 	if (choose_server(context, NULL, &run->state, &leader, err) < 0)
@@ -91,7 +107,21 @@ void client_release(struct client_run *run)
 	err_release(&run->no_servers);
 	grants_release(&run->grants);
 	free_secret(run->token);
+	free(run->user);
 	cJSON_Delete(run->values);
+}
+
+int client_give(struct client_run *run, const struct grants *given, const cJSON *texts, bool *ret_changed,
+                struct err *err)
+{
+	struct client_grant grant = { .given = given, .texts = texts };
+	const int status = client_access_give(&run->secret, &grant, err);
+
+	run->grants = grant.grants;
+	run->token = grant.token;
+	if (ret_changed)
+		*ret_changed = grant.has_changed;
+	return status;
 }
 
 int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)

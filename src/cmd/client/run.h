@@ -68,6 +68,7 @@ struct client_run {
 	int64_t port; /* The port on which other pods reach the HTTP API. */
 	bool uses_tls;
 	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
+	char *user;
 	cJSON *values; /* The values for the placeholders in the templates. */
 };
 
@@ -77,6 +78,13 @@ struct client_run {
  */
 int client_open(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 void client_release(struct client_run *run);
+
+/*
+ * Calls client_access_give for run->secret, and sets run->grants and run->token. `given` and `texts` may be NULL. So may
+ * ret_changed, which tells whether an existing Secret has changed.
+ */
+int client_give(struct client_run *run, const struct grants *given, const cJSON *texts, bool *ret_changed, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * If the servers use HTTPS, adds their CA to `texts` as "ca.crt", and adds "tls" and "server_name" to run->values.
@@ -102,6 +110,7 @@ int client_check_rights(const struct client_run *run, const char *sentence, stru
 /* These functions are defined in grants.c. `noun` says what the name stands for, such as "service". */
 int client_check_options(const struct client_options *options, const char *noun, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
+int client_check_read_only(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 int client_tell_grants(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /*

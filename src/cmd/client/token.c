@@ -10,6 +10,9 @@ enum { LIFETIME_MIN_S = 60, OLD_LIFETIME_MAX_S = 24 * 60 * 60, UNLIMITED_MINOR =
 
 static const struct option token_option_table[] = {
 	CLIENT_OPTIONS_GRANTS,
+	CLIENT_OPTION(grants.is_read_only, OPTION_FLAG, "read-only",
+	              .help = "Allow the token to read all keys, services and nodes, but not other tokens. With "
+	                      "--read-prefix, only those keys are readable."),
 	CLIENT_OPTION(expires, OPTION_STRING, "expires", .value_name = "DURATION",
 	              .help = "Lifetime of a new token, such as 8h or 30d. The minimum is 1m. Before Consul 1.16, the "
 	                      "maximum is usually 24h. By default, the token does not expire."),
@@ -21,8 +24,6 @@ static const struct option token_option_table[] = {
 /* Consul itself enforces the maximum lifetime, because a patch release may have removed the limit. */
 static int give_token(struct client_run *run, const struct grants *given, struct err *err)
 {
-	bool changed;
-
 	if (!run->secret.has_token) {
 		err_set(err, ERR_REFUSED, "cannot create a token: ACLs are disabled in %s", run->state.set.name);
 		return err_hint(err, "to enable ACLs, see: kubectl consul explain security");
@@ -30,8 +31,11 @@ static int give_token(struct client_run *run, const struct grants *given, struct
 	if (given->lifetime_s > OLD_LIFETIME_MAX_S && parse_version_minor(run->self->version) < UNLIMITED_MINOR)
 		cmd_notify(run->context, "Warning: before version 1.%d, Consul usually allows at most --expires 24h.",
 		           UNLIMITED_MINOR);
-	if (client_access_give(&run->secret, given, NULL, &run->grants, &changed, &run->token, err) < 0 ||
-	    client_tell_grants(run, err) < 0)
+	if (client_give(run, given, NULL, NULL, err) < 0)
+		return -1;
+	if (run->grants.is_read_only && client_check_read_only(run, err) < 0)
+		return -1;
+	if (client_tell_grants(run, err) < 0)
 		return -1;
 	if (run->token)
 		fprintf(run->context->output, "%s\n", run->token);

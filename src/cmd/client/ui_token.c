@@ -70,7 +70,6 @@ int ui_token_create(const struct cmd_context *context, struct err *err)
 {
 	_cleanup_free_ char *name = NULL;
 	_cleanup_(client_release) struct client_run run = { .context = context };
-	bool changed;
 
 	if (open_run(&run, &name, err) < 0)
 		return -1;
@@ -80,7 +79,7 @@ int ui_token_create(const struct cmd_context *context, struct err *err)
 		return err_hint(err, "without ACLs, every user of the UI can change all data. To enable ACLs, see:\n"
 		                     "kubectl consul explain security");
 	}
-	if (client_secret_write(&run.secret, NULL, &changed, &run.token, err) < 0 || check_rights(&run, err) < 0)
+	if (client_give(&run, NULL, NULL, NULL, err) < 0 || check_rights(&run, err) < 0)
 		return -1;
 	print_login(&run);
 	return 0;

@@ -276,7 +276,7 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 
 /* ------------------------------------------------------------------------------------------ the Lease */
 
-static char *user_at_host(const struct cmd_context *context)
+char *connect_user(const struct cmd_context *context)
 {
 	const struct cmd_environment *environment = context->environment;
 	_cleanup_free_ char *user =
@@ -294,7 +294,7 @@ static const struct journal_run *describe_run(const struct cmd_context *context,
 
 	if (!run->id) {
 		run->id = xasprintf("%lx-%llx", (unsigned long)getpid(), (unsigned long long)clock_monotonic_ms());
-		run->user = user_at_host(context);
+		run->user = connect_user(context);
 		run->command = resume_arguments_for_journal(context);
 		run->began_at = clock_wall_s();
 	}

@@ -142,8 +142,9 @@ static int read_credentials(struct restore_run *run, struct err *err)
 		return err_wrap(err, "cannot determine whether your ACL token would work after the restore");
 	run->clients = (struct restore_clients){ .state = &run->state,
 		                                 .saved = &run->file.credentials,
-		                                 .saved_secrets = &run->saved.secrets,
+		                                 .saved_tokens = &run->saved,
 		                                 .reads_acls = reads_acls,
+		                                 .access.lacks_token = run->lacks_token,
 		                                 .keeps_logins = run->owner_acls.is_reinstalled };
 	return restore_clients_read(&caller, &run->clients, err);
 }
@@ -153,8 +154,10 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 	if (run->leader->view.self.acls_enabled == 0)
 		return;
 	if (!run->owner_acls.is_reinstalled)
-		strv_add(notes, "ACL tokens that were revoked after the snapshot will work again, and newer tokens "
-		                "will stop working.");
+		strv_add(
+		    notes,
+		    "Unless the plugin has recorded them, ACL tokens that were revoked after the snapshot will work "
+		    "again, and newer tokens will stop working.");
 	owner_acls_describe(&run->owner_acls, &run->saved, notes);
 }
 
@@ -230,6 +233,25 @@ static void add_datacenter(const struct restore_run *run, struct buf *out)
 	cmd_add_line(out, &run->context->output_term, line, "");
 }
 
+static void add_other_cluster(const struct restore_run *run, struct buf *out)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_free_ char *source =
+	    shell_quote(run->file.label ? run->file.label : run->context->words->operands.items[0]);
+	_cleanup_free_ char *command = NULL;
+
+	if (!run->clients.access.is_of_other_cluster)
+		return;
+	command = printed_text(cluster_target(run->cluster), "kubectl consul snapshot restore %s --key-prefix / {set}",
+	                       source);
+	strv_add(&lines,
+	         "Warning: the snapshot is from another cluster, or from an earlier installation. If that cluster "
+	         "still exists, its ACL tokens, including its management token, will be valid in both clusters. To "
+	         "copy only the keys, run this command instead:");
+	strv_addf(&lines, RESTART_COMMAND_INDENT "%s", command);
+	add_lines(run, &lines, out);
+}
+
 static void add_lacking_token(const struct restore_run *run, struct buf *out)
 {
 	_cleanup_free_ char *secret = access_secret(&run->state.set, &run->state.owner);
@@ -280,6 +302,7 @@ static int print_plan(struct restore_run *run, struct err *err)
 	add_datacenter(run, &out);
 	if (add_losses(run, &out, err) < 0)
 		return -1;
+	add_other_cluster(run, &out);
 	if (run->lacks_token)
 		add_lacking_token(run, &out);
 	if (run->options->snapshot_path)
@@ -359,6 +382,15 @@ static int revive_token(struct restore_run *run, const struct progress *progress
 	return restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err);
 }
 
+static int prepare_record(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct acl_caller caller = caller_of(run);
+
+	if (!restore_access_applies(&run->clients.access, run->leader))
+		return 0;
+	return restore_access_prepare(&caller, &run->state, &run->saved, progress, err);
+}
+
 static int restore(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
@@ -372,6 +404,8 @@ static int restore(struct restore_run *run, struct err *err)
 		return -1;
 	renew_clock(run);
 	run->lacks_token = false;
+	if (prepare_record(run, &progress, err) < 0)
+		return err_wrap(err, "cannot restore %s", run->file.shown);
 	if (read_credentials(run, err) < 0 || cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
 		return -1;
 	renew_clock(run);

@@ -7,6 +7,7 @@
 
 void restore_clients_release(struct restore_clients *clients)
 {
+	restore_access_release(&clients->access);
 	client_tokens_release(&clients->tokens);
 	auth_methods_release(&clients->methods);
 	mesh_ca_release(&clients->mesh);
@@ -55,6 +56,17 @@ static int note_unchecked(struct restore_clients *clients, const char *subject, 
 	return 0;
 }
 
+static int read_access(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
+{
+	if (restore_access_read(caller, clients->state, clients->saved_tokens, &clients->access, err) < 0 &&
+	    note_unchecked(clients, "which revoked tokens the snapshot contains", err) < 0)
+		return -1;
+	if (err_is_set(&clients->access.unread))
+		strv_addf(&clients->unchecked, "not checked: whether revoked tokens become valid again (%s)",
+		          clients->access.unread.message);
+	return 0;
+}
+
 static int read_acls(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
 {
 	const struct auth_methods_request request = { .saved_methods = clients->saved->methods,
@@ -63,7 +75,7 @@ static int read_acls(const struct acl_caller *caller, struct restore_clients *cl
 		                                      .inventory = &clients->state->inventory };
 	const char *version = caller->server->view.self.version;
 
-	if (client_tokens_read(caller, clients->state, &clients->tokens, err) < 0)
+	if (client_tokens_read(caller, clients->state, &clients->access.before, &clients->tokens, err) < 0)
 		return -1;
 	strv_add_all(&clients->unchecked, &clients->tokens.unchecked);
 	if (version && strstr(version, "+ent"))
@@ -84,6 +96,8 @@ int restore_clients_read(const struct acl_caller *caller, struct restore_clients
 		return -1;
 	if (clients->reads_acls || clients->mesh.is_replaced)
 		inventory_describe_gaps(&clients->state->inventory, &clients->unchecked);
+	if ((clients->reads_acls || clients->access.lacks_token) && read_access(caller, clients, err) < 0)
+		return -1;
 	return clients->reads_acls ? read_acls(caller, clients, err) : 0;
 }
 
@@ -92,6 +106,9 @@ int restore_clients_repair(const struct acl_caller *caller, struct restore_clien
 {
 	if (auth_methods_repair(caller, &clients->methods, progress, err) < 0 ||
 	    client_tokens_repair(caller, &clients->tokens, progress, err) < 0)
+		return -1;
+	if (restore_access_applies(&clients->access, caller->server) &&
+	    restore_access_repair(caller, clients->state, progress, &clients->access, err) < 0)
 		return -1;
 	return mesh_ca_check(caller, clients->state, &clients->mesh, progress, err);
 }
@@ -219,13 +236,16 @@ static void add_unchecked(const struct restore_clients *clients, struct strv *li
 
 /* -------------------------------------------------------------------------------------------- the plan */
 
-static void describe_tokens(const struct client_tokens *tokens, const struct strv *saved, struct strv *lines)
+static void describe_tokens(const struct restore_clients *clients, struct strv *lines)
 {
+	const struct client_tokens *tokens = &clients->tokens;
+	const struct strv *saved = &clients->saved_tokens->secrets;
 	_cleanup_strv_ struct strv kept = STRV_INIT, others = STRV_INIT;
 	_cleanup_free_ char *kept_list = NULL, *other_list = NULL;
 
 	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
-		strv_add(token->json || strv_contains(saved, token->secret) ? &kept : &others, token->place);
+		strv_add_once(token->json || strv_contains(saved, token->secret) ? &kept : &others, token->place);
+	restore_access_name_lost(&clients->access, &others);
 	kept_list = list_names(&kept);
 	other_list = list_names(&others);
 	if (kept.count > 0)
@@ -257,7 +277,8 @@ static void describe_mesh(const struct restore_clients *clients, struct strv *li
 
 void restore_clients_describe(const struct restore_clients *clients, struct strv *lines)
 {
-	describe_tokens(&clients->tokens, clients->saved_secrets, lines);
+	restore_access_describe(&clients->access, lines);
+	describe_tokens(clients, lines);
 	if (!clients->keeps_logins)
 		auth_methods_describe(&clients->methods, lines);
 	describe_mesh(clients, lines);
@@ -319,18 +340,18 @@ static void conclude_logins(const struct restore_clients *clients, struct strv *
 	}
 }
 
-static void conclude_tokens(const struct client_tokens *tokens, struct strv *lines)
+static void conclude_tokens(const struct restore_clients *clients, struct strv *lines)
 {
-	bool is_first = true;
+	_cleanup_strv_ struct strv commands = STRV_INIT;
 
-	ARRAY_FOR_EACH (token, tokens->items, tokens->count) {
-		if (!token->needs_reissue)
-			continue;
-		if (is_first)
-			strv_add(lines, "Reissue these tokens, with the options that you used before:");
-		strv_addf(lines, RESTART_COMMAND_INDENT "%s", token->command);
-		is_first = false;
-	}
+	ARRAY_FOR_EACH (token, clients->tokens.items, clients->tokens.count)
+		if (token->needs_reissue)
+			strv_add_once(&commands, token->command);
+	restore_access_add_commands(&clients->access, cluster_state_target(clients->state), &commands);
+	if (commands.count > 0)
+		strv_add(lines, "Reissue these tokens. Add any options that the plugin has not recorded:");
+	ARRAY_FOR_EACH (command, commands.items, commands.count)
+		strv_addf(lines, RESTART_COMMAND_INDENT "%s", *command);
 }
 
 void restore_clients_conclude(const struct restore_clients *clients, struct strv *lines)
@@ -339,7 +360,7 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 
 	conclude_mesh(clients, &steps);
 	conclude_logins(clients, &steps);
-	conclude_tokens(&clients->tokens, &steps);
+	conclude_tokens(clients, &steps);
 	add_restarts(clients, "Restart these workloads in this order:", &steps);
 	add_unchecked(clients, lines);
 	add_other_logins(clients, lines);

@@ -12,15 +12,17 @@
 #include "consul/security/auth_methods.h"
 #include "consul/security/client_tokens.h"
 #include "consul/snapshot/mesh_ca.h"
+#include "restore_access.h"
 
 struct restore_clients {
-	/* The caller sets the following five members. The pointers are borrowed. */
+	/* The caller sets the following members. The pointers are borrowed. */
 	const struct cluster_state *state; /* The state before the restore, observed with OBSERVE_HOLDERS. */
 	const struct snapshot_credentials *saved;
-	const struct strv *saved_secrets; /* The tokens that were read from the snapshot. */
+	struct saved_tokens *saved_tokens;
 	bool reads_acls;   /* Whether ACLs are enabled and the caller's token works. */
 	bool keeps_logins; /* Whether another step recreates all tokens and auth methods (consul/security/owner_acls.h). */
 
+	struct restore_access access;
 	struct client_tokens tokens;
 	struct auth_methods methods;
 	struct mesh_ca mesh;
@@ -36,7 +38,10 @@ int restore_clients_read(const struct acl_caller *caller, struct restore_clients
 /* Adds the lines that describe the effects on clients, for the plan. */
 void restore_clients_describe(const struct restore_clients *clients, struct strv *lines);
 
-/* Repairs the clients' credentials. Call it after the restore. Fails only when interrupted, or if the Lease is lost. */
+/*
+ * Repairs the clients' credentials. Call it after the restore. Fails when interrupted, if the Lease is lost, or if a
+ * revoked token may still be valid.
+ */
 int restore_clients_repair(const struct acl_caller *caller, struct restore_clients *clients,
 			   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,189 +1,355 @@
 #include "consul/clients/access.h"
 
+#include "consul/model/inventory/client_secrets.h"
+#include "consul/observe/token_holders.h"
+#include "consul/run/token_changes.h"
+#include "consul/security/acl_objects.h"
 #include "util/format.h"
-#include "util/json.h"
 #include "util/random.h"
 
-#define START_OVER "run the command with --remove, and then with the options that you want"
+#define AGAIN_MS ((int64_t)200)
 
-static char *record_key(const struct client_secret *client)
+/* The context of the token_ops. */
+struct access_run {
+	struct client_list list;    /* The last read. */
+	struct client_grant *grant; /* NULL unless the run gives access. */
+	bool has_written;
+	struct err unsaved; /* Why the record is not updated. */
+};
+
+static void access_run_release(struct access_run *run)
 {
-	const char *place = client->namespace_name;
-
-	return xasprintf("%s.%s%s%s", client->kind, client->grant.service, place ? "." : "", place ? place : "");
+	client_list_release(&run->list);
+	err_release(&run->unsaved);
 }
 
-static int add_policy(const struct client_secret *client, const char *name, struct grants *grants, struct err *err)
+static char *key_of(const struct client_secret *client)
 {
-	_cleanup_json_ cJSON *policy = NULL;
+	return client_key(client->kind, client->grant.service, client->namespace_name);
+}
 
-	if (client->has_token && str_starts_with(name, "kubectl-consul-") &&
-	    acl_policy_read(client->caller, name, &policy, err) < 0)
+/* ------------------------------------------------------------------------------------------ operations */
+
+static int read_record(void *context, struct token_record **ret_record, struct err *err)
+{
+	struct access_run *run = context;
+	struct client_list *list = &run->list;
+	struct acl_objects objects = { 0 };
+
+	client_list_release(list);
+	*ret_record = &list->record;
+	if (!list->client->kind)
+		return client_list_read_record(list, err);
+	if (client_list_read(list, false, err) < 0)
 		return -1;
-	grants_add_policy(grants, name, json_string_at(policy, "Rules"));
-	return 0;
-}
-
-/* A recorded policy that is missing cannot be skipped, because it may have denied a part of a prefix. */
-static int recall_record(const struct client_secret *client, const char *record, const struct grants *given,
-                         struct grants *grants, struct err *err)
-{
-	int status = grants_decode(grants, record, err);
-
-	if (!client->name && grants_count(given) > 0)
-		grants_release(grants);
-	ARRAY_FOR_EACH (name, grants->of[GRANT_POLICY].items, grants->of[GRANT_POLICY].count)
-		if (status == 0 && client->has_token)
-			status = acl_policy_check(client->caller, &(struct acl_grant){ .policy = *name }, err);
-	if (status == 0)
+	if (list->count == 0 || !run->grant)
 		return 0;
-	err_wrap(err, "cannot restore the options in configmap/%s" CLIENTS_SUFFIX, client->state->set.name);
-	return err_add_hint(err, "to start over", START_OVER);
-}
-
-/* A restore can re-create a token with a later CreateTime. Only the record then has the original lifetime. */
-static int64_t lifetime_of(const struct client_entry *entry)
-{
-	_cleanup_json_ cJSON *record = cJSON_Parse(entry->record);
-	const int64_t expires_at = json_time_at(entry->token, "ExpirationTime");
-
-	return expires_at > 0 ? json_int_at(record, "expires", expires_at - json_time_at(entry->token, "CreateTime"))
-	                      : 0;
-}
-
-static int recall(const struct client_secret *client, const struct client_entry *entry, const struct grants *given,
-                  struct grants *grants, struct err *err)
-{
-	if (entry->record && (!entry->token || entry->status == CLIENT_TOKEN_MISSING))
-		return recall_record(client, entry->record, given, grants, err);
-	if (client->has_token && !entry->token && json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
-		progress_notify(client->progress, "Warning: found no record of this client's options. If its earlier "
-		                                  "token had prefixes or policies, pass those options again.");
-	grants->lifetime_s = lifetime_of(entry);
-	JSON_FOR_EACH (link, json_get(entry->token, "Policies"))
-		if (json_string_at(link, "Name") && add_policy(client, json_string_at(link, "Name"), grants, err) < 0)
+	list->record.held = xstrdup_null(list->items->held);
+	objects.policies = list->record.policies = cJSON_CreateObject();
+	JSON_FOR_EACH (token, run->grant->given && !run->has_written ? list->items->tokens : NULL)
+		if (acl_objects_add_policies(list->client->caller, token, &objects, err) < 0)
 			return -1;
 	return 0;
 }
 
-static int choose_grants(const struct client_secret *client, const struct client_entry *entry,
-                         const struct grants *given, struct grants *grants, struct err *err)
+/* The run continues without the record, because a leaked token must be revoked even if Kubernetes rejects the write. */
+static int save_record(void *context, const cJSON *data, struct err *err)
 {
-	_cleanup_free_ char *kept = NULL;
+	struct access_run *run = context;
+	const struct client_secret *client = run->list.client;
 
-	if (recall(client, entry, given, grants, err) < 0)
-		return -1;
-	if (entry->token && given->lifetime_s && given->lifetime_s != grants->lifetime_s) {
-		err_set(err, ERR_REFUSED, "the token %s already exists, and Consul cannot change its expiry",
-		        entry->name);
-		return err_hint(err, START_OVER);
-	}
-	if (given->lifetime_s)
-		grants->lifetime_s = given->lifetime_s;
-	kept = grants_text(grants, given);
-	if (*kept)
-		progress_notify(client->progress, "Earlier options are kept until you use --remove:%s", kept);
-	for (size_t i = 0; i < GRANT_OPTIONS; i++)
-		ARRAY_FOR_EACH (value, given->of[i].items, given->of[i].count)
-			if (i != GRANT_POLICY)
-				strv_add_once(&grants->of[i], *value);
-			else if (add_policy(client, *value, grants, err) < 0)
-				return -1;
-	return 0;
-}
-
-/* Consul has no unique token names, so concurrent runs or a restore can leave several tokens with one name. */
-static int warn_of_duplicates(const struct client_secret *client, struct err *err)
-{
-	_cleanup_(client_list_release) struct client_list list = { .client = client };
-
-	if (client_list_read(&list, false, err) < 0)
-		return -1;
-	if (list.count > 0 && cJSON_GetArraySize(list.items->tokens) > 1)
-		progress_notify(client->progress, "Warning: %s has %d tokens. To revoke all of them, use --remove.",
-		                list.items->name, cJSON_GetArraySize(list.items->tokens));
-	return 0;
-}
-
-/* The token of `client token` has no Secret, so a second run reads it from Consul. */
-static int write_token(const struct client_secret *client, const struct client_entry *entry, char **ret_token,
-                       struct err *err)
-{
-	_cleanup_secret_ char *token = NULL;
-
-	if (!entry->token && client->policy_count == 0)
-		return err_set(err, ERR_USAGE,
-		               "a new token needs --read-prefix, --write-prefix, --key-prefix or --policy");
-	if (client_secret_check_policies(client, err) < 0 ||
-	    (entry->token ? acl_token_secret(client->caller, json_string_at(entry->token, "AccessorID"), &token, err)
-	                  : random_uuid(&token, err)) < 0)
-		return -1;
-	if (entry->token)
-		progress_notify(client->progress, "The token %s already exists, so no token was created.", entry->name);
-	if (client_secret_write_token(client, token, !entry->token, err) < 0 || warn_of_duplicates(client, err) < 0)
-		return -1;
-	if (!client->dry_run)
-		*ret_token = TAKE(token);
-	return 0;
-}
-
-/* A failure is only a warning, because the client works, and older Roles have no access to ConfigMaps. */
-static int remember(const struct client_secret *client, const char *before, const struct grants *grants,
-                    struct err *err)
-{
-	_cleanup_free_ char *key = record_key(client), *text = grants_encode(grants);
-
-	if (client->dry_run || str_equal(before, text) ||
-	    client_record_save(&(struct client_record){ client, CLIENTS_SUFFIX, false }, key, TAKE(text), err) == 0)
+	if (!err_is_set(&run->unsaved) && err_is_set(&run->list.unread_record))
+		err_copy(&run->unsaved, &run->list.unread_record);
+	if (err_is_set(&run->unsaved))
 		return 0;
-	if (err->kind == ERR_INTERRUPTED)
+	if (client_record_replace(&(struct client_record){ client, CLIENTS_SUFFIX, false }, run->list.config_map, data,
+	                          err) == 0)
+		return 0;
+	if (err->kind == ERR_CONFLICT || err->kind == ERR_INTERRUPTED)
 		return -1;
-	progress_notify(client->progress, "Warning: if the token is lost, you must repeat its options: %s",
-	                err->message);
-	err_release(err);
+	err_wrap(err, "cannot update configmap/%s" CLIENTS_SUFFIX, client->state->set.name);
+	err_move(&run->unsaved, err);
 	return 0;
 }
 
-int client_access_give(const struct client_secret *client, const struct grants *given, const cJSON *texts,
-                       struct grants *ret_grants, bool *ret_changed, char **ret_token, struct err *err)
+static int delete_token(void *context, const char *accessor, struct err *err)
 {
-	_cleanup_(client_list_release) struct client_list list = { .client = client };
-	_cleanup_strv_ struct strv strings = STRV_INIT;
-	_cleanup_free_ struct acl_grant *policies = NULL;
-	const struct client_entry none = { 0 }, *entry;
-	struct client_secret wanted = *client;
+	const struct access_run *run = context;
 
-	if (client_list_read(&list, false, err) < 0)
-		return -1;
-	entry = list.count > 0 ? list.items : &none;
-	if (choose_grants(client, entry, given, ret_grants, err) < 0)
-		return -1;
-	policies = grants_policies(ret_grants, &strings);
+	return acl_token_delete(run->list.client->caller, accessor, err);
+}
+
+/* A recorded policy that is missing cannot be skipped, because it may have denied a part of a prefix. */
+static int check_recorded_policies(const struct client_secret *client, const struct token_plan *plan, struct err *err)
+{
+	const struct strv *names = &plan->recorded.of[GRANT_POLICY];
+
+	for (size_t i = 0; plan->uses_record && i < names->count; i++)
+		if (acl_policy_check(client->caller, &(struct acl_grant){ .policy = names->items[i] }, err) < 0) {
+			err_wrap(err, "cannot restore the options in configmap/%s" CLIENTS_SUFFIX,
+			         client->state->set.name);
+			return err_add_hint(err, "to start over", TOKEN_START_OVER);
+		}
+	return 0;
+}
+
+/* Sets *ret_token to the secret of the plan's token. For a new token, also chooses the accessor ID. */
+static int choose_secret(const struct access_run *run, struct token_plan *plan, char **ret_token, struct err *err)
+{
+	const struct client_list *list = &run->list;
+
+	if (plan->is_new) {
+		if (random_uuid(&plan->accessor, err) < 0)
+			return -1;
+		client_accessor_mark(plan->accessor, list->record.installation);
+		return random_uuid(ret_token, err);
+	}
+	if (!str_equal(plan->accessor, list->record.held))
+		return acl_token_secret(list->client->caller, plan->accessor, ret_token, err);
+	*ret_token = token_holders_secret_token(list->items->secret);
+	return 0;
+}
+
+static void explain_plan(const struct access_run *run, const char *key, const struct token_plan *plan)
+{
+	const struct client_secret *client = run->list.client;
+	const struct client_entry *entry = run->list.count > 0 ? run->list.items : &(struct client_entry){ 0 };
+	_cleanup_free_ char *kept = run->grant->given ? grants_text(&plan->grants, run->grant->given) : NULL;
+	_cleanup_free_ char *dropped = grants_text(&plan->recorded, &plan->grants);
+
+	if (!str_is_empty(kept))
+		progress_notify(client->progress, "Earlier options are kept until you use --remove:%s", kept);
+	if (*dropped)
+		progress_notify(client->progress, "The token lacks these recorded options, so they are forgotten:%s",
+		                dropped);
+	if (client->has_token && run->grant->given && !entry->record && !entry->token &&
+	    json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
+		progress_notify(client->progress, "Warning: found no record of this client's options. If its earlier "
+		                                  "token had prefixes or policies, pass those options again.");
+	if (plan->reason == TOKEN_REASON_NEARLY_EXPIRED)
+		progress_notify(client->progress,
+		                "The existing token has less than half of its lifetime left, so it is "
+		                "replaced. It keeps working until it expires.");
+	if (plan->reason == TOKEN_REASON_COPIED)
+		progress_notify(client->progress, "The existing token was restored from another installation, so it is "
+		                                  "not used.");
+	if (!plan->is_new && str_starts_with(key, CLIENT_KIND_TOKEN "."))
+		progress_notify(client->progress, "The token %s already exists, so no token was created.", entry->name);
+}
+
+static int write_token(void *context, const char *key, struct token_plan *plan, struct err *err)
+{
+	struct access_run *run = context;
+	struct client_grant *grant = run->grant;
+	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
+	_cleanup_strv_ struct strv strings = STRV_INIT;
+	_cleanup_free_ struct acl_grant *policies = grants_policies(&plan->grants, &strings);
+	_cleanup_secret_ char *token = NULL;
+	struct client_secret wanted = *run->list.client;
+	const bool is_first = grant && !run->has_written;
+
+	wanted.kind = parts.kind;
+	wanted.grant.service = parts.name;
+	wanted.namespace_name = parts.namespace_name;
 	wanted.policies = policies;
-	wanted.policy_count = grants_count(ret_grants);
-	wanted.lifetime_s = ret_grants->lifetime_s;
-	if ((client->name ? client_secret_write(&wanted, texts, ret_changed, ret_token, err)
-	                  : write_token(&wanted, entry, ret_token, err)) < 0)
+	wanted.policy_count = grants_count(&plan->grants);
+	wanted.lifetime_s = plan->grants.lifetime_s;
+	wanted.is_read_only = plan->grants.is_read_only;
+	if (wanted.has_token) {
+		if (check_recorded_policies(&wanted, plan, err) < 0)
+			return -1;
+		if (client_secret_check_policies(&wanted, err) < 0)
+			return -1;
+		if (choose_secret(run, plan, &token, err) < 0)
+			return -1;
+	}
+	wanted.new_accessor = plan->is_new ? plan->accessor : NULL;
+	if (!is_first)
+		return client_secret_write_token(&wanted, token, err);
+	explain_plan(run, key, plan);
+	run->has_written = true;
+	grant->token = TAKE(token);
+	if (grant->write)
+		return grant->write(grant->context, &wanted, err);
+	if (wanted.name)
+		return client_secret_write(&wanted, grant->texts, grant->token, &grant->has_changed, err);
+	return client_secret_write_token(&wanted, grant->token, err);
+}
+
+static struct token_ops ops_of(struct access_run *run)
+{
+	const struct client_secret *client = run->list.client;
+	struct token_ops ops = {
+		.context = run,
+		.poller = poller_on_client(client->caller->client, AGAIN_MS, client->caller->deadline_ms),
+		.progress = client->progress,
+		.read = read_record,
+		.save = save_record,
+		.write = write_token,
+		.revoke = delete_token,
+	};
+
+	ops.poller.lease = client->caller->lease;
+	return ops;
+}
+
+/* ------------------------------------------------------------------------------------------------ give */
+
+/* A policy that the plugin has created is the same as the option that it stands for. */
+static int normalize(const struct client_secret *client, const struct grants *given, struct grants *ret,
+                     struct err *err)
+{
+	grants_add(ret, given, NULL);
+	ret->lifetime_s = given->lifetime_s;
+	strv_release(&ret->of[GRANT_POLICY]);
+	ARRAY_FOR_EACH (name, given->of[GRANT_POLICY].items, given->of[GRANT_POLICY].count) {
+		_cleanup_json_ cJSON *policy = NULL;
+
+		if (client->has_token && str_starts_with(*name, "kubectl-consul-") &&
+		    acl_policy_read(client->caller, *name, &policy, err) < 0)
+			return -1;
+		grants_add_policy(ret, *name, json_string_at(policy, "Rules"));
+	}
+	return 0;
+}
+
+static int pretend_grant(struct access_run *run, const struct token_request *request, struct token_plan *plan,
+                         struct err *err)
+{
+	struct token_record *record = NULL;
+	int status;
+
+	if (read_record(run, &record, err) < 0)
 		return -1;
-	return remember(client, entry->record, ret_grants, err);
+	if (token_plan_grant(record, request, plan, err) < 0)
+		return -1;
+	status = write_token(run, request->client, plan, err);
+	free_secret(TAKE(run->grant->token));
+	return status;
+}
+
+static void warn_of_other_tokens(const struct access_run *run, const char *key, const struct token_plan *plan)
+{
+	const struct token_record *record = &run->list.record;
+	const struct client_secret *client = run->list.client;
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		count += str_equal(entry->client, key) && !str_equal(entry->accessor, plan->accessor) &&
+		         entry->state != TOKEN_REVOKED && token_entry_is_valid(record, entry);
+	if (count > 0 && plan->reason != TOKEN_REASON_NEARLY_EXPIRED)
+		progress_notify(
+		    client->progress,
+		    "Warning: this client also has %zu other valid token%s. To revoke all of its tokens, use %s.",
+		    count, PLURAL(count), str_equal(client->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
+}
+
+int client_access_give(const struct client_secret *client, struct client_grant *grant, struct err *err)
+{
+	_cleanup_(access_run_release) struct access_run run = { .list.client = client, .grant = grant };
+	_cleanup_(token_plan_release) struct token_plan plan = { 0 };
+	_cleanup_(grants_release) struct grants given = { 0 };
+	_cleanup_free_ char *key = key_of(client);
+	const struct token_request request = { key, &given, client->user };
+	const struct token_ops ops = ops_of(&run);
+
+	if (grant->given && normalize(client, grant->given, &given, err) < 0)
+		return -1;
+	if ((client->dry_run ? pretend_grant(&run, &request, &plan, err)
+	                     : token_changes_grant(&ops, &request, &plan, err)) < 0)
+		return -1;
+	grants_add(&grant->grants, &plan.grants, NULL);
+	warn_of_other_tokens(&run, key, &plan);
+	if (err_is_set(&run.unsaved))
+		progress_notify(client->progress, "Warning: the client was not recorded%s: %s",
+		                grant->given ? ", so if the token is lost, you must repeat its options" : "",
+		                run.unsaved.message);
+	return 0;
 }
 
 /* ---------------------------------------------------------------------------------------------- revoke */
 
+/* Returns the accessor ID of a valid token that may be the client's, although the record does not say so, or NULL. */
+static const char *find_lookalike(const struct client_list *list, const char *key)
+{
+	const struct client_entry *entry = list->count > 0 ? list->items : NULL;
+	const char *token_key = list->client->token_key;
+
+	/* Unless a user has edited the Secret, the plugin has written that token. */
+	if (entry && entry->status == CLIENT_OTHER_TOKEN && !token_record_find(&list->record, entry->held) &&
+	    !token_record_knows(&list->record, key) && !client_secret_is_edited(entry->secret, token_key))
+		return entry->held;
+	return json_string_at(token_plan_find_lookalike(&list->record, key), "AccessorID");
+}
+
+static int refuse_lookalike(const struct client_secret *client, const char *accessor, struct err *err)
+{
+	_cleanup_free_ char *word = shell_quote(accessor);
+	_cleanup_free_ char *command = printed_text(cluster_state_target(client->state),
+	                                            "kubectl consul exec {set} -- acl token delete -id %s", word);
+
+	err_set(err, ERR_REFUSED,
+	        "the ACL token with the accessor ID %s is still valid: it may belong to this client, but it is not "
+	        "recorded, "
+	        "and its description does not match",
+	        accessor);
+	return err_add_hint(err, "if the token is this client's, delete it, and then repeat this command", command);
+}
+
+int client_access_revoke_tokens(const struct client_secret *client, size_t *ret_count, struct err *err)
+{
+	_cleanup_(access_run_release) struct access_run run = { .list.client = client };
+	_cleanup_strv_ struct strv revoked = STRV_INIT;
+	_cleanup_free_ char *key = key_of(client), *lookalike = NULL;
+	const struct token_ops ops = ops_of(&run);
+	struct token_record *record = NULL;
+
+	if (read_record(&run, &record, err) < 0)
+		return -1;
+	lookalike = xstrdup_null(find_lookalike(&run.list, key));
+	*ret_count = run.list.count > 0 ? (size_t)cJSON_GetArraySize(run.list.items->tokens) : 0;
+	/* Without a known token, the options stay recorded, so that a repeated removal finds the lookalike again. */
+	if (!client->dry_run && (!lookalike || *ret_count > 0)) {
+		if (token_changes_revoke(&ops, &(struct token_request){ key, NULL, client->user }, &revoked, err) < 0)
+			return -1;
+		*ret_count = revoked.count;
+	}
+	if (lookalike)
+		return refuse_lookalike(client, lookalike, err);
+	if (!err_is_set(&run.unsaved))
+		return 0;
+	if (run.unsaved.kind != ERR_FORBIDDEN && run.unsaved.kind != ERR_REFUSED) {
+		err_move(err, &run.unsaved);
+		err_wrap(err, "%zu token%s revoked, but the revocation was not recorded", revoked.count,
+		         revoked.count == 1 ? " was" : "s were");
+		return err_hint(err, "run this command again, so that a restore does not bring the access back");
+	}
+	progress_notify(client->progress,
+	                "Warning: the removal was not recorded, so a restore can bring the access back: %s",
+	                run.unsaved.message);
+	return 0;
+}
+
 static int revoke_entry(struct client_secret client, const struct client_entry *entry, struct err *err)
 {
-	const struct client_record record = { &client, CLIENTS_SUFFIX, client.dry_run };
-	_cleanup_free_ char *key = NULL;
-	bool existed;
+	/* The Secret of a copied client is in the other installation's namespace, which the user may not access. */
+	const bool has_secret = client.name && (entry->secret || entry->status != CLIENT_COPIED);
+	size_t count = 0;
 
 	client.namespace_name = entry->namespace_name;
-	if (client_secret_remove(&client, err) < 0)
+	if (client_access_revoke_tokens(&client, &count, err) < 0)
+		return -1;
+	for (size_t i = 0; i < count; i++)
+		progress_notify(client.progress, "ACL token revoked%s", client.dry_run ? " (dry run)" : "");
+	if (has_secret && client_secret_remove(&client, err) < 0)
 		return -1;
 	if (entry->status == CLIENT_OTHER_TOKEN)
 		progress_notify(
 		    client.progress,
 		    "Warning: the token in the Secret is still valid, because it was not created for this client.");
-	else if (json_first(entry->tokens))
+	else if (entry->status == CLIENT_COPIED)
+		progress_notify(client.progress, "The token came from another installation, and stays valid there.");
+	else if (count > 0)
 		progress_notify(
 		    client.progress,
 		    "Client agents can accept a revoked token until their cache expires, by default for 30 seconds.");
@@ -194,14 +360,6 @@ static int revoke_entry(struct client_secret client, const struct client_entry *
 	else
 		progress_notify(client.progress, "No token was revoked, because %s.",
 		                client.has_token ? "Consul has none for this client" : "ACLs are disabled");
-	key = entry->record ? record_key(&client) : NULL;
-	if (!key || client.dry_run || client_record_remove(&record, key, &existed, err) == 0)
-		return 0;
-	if (err->kind != ERR_FORBIDDEN)
-		return -1;
-	progress_notify(client.progress, "Warning: a new client of this name would get the same options: %s",
-	                err->message);
-	err_release(err);
 	return 0;
 }
 
@@ -212,6 +370,8 @@ int client_access_revoke(const struct client_secret *client, bool any_namespace,
 	_cleanup_(client_list_release) struct client_list list = { .client = client };
 	_cleanup_free_ char *candidates = NULL, *command = printed_command(target, "client list");
 	_cleanup_strv_ struct strv places = STRV_INIT;
+	_cleanup_free_ char *key = key_of(client);
+	const char *lookalike;
 
 	if (client_list_read(&list, client->name != NULL, err) < 0)
 		return -1;
@@ -223,6 +383,9 @@ int client_access_revoke(const struct client_secret *client, bool any_namespace,
 		if (entry->namespace_name)
 			strv_add(&places, entry->namespace_name);
 	}
+	lookalike = json_string_at(token_plan_find_lookalike(&list.record, key), "AccessorID");
+	if (lookalike)
+		return refuse_lookalike(client, lookalike, err);
 	candidates = strv_join(&places, ", ", " and ");
 	if (any_namespace && places.count > 0) {
 		err_set(err, ERR_REFUSED, "nothing was revoked: %s exists in the namespaces %s", name, candidates);
@@ -242,4 +405,28 @@ int client_access_revoke(const struct client_secret *client, bool any_namespace,
 		                "Warning: nothing was revoked, because %s was not found. To list the clients: %s", name,
 		                command);
 	return 0;
+}
+
+/* --------------------------------------------------------------------------------------------- restores */
+
+int client_access_prepare_restore(const struct client_secret *cluster, const struct token_snapshot *snapshot,
+                                  struct err *err)
+{
+	_cleanup_(access_run_release) struct access_run run = { .list.client = cluster };
+	const struct token_ops ops = ops_of(&run);
+
+	if (token_changes_prepare_restore(&ops, snapshot, err) < 0)
+		return -1;
+	if (err_is_set(&run.unsaved))
+		progress_notify(cluster->progress, "Warning: the snapshot's client tokens were not recorded: %s",
+		                run.unsaved.message);
+	return 0;
+}
+
+int client_access_repair(const struct client_secret *cluster, struct err *err)
+{
+	_cleanup_(access_run_release) struct access_run run = { .list.client = cluster };
+	const struct token_ops ops = ops_of(&run);
+
+	return token_changes_repair(&ops, err);
 }

@@ -11,9 +11,9 @@
 /* These clients have a Secret in the servers' namespace. */
 static const struct {
 	const char *kind, *description;
-} own_kinds[] = { { "agent", "client agents" },
-	          { "dataplane", "consul-dataplane" },
-	          { "snapshot", "scheduled snapshots" } };
+} own_kinds[] = { { "agent", "client agents" CLIENT_DESCRIPTION_END },
+	          { "dataplane", "consul-dataplane" CLIENT_DESCRIPTION_END },
+	          { "snapshot", "scheduled snapshots" CLIENT_DESCRIPTION_END } };
 
 static void entry_release(struct client_entry *entry)
 {
@@ -22,6 +22,7 @@ static void entry_release(struct client_entry *entry)
 	free(entry->namespace_name);
 	free(entry->secret_name);
 	free(entry->record);
+	free(entry->held);
 	json_free_secret(entry->secret);
 	json_free_secret(entry->tokens);
 	*entry = (struct client_entry){ 0 };
@@ -33,6 +34,10 @@ void client_list_release(struct client_list *list)
 		entry_release(entry);
 	free(list->items);
 	strv_release(&list->notes);
+	cJSON_Delete(list->config_map);
+	err_release(&list->unread_record);
+	token_record_release(&list->record);
+	*list = (struct client_list){ .client = list->client };
 }
 
 /* Finds or adds an entry. The pointer is valid until the next call. */
@@ -52,28 +57,26 @@ static struct client_entry *entry_of(struct client_list *list, const char *kind,
 	return &list->items[list->count - 1];
 }
 
-/* Returns the entry for a text such as "app web in namespace shop", or NULL if the text names no client. */
-static struct client_entry *entry_described(struct client_list *list, const char *text)
+static struct client_entry *entry_of_key(struct client_list *list, const char *key)
 {
-	_cleanup_strv_ struct strv words = STRV_INIT;
+	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
 
+	return entry_of(list, parts.kind, parts.name, parts.namespace_name);
+}
+
+/* Returns the kind of a client that is not recorded, because its Secret defines its token, or NULL. */
+static const char *own_kind_of(const cJSON *token)
+{
 	ARRAY_FOR_EACH (own, own_kinds, ARRAY_SIZE(own_kinds))
-		if (str_equal(text, own->description))
-			return entry_of(list, own->kind, NULL, list->client->state->namespace_name);
-	strv_split(&words, text, ' ');
-	if (words.count == 2 && str_is_one_of(words.items[0], WORDS("machine", CLIENT_KIND_TOKEN)))
-		return entry_of(list, words.items[0], words.items[1], NULL);
-	if (words.count == 4 && str_is_one_of(words.items[0], WORDS("prometheus", CLIENT_KIND_UI)))
-		return entry_of(list, words.items[0], NULL, words.items[3]);
-	if (words.count == 5 && str_equal(words.items[0], "app"))
-		return entry_of(list, "app", words.items[1], words.items[4]);
+		if (str_equal(json_string_at(token, "Description"), own->description))
+			return own->kind;
 	return NULL;
 }
 
 static int take_token(void *context, const cJSON *token, struct err *err)
 {
 	struct client_list *list = context;
-	const char *description = json_string_at(token, "Description"), *accessor = json_string_at(token, "AccessorID");
+	const char *accessor = json_string_at(token, "AccessorID");
 	struct client_entry *entry = NULL;
 
 	if (!accessor)
@@ -82,13 +85,12 @@ static int take_token(void *context, const cJSON *token, struct err *err)
 		JSON_FOR_EACH (link, json_get(token, "Policies"))
 			if (str_equal(json_string_at(link, "Name"), CLIENT_DNS_POLICY))
 				entry = entry_of(list, "dns", NULL, NULL);
-	} else if (description && str_ends_with(description, CLIENT_DESCRIPTION_END)) {
-		_cleanup_free_ char *text = xstrndup(description, strlen(description) - strlen(CLIENT_DESCRIPTION_END));
-
-		entry = entry_described(list, text);
+	} else if (!str_is_empty(json_string_at(token, "AuthMethod"))) {
+		list->login_tokens++;
 	} else {
-		list->other_tokens++;
-		list->login_tokens += !str_is_empty(json_string_at(token, "AuthMethod"));
+		cJSON_AddItemToArray(list->record.tokens, cJSON_Duplicate(token, true));
+		if (own_kind_of(token))
+			entry = entry_of(list, own_kind_of(token), NULL, list->client->state->namespace_name);
 	}
 	if (entry)
 		cJSON_AddItemToArray(entry->tokens, cJSON_Duplicate(token, true));
@@ -105,28 +107,61 @@ static int note_unread(struct client_list *list, struct err *err)
 	return 0;
 }
 
-/* The keys are NAME for a machine, token.NAME, and app.NAME.NAMESPACE. */
-static int read_record(struct client_list *list, const char *suffix, struct err *err)
+static int read_machines(struct client_list *list, struct err *err)
 {
 	_cleanup_json_ cJSON *live = NULL;
 
-	if (client_record_read(&(struct client_record){ list->client, suffix, false }, &live, err) < 0) {
-		err_wrap(err, "configmap/%s%s", list->client->state->set.name, suffix);
+	if (client_record_read(&(struct client_record){ list->client, MACHINES_SUFFIX, false }, &live, err) < 0) {
+		err_wrap(err, "configmap/%s" MACHINES_SUFFIX, list->client->state->set.name);
 		return note_unread(list, err);
 	}
-	JSON_FOR_EACH (item, json_get(live, "data")) {
-		_cleanup_strv_ struct strv words = STRV_INIT;
-		struct client_entry *entry = NULL;
-
-		strv_split(&words, item->string ? item->string : "", '.');
-		if (str_equal(suffix, MACHINES_SUFFIX))
-			entry = entry_of(list, "machine", item->string, NULL);
-		else if (words.count == 2 || words.count == 3)
-			entry = entry_of(list, words.items[0], words.items[1], words.items[2]);
-		if (entry)
-			replace_string(&entry->record, xstrdup_null(cJSON_GetStringValue(item)));
-	}
+	JSON_FOR_EACH (item, json_get(live, "data"))
+		replace_string(&entry_of(list, "machine", item->string, NULL)->record,
+		               xstrdup_null(cJSON_GetStringValue(item)));
 	return 0;
+}
+
+/* The record is read first. A token exists before it is recorded, so a concurrent grant cannot look like a loss. */
+int client_list_read_record(struct client_list *list, struct err *err)
+{
+	const struct client_secret *client = list->client;
+	struct token_record *record = &list->record;
+
+	if (client_record_read(&(struct client_record){ client, CLIENTS_SUFFIX, false }, &list->config_map, err) < 0) {
+		cJSON_Delete(TAKE(list->config_map));
+		err_wrap(err, "configmap/%s" CLIENTS_SUFFIX, client->state->set.name);
+		err_copy(&list->unread_record, err);
+		if (note_unread(list, err) < 0)
+			return -1;
+	}
+	*record = (struct token_record){ .data = cJSON_Duplicate(json_get(list->config_map, "data"), true),
+		                         .tokens = cJSON_CreateArray(),
+		                         .installation = xstrdup_null(client->state->set.uid),
+		                         .now_s = client->state->taken_at };
+	if (client->has_token && acl_token_each(client->caller, take_token, list, err) < 0)
+		return -1;
+	token_record_compare(record);
+	return 0;
+}
+
+static void add_recorded_clients(struct client_list *list)
+{
+	const struct token_record *record = &list->record;
+
+	JSON_FOR_EACH (item, record->data)
+		if (item->string && client_key_is_valid(item->string))
+			replace_string(&entry_of_key(list, item->string)->record,
+			               xstrdup_null(cJSON_GetStringValue(item)));
+	ARRAY_FOR_EACH (token, record->entries, record->count) {
+		struct client_entry *entry;
+
+		if (!token->listed && token->state != TOKEN_CURRENT)
+			continue;
+		entry = entry_of_key(list, token->client);
+		if (token->state == TOKEN_CURRENT)
+			entry->current = token;
+		cJSON_AddItemToArray(entry->tokens, cJSON_Duplicate(token->listed, true));
+	}
 }
 
 static int search_secrets(struct client_list *list, struct err *err)
@@ -171,31 +206,72 @@ static int read_secret(struct client_list *list, struct client_entry *entry, str
 	return 0;
 }
 
-/* Sets the entry's token and status. Consul hides the secrets in its list from some users, and in old versions. */
-static int check_token(const struct client_secret *client, struct client_entry *entry, struct err *err)
+static bool is_revoked(const struct client_list *list, const cJSON *token)
 {
-	_cleanup_secret_ char *stored = entry->secret ? token_holders_secret_token(entry->secret) : NULL;
-	_cleanup_free_ char *accessor = NULL;
+	const struct token_entry *recorded = token_record_find(&list->record, json_string_at(token, "AccessorID"));
 
+	return recorded && recorded->state == TOKEN_REVOKED;
+}
+
+/* Chooses the token to show, if the Secret does not decide. */
+static const cJSON *choose_token(const struct client_list *list, const struct client_entry *entry)
+{
+	const cJSON *newest = NULL;
+
+	if (entry->current && token_entry_is_valid(&list->record, entry->current))
+		return entry->current->listed;
 	JSON_FOR_EACH (token, entry->tokens) {
 		const int64_t expires_at = json_time_at(token, "ExpirationTime");
 
-		if ((expires_at == 0 || expires_at > client->state->taken_at) &&
-		    json_int_at(token, "CreateIndex", 0) >= json_int_at(entry->token, "CreateIndex", 0))
-			entry->token = token;
+		if ((expires_at == 0 || expires_at > list->record.now_s) &&
+		    json_int_at(token, "CreateIndex", 0) >= json_int_at(newest, "CreateIndex", 0))
+			newest = token;
 	}
+	return newest;
+}
+
+/* Sets the entry's token and status. Consul hides the secrets in its list from some users, and in old versions. */
+static int check_token(const struct client_list *list, struct client_entry *entry, struct err *err)
+{
+	_cleanup_secret_ char *stored = entry->secret ? token_holders_secret_token(entry->secret) : NULL;
+
+	entry->token = choose_token(list, entry);
 	if (stored && str_equal(stored, json_string_at(entry->token, "SecretID")))
-		return 0;
-	if (stored && acl_token_find(client->caller, stored, &accessor, err) < 0)
+		entry->held = xstrdup(json_string_at(entry->token, "AccessorID"));
+	else if (stored && acl_token_find(list->client->caller, stored, &entry->held, err) < 0)
 		return -1;
 	JSON_FOR_EACH (token, entry->tokens)
-		if (str_equal(json_string_at(token, "AccessorID"), accessor)) {
+		if (str_equal(json_string_at(token, "AccessorID"), entry->held)) {
 			entry->token = token;
 			return 0;
 		}
 	if (entry->secret || !entry->token)
-		entry->status = accessor ? CLIENT_OTHER_TOKEN : CLIENT_TOKEN_MISSING;
+		entry->status = entry->held ? CLIENT_OTHER_TOKEN : CLIENT_TOKEN_MISSING;
 	return 0;
+}
+
+/* Replaces the status if the record tells more. */
+static void compare_with_record(const struct client_list *list, struct client_entry *entry)
+{
+	const struct token_record *record = &list->record;
+	const struct token_entry *shown = token_record_find(record, json_string_at(entry->token, "AccessorID"));
+	const struct token_entry *current = entry->current;
+
+	if (current && token_entry_is_expired(record, current)) {
+		entry->status = CLIENT_EXPIRED;
+		entry->expired_at = current->expires_at;
+	} else if (current && token_entry_difference(record, current, NULL) == TOKEN_OUTDATED) {
+		entry->status = CLIENT_PERMISSIONS_MISSING;
+	} else if (current && !current->listed && !entry->secret_name) {
+		entry->status = CLIENT_TOKEN_MISSING;
+	} else if (shown && shown->state == TOKEN_COPIED) {
+		entry->status = CLIENT_COPIED;
+	} else if (shown && shown->state == TOKEN_FORMER && !entry->secret_name) {
+		entry->status = CLIENT_FORMER_TOKEN;
+	}
+	JSON_FOR_EACH (token, entry->tokens)
+		if (is_revoked(list, token))
+			entry->status = CLIENT_REVIVED;
 }
 
 /* Completes the entry, or releases it if it is not wanted or no part of the client exists. */
@@ -208,13 +284,18 @@ static int inspect(struct client_list *list, struct client_entry *entry, bool ev
 
 	if (is_wanted && entry->secret_name && !entry->secret && read_secret(list, entry, err) < 0)
 		return -1;
-	if (!is_wanted || (!entry->secret && !entry->record && !json_first(entry->tokens))) {
+	if (!is_wanted || (!entry->secret && !entry->record && !entry->current && !json_first(entry->tokens))) {
 		entry_release(entry);
 		return 0;
 	}
 	if (!client->caller->server && entry->status == CLIENT_OK)
 		entry->status = CLIENT_NOT_CHECKED;
-	return client->has_token ? check_token(client, entry, err) : 0;
+	if (!client->has_token)
+		return 0;
+	if (check_token(list, entry, err) < 0)
+		return -1;
+	compare_with_record(list, entry);
+	return 0;
 }
 
 /* Released entries have no kind, and are sorted last. */
@@ -236,15 +317,17 @@ int client_list_read(struct client_list *list, bool everywhere, struct err *err)
 {
 	const struct client_secret *client = list->client;
 
-	if ((client->has_token && acl_token_each(client->caller, take_token, list, err) < 0) ||
-	    ((!client->kind || client->grant.service) && read_record(list, CLIENTS_SUFFIX, err) < 0) ||
-	    (!client->kind && read_record(list, MACHINES_SUFFIX, err) < 0) ||
-	    (everywhere && search_secrets(list, err) < 0))
+	if (client_list_read_record(list, err) < 0)
+		return -1;
+	add_recorded_clients(list);
+	if (!client->kind && read_machines(list, err) < 0)
+		return -1;
+	if (everywhere && search_secrets(list, err) < 0)
 		return -1;
 	if (client->kind)
 		entry_of(list, client->kind, client->grant.service, client->namespace_name);
 	ARRAY_FOR_EACH (own, own_kinds, ARRAY_SIZE(own_kinds))
-		entry_described(list, own->description);
+		entry_of(list, own->kind, NULL, client->state->namespace_name);
 	ARRAY_FOR_EACH (entry, list->items, list->count)
 		if (inspect(list, entry, everywhere, err) < 0)
 			return -1;
@@ -278,7 +361,10 @@ static void add_summary(struct strv *summaries, const cJSON *listed, const cJSON
 
 static cJSON *describe(const struct client_entry *entry, const cJSON *policies)
 {
-	static const char *const statuses[] = { "ok", "secret-missing", "token-missing", "other-token", "not-checked" };
+	static const char *const statuses[] = {
+		"ok",      "secret-missing",      "token-missing",       "other-token", "not-checked",
+		"expired", "revoked-token-valid", "permissions-missing", "copied",      "former-token"
+	};
 	/* DNS uses the anonymous token, which is as old as the cluster. */
 	const int64_t created_at = str_equal(entry->kind, "dns") ? 0 : json_time_at(entry->token, "CreateTime");
 	cJSON *accessors = cJSON_CreateArray();
@@ -297,8 +383,48 @@ static cJSON *describe(const struct client_entry *entry, const cJSON *policies)
 	    json_string(entry->namespace_name), "status", json_string(statuses[entry->status]), "permissions",
 	    json_string(summary), "created",
 	    time_json(created_at ? created_at : json_time_at(entry->secret, "metadata.creationTimestamp")), "expires",
-	    time_json(json_time_at(entry->token, "ExpirationTime")), "secretName", json_string(entry->secret_name),
-	    "accessors", accessors, NULL);
+	    time_json(entry->expired_at ? entry->expired_at : json_time_at(entry->token, "ExpirationTime")),
+	    "secretName", json_string(entry->secret_name), "accessors", accessors, NULL);
+}
+
+/* A management token with the plugin's description can also come from another cluster, so its secret decides. */
+static bool is_of_servers(const struct client_list *list, const cJSON *token)
+{
+	const char *description = json_string_at(token, "Description"), *secret = json_string_at(token, "SecretID");
+	const char *own = list->client->caller->access->found;
+
+	if (str_equal(description, "management token" CLIENT_DESCRIPTION_END))
+		return !own || !secret || str_equal(secret, "<hidden>") || str_equal(secret, own);
+	return str_equal(description, "readiness probe of the servers" CLIENT_DESCRIPTION_END) ||
+	       str_equal(description, "the servers themselves" CLIENT_DESCRIPTION_END);
+}
+
+static bool is_management(const cJSON *token)
+{
+	JSON_FOR_EACH (link, json_get(token, "Policies"))
+		if (str_equal(json_string_at(link, "ID"), ACL_MANAGEMENT_POLICY))
+			return true;
+	return false;
+}
+
+/* The policies are not read, because a tool such as Vault can create thousands of tokens. */
+static void add_others(const struct client_list *list, bool wants_management, cJSON *others)
+{
+	JSON_FOR_EACH (token, list->record.tokens) {
+		const char *accessor = json_string_at(token, "AccessorID");
+		_cleanup_free_ char *summary = NULL;
+
+		if (is_management(token) != wants_management || own_kind_of(token) || is_of_servers(list, token) ||
+		    token_record_find(&list->record, accessor))
+			continue;
+		summary = acl_summary(token);
+		cJSON_AddItemToArray(others,
+		                     json_object("accessor", json_string(accessor), "description",
+		                                 json_string(json_string_at(token, "Description")), "management",
+		                                 json_bool(wants_management), "permissions", json_string(summary),
+		                                 "created", time_json(json_time_at(token, "CreateTime")), "expires",
+		                                 time_json(json_time_at(token, "ExpirationTime")), NULL));
+	}
 }
 
 int client_list_describe(const struct client_list *list, cJSON **ret_json, struct err *err)
@@ -306,7 +432,8 @@ int client_list_describe(const struct client_list *list, cJSON **ret_json, struc
 	const struct client_secret *client = list->client;
 	const bool has_acls = client->has_token;
 	_cleanup_(acl_objects_release) struct acl_objects objects = { .policies = cJSON_CreateObject() };
-	_cleanup_json_ cJSON *items = cJSON_CreateArray();
+	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *others = cJSON_CreateArray();
+	int64_t other_count;
 
 	ARRAY_FOR_EACH (entry, list->items, list->count) {
 		JSON_FOR_EACH (token, entry->tokens)
@@ -314,10 +441,13 @@ int client_list_describe(const struct client_list *list, cJSON **ret_json, struc
 				return -1;
 		cJSON_AddItemToArray(items, describe(entry, objects.policies));
 	}
-	*ret_json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("ClientList"),
-	                        "acls", client->caller->server ? json_bool(has_acls) : NULL, "items", TAKE(items),
-	                        "otherTokens", has_acls ? json_int((int64_t)list->other_tokens) : NULL, "loginTokens",
-	                        has_acls ? json_int((int64_t)list->login_tokens) : NULL, "notChecked",
-	                        json_strings(&list->notes), NULL);
+	add_others(list, true, others);
+	add_others(list, false, others);
+	other_count = cJSON_GetArraySize(others) + (int64_t)list->login_tokens;
+	*ret_json = json_object(
+	    "apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("ClientList"), "acls",
+	    client->caller->server ? json_bool(has_acls) : NULL, "items", TAKE(items), "others",
+	    has_acls ? TAKE(others) : NULL, "otherTokens", has_acls ? json_int(other_count) : NULL, "loginTokens",
+	    has_acls ? json_int((int64_t)list->login_tokens) : NULL, "notChecked", json_strings(&list->notes), NULL);
 	return 0;
 }

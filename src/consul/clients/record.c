@@ -30,8 +30,8 @@ int client_record_read(const struct client_record *record, cJSON **ret_live, str
 	return err_hint(err, "rename or delete that ConfigMap, and run this command again");
 }
 
-/* Sets the key name in the ConfigMap, or removes it if value is JSON null. Takes ownership of value. */
-static int patch_key(const struct client_record *record, const char *name, cJSON *value, struct err *err)
+/* Takes ownership of `body`. */
+static int send_patch(const struct client_record *record, cJSON *body, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(record);
 	const struct kube_patch patch = { .path = path,
@@ -39,11 +39,17 @@ static int patch_key(const struct client_record *record, const char *name, cJSON
 		                          .dry_run = record->dry_run,
 		                          .deadline_ms = record->client->caller->deadline_ms };
 
-	return kube_patch(record->client->caller->client, &patch,
-	                  json_object("data", json_object(name, value, NULL), NULL), NULL, err);
+	return kube_patch(record->client->caller->client, &patch, body, NULL, err);
 }
 
-static int create(const struct client_record *record, const char *name, const char *value, struct err *err)
+/* Sets the key name in the ConfigMap, or removes it if value is JSON null. Takes ownership of value. */
+static int patch_key(const struct client_record *record, const char *name, cJSON *value, struct err *err)
+{
+	return send_patch(record, json_object("data", json_object(name, value, NULL), NULL), err);
+}
+
+/* Takes ownership of `data`. */
+static int create(const struct client_record *record, cJSON *data, struct err *err)
 {
 	const struct cluster_state *state = record->client->state;
 	cJSON *metadata = manifest_metadata_of(state->namespace_name, state->set.name, record->suffix);
@@ -56,7 +62,7 @@ static int create(const struct client_record *record, const char *name, const ch
 
 	json_set(json_member(metadata, "labels"), "app.kubernetes.io/component", json_string(record->suffix + 1));
 	body = json_text_take(json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
-	                                  metadata, "data", json_object(name, json_string(value), NULL), NULL));
+	                                  metadata, "data", data, NULL));
 	call.body = body;
 	return kube_client_do(record->client->caller->client, &call, record->client->caller->deadline_ms, err);
 }
@@ -68,7 +74,7 @@ static int save(const struct client_record *record, const char *name, const char
 	if (client_record_read(record, &live, err) < 0)
 		return -1;
 	if (!live) {
-		if (create(record, name, value, err) == 0)
+		if (create(record, json_object(name, json_string(value), NULL), err) == 0)
 			return 0;
 		/* A conflict means that a run for another client has just created the ConfigMap. */
 		if (err->kind != ERR_CONFLICT)
@@ -115,4 +121,37 @@ int client_record_remove(const struct client_record *record, const char *name, b
 		return err_wrap(err, "cannot remove %s from configmap/%s%s", name, record->client->state->set.name,
 		                record->suffix);
 	return 0;
+}
+
+static int delete_unchanged(const struct client_record *record, const cJSON *live, struct err *err)
+{
+	const struct acl_caller *caller = record->client->caller;
+	_cleanup_free_ char *path = path_of(record);
+	bool deleted = false;
+
+	if (kube_delete_as_seen(caller->client, path, json_string_at(live, "metadata.uid"),
+	                        json_string_at(live, "metadata.resourceVersion"), caller->deadline_ms, &deleted,
+	                        err) < 0)
+		return -1;
+	return deleted ? 0 : err_set(err, ERR_CONFLICT, "the ConfigMap has changed");
+}
+
+int client_record_replace(const struct client_record *record, const cJSON *live, const cJSON *data, struct err *err)
+{
+	cJSON *changes, *metadata;
+
+	if (!live)
+		return create(record, cJSON_Duplicate(data, true), err);
+	if (!json_first(data) && json_string_at(live, "metadata.uid"))
+		return delete_unchanged(record, live, err);
+	changes = cJSON_Duplicate(data, true);
+	JSON_FOR_EACH (value, json_get(live, "data"))
+		if (value->string && !json_get(data, value->string))
+			json_set(changes, value->string, cJSON_CreateNull());
+	metadata = json_object("resourceVersion", json_string(json_string_at(live, "metadata.resourceVersion")), NULL);
+	if (send_patch(record, json_object("metadata", metadata, "data", changes, NULL), err) == 0)
+		return 0;
+	if (err->kind == ERR_NOT_FOUND)
+		err->kind = ERR_CONFLICT;
+	return -1;
 }

@@ -128,6 +128,8 @@ static void token_holders_release(struct token_holders *holders)
 		free(secret->command);
 	}
 	free(holders->lost_secrets);
+	cJSON_Delete(holders->record);
+	cJSON_Delete(holders->recorded_tokens);
 	err_release(&holders->err);
 }
 

@@ -4,6 +4,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
+#include "consul/model/tokens/record.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/resource.h"
 #include "util/json_stream.h"
@@ -26,6 +27,7 @@ struct holders_check {
 	struct login_tokens *logins;
 	struct stored_token *stored;
 	size_t stored_count;
+	cJSON *record, *recorded_tokens;
 };
 
 static void holders_check_release(struct holders_check *check)
@@ -36,6 +38,8 @@ static void holders_check_release(struct holders_check *check)
 		free(token->holder.command);
 	}
 	free(check->stored);
+	cJSON_Delete(check->record);
+	cJSON_Delete(check->recorded_tokens);
 }
 
 /* --------------------------------------------------------------------------------------------- Secrets */
@@ -107,7 +111,36 @@ static int read_own_secret(struct holders_check *check, const struct cluster_sta
 	return 0;
 }
 
+static int read_record(struct holders_check *check, const struct cluster_state *state, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s" CLIENTS_SUFFIX, state->set.name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
+	_cleanup_json_ cJSON *config_map = NULL;
+
+	if (kube_client_get(check->client, path, check->deadline_ms, &config_map, err) < 0 &&
+	    err->kind != ERR_NOT_FOUND)
+		return -1;
+	err_release(err);
+	if (!manifest_is_ours(config_map) || !json_get(config_map, "data"))
+		return 0;
+	check->record = cJSON_Duplicate(json_get(config_map, "data"), true);
+	check->recorded_tokens = cJSON_CreateArray();
+	return 0;
+}
+
 /* ---------------------------------------------------------------------------------------------- Consul */
+
+static void take_recorded_token(struct holders_check *check, const cJSON *json)
+{
+	const char *accessor = json_string_at(json, "AccessorID");
+	cJSON *copy;
+
+	if (!accessor || !json_get(check->record, accessor))
+		return;
+	copy = cJSON_Duplicate(json, true);
+	json_free_secret(cJSON_DetachItemFromObjectCaseSensitive(copy, "SecretID"));
+	cJSON_AddItemToArray(check->recorded_tokens, copy);
+}
 
 static int take_token(void *context, const cJSON *json, struct err *err)
 {
@@ -116,6 +149,7 @@ static int take_token(void *context, const cJSON *json, struct err *err)
 
 	ARRAY_FOR_EACH (token, check->stored, check->stored_count)
 		token->is_listed |= str_equal(token->secret, secret);
+	take_recorded_token(check, json);
 	login_tokens_take(check->logins, json);
 	if (check->logins->count > CATALOG_MAX)
 		return err_set(err, ERR_TOO_LARGE, "there are more than %d login tokens", CATALOG_MAX);
@@ -228,12 +262,14 @@ static int read_logins(struct holders_check *check, struct cluster_state *state,
 	int confirmed = 0;
 	const char *version = check->server->view.self.version;
 
+	if (list_tokens(check, err) < 0)
+		return -1;
+	holders->record = TAKE(check->record);
+	holders->recorded_tokens = TAKE(check->recorded_tokens);
 	if (version && strstr(version, "+ent"))
 		return err_set(err, ERR_REFUSED,
 		               "login tokens cannot be checked on Consul Enterprise, because its token list covers "
 		               "only one Consul namespace");
-	if (list_tokens(check, err) < 0)
-		return -1;
 	login_tokens_sort(&holders->logins);
 	for (size_t i = 0; i < state->inventory.count && confirmed < CONFIRMED_MAX; i++) {
 		const int status = confirm_pods(check, &state->inventory.workloads[i], state->taken_at, err);
@@ -266,14 +302,16 @@ int token_holders_read(struct kube_client *client, const struct access *access, 
 	if ((read_own_secret(&check, state, "agent", err) < 0 && note_failure(holders, err) < 0) ||
 	    (read_own_secret(&check, state, "dataplane", err) < 0 && note_failure(holders, err) < 0))
 		return -1;
-	if (check.stored_count == 0 && !has_logins(&state->inventory))
+	if (read_record(&check, state, err) < 0 && note_failure(holders, err) < 0)
+		return -1;
+	if (check.stored_count == 0 && !check.record && !has_logins(&state->inventory))
 		return 0;
 	if (check.server->view.via != VIA_TUNNEL) {
 		err_set(err, ERR_UNAVAILABLE, "this check needs port forwarding");
 		return note_failure(holders, err);
 	}
 	if (read_logins(&check, state, err) < 0) {
-		if (err->kind != ERR_INTERRUPTED && !has_logins(&state->inventory))
+		if (err->kind != ERR_INTERRUPTED && !check.record && !has_logins(&state->inventory))
 			err_release(err);
 		else if (note_failure(holders, err) < 0)
 			return -1;

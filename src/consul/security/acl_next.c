@@ -98,7 +98,7 @@ enum acl_response acl_read(long http_status, const char *text, int64_t *ret_rese
 		return ACL_RESPONSE_NOT_YET;
 	if (strstr(text, "already in use") || strstr(text, "already exists"))
 		return ACL_RESPONSE_TAKEN;
-	if (strstr(text, "ACL not found"))
+	if (strstr(text, "ACL not found") || strstr(text, "Cannot find token to delete"))
 		return ACL_RESPONSE_UNKNOWN_TOKEN;
 	if (http_status == 403)
 		return ACL_RESPONSE_DENIED;

@@ -20,7 +20,7 @@
 
 enum acl_response {
 	ACL_RESPONSE_FINE,
-	ACL_RESPONSE_UNKNOWN_TOKEN, /* 403 "ACL not found" */
+	ACL_RESPONSE_UNKNOWN_TOKEN, /* 403 "ACL not found", or 404 "Cannot find token to delete" */
 	ACL_RESPONSE_DENIED,        /* 403 "Permission denied" */
 	ACL_RESPONSE_OFF,           /* 401 "ACL support disabled": this server runs without ACLs */
 	ACL_RESPONSE_NOT_YET,       /* temporary: no leader, status 429 or 503, or ACLs in "legacy mode" */

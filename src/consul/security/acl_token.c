@@ -199,19 +199,6 @@ int acl_token_each(const struct acl_caller *caller, json_stream_fn *take, void *
 	                                                                         : json_stream_finish(&stream, err);
 }
 
-int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
-{
-	_cleanup_json_secret_ cJSON *tokens = NULL;
-	const cJSON *token;
-
-	if (acl_get(caller, "/v1/acl/tokens", NULL, &tokens, err) < 0)
-		return -1;
-	cJSON_ArrayForEach (token, tokens)
-		if (str_equal(json_string_at(token, "Description"), description) && json_string_at(token, "AccessorID"))
-			strv_add(accessors, json_string_at(token, "AccessorID"));
-	return 0;
-}
-
 int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_DELETE);

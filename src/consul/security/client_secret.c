@@ -12,19 +12,6 @@
 #include "kube/objects/delete.h"
 #include "kube/objects/secret.h"
 #include "util/base64.h"
-#include "util/random.h"
-
-/* This struct holds the client's existing Secret and tokens. */
-struct found {
-	struct apply_list list; /* the Secret */
-	struct strv accessors;  /* the accessor IDs of the tokens with the client's description */
-};
-
-static void found_release(struct found *found)
-{
-	apply_list_release(&found->list);
-	strv_release(&found->accessors);
-}
 
 static cJSON *empty_secret(const struct client_secret *secret)
 {
@@ -46,66 +33,33 @@ static cJSON *empty_secret(const struct client_secret *secret)
 	/* clang-format on */
 }
 
-static char *description_of(const struct client_secret *secret)
-{
-	const char *name = secret->grant.service;
-
-	if (!secret->name)
-		return xasprintf("%s %s" CLIENT_DESCRIPTION_END, secret->kind, name);
-	return xasprintf("%s%s%s in namespace %s" CLIENT_DESCRIPTION_END, secret->kind, name ? " " : "",
-	                 name ? name : "", secret->namespace_name);
-}
-
-static int find(const struct client_secret *secret, struct found *found, struct err *err)
+/* Reads the client's Secret into the only item of `list`. */
+static int find(const struct client_secret *secret, struct apply_list *list, struct err *err)
 {
 	const struct acl_caller *caller = secret->caller;
-	_cleanup_free_ char *description = description_of(secret);
-	const struct apply_object *object;
 
-	if (secret->has_token && acl_token_list(caller, description, &found->accessors, err) < 0)
+	apply_list_add(list, empty_secret(secret));
+	if (apply_locate(caller->client, MANIFEST_MANAGED_BY, list, secret->namespace_name, caller->deadline_ms, err) <
+	    0)
 		return -1;
-	if (!secret->name)
-		return 0;
-	apply_list_add(&found->list, empty_secret(secret));
-	if (apply_locate(caller->client, MANIFEST_MANAGED_BY, &found->list, secret->namespace_name, caller->deadline_ms,
-	                 err) < 0 ||
-	    apply_read(caller->client, &found->list, caller->deadline_ms, err) < 0)
-		return -1;
-	object = &found->list.items[0];
-	if (object->live && !apply_is_part(object->json, object->live)) {
-		err_set(err, ERR_REFUSED,
-		        "%s already exists in namespace %s, but was not created for this client of the Consul cluster "
-		        "%s/%s",
-		        object->resource, secret->namespace_name, secret->state->namespace_name,
-		        secret->state->set.name);
-		if (str_equal(secret->kind, CLIENT_KIND_UI))
-			return err_hint(err, "delete that Secret if it is not used");
-		return err_hint(
-		    err, "choose another namespace with --to-namespace, or delete that Secret if it is not used");
-	}
-	return 0;
+	return apply_read(caller->client, list, caller->deadline_ms, err);
 }
 
-/*
- * Sets *ret_token to the token in the Secret if that token is still this client's token in Consul. Otherwise generates
- * a new token, and sets *ret_is_new.
- */
-static int choose_token(const struct client_secret *secret, const struct found *found, char **ret_token,
-                        bool *ret_is_new, struct err *err)
+static bool is_foreign(const struct apply_object *object)
 {
-	const cJSON *live = found->list.items[0].live;
-	_cleanup_err_ struct err unusable = ERR_INIT;
-	_cleanup_secret_ char *present = NULL;
-	_cleanup_free_ char *accessor = NULL;
+	return object->live && !apply_is_part(object->json, object->live);
+}
 
-	if (live && secret_text(live, secret->token_key, &present, &unusable) == 0 && present &&
-	    access_check_token(present, &unusable) == 0 && acl_token_find(secret->caller, present, &accessor, err) < 0)
-		return -1;
-	*ret_is_new = !accessor || !strv_contains(&found->accessors, accessor);
-	if (*ret_is_new)
-		return random_uuid(ret_token, err);
-	*ret_token = TAKE(present);
-	return 0;
+static int refuse_foreign(const struct client_secret *secret, const struct apply_object *object, struct err *err)
+{
+	err_set(err, ERR_REFUSED,
+	        "%s already exists in namespace %s, but was not created for this client of the Consul cluster %s/%s",
+	        object->resource, secret->namespace_name, secret->state->namespace_name, secret->state->set.name);
+	if (str_equal(secret->kind, CLIENT_KIND_UI))
+		return err_hint(err, "delete that Secret if it is not used");
+	if (json_get(json_at(object->live, "metadata.labels"), CLIENT_LABEL_CLUSTER))
+		return err_hint(err, "choose another namespace with --to-namespace");
+	return err_hint(err, "choose another namespace with --to-namespace, or delete that Secret if it is not used");
 }
 
 static void add_text(cJSON *data, const char *key, const char *text)
@@ -143,12 +97,15 @@ static int link_policy(const struct client_secret *secret, const struct acl_gran
 }
 
 /* One request writes all policies, because the next run would take a partly repaired token for the wanted one. */
-int client_secret_write_token(const struct client_secret *secret, const char *token, bool is_new, struct err *err)
+int client_secret_write_token(const struct client_secret *secret, const char *token, struct err *err)
 {
-	_cleanup_free_ char *description = description_of(secret);
+	const bool is_new = secret->new_accessor != NULL;
+	_cleanup_free_ char *key = client_key(secret->kind, secret->grant.service, secret->namespace_name);
+	_cleanup_free_ char *description = client_key_description(key);
 	_cleanup_json_secret_ cJSON *present = NULL;
 	_cleanup_json_secret_ cJSON *wanted =
-	    json_object("SecretID", json_string(token), "Description", json_string(description), NULL);
+	    json_object("AccessorID", json_string(secret->new_accessor), "SecretID", json_string(token), "Description",
+	                json_string(description), NULL);
 	bool changed;
 
 	if (!is_new && acl_token_read(secret->caller, token, &present, err) < 0)
@@ -161,7 +118,7 @@ int client_secret_write_token(const struct client_secret *secret, const char *to
 	ARRAY_FOR_EACH (grant, secret->policies, secret->policy_count)
 		if (link_policy(secret, grant, present, wanted, err) < 0)
 			return -1;
-	if (is_new && secret->name && secret->grant.service)
+	if (is_new && secret->name && secret->grant.service && !secret->is_read_only)
 		json_set(wanted, "ServiceIdentities",
 		         json_array(json_object("ServiceName", json_string(secret->grant.service), NULL)));
 	if (secret->lifetime_s)
@@ -227,58 +184,48 @@ static int apply(const struct client_secret *secret, struct apply_object *object
  * The Secret is written before the token is created in Consul. In the opposite order, an interruption would leave a
  * token in Consul that no Secret contains.
  */
-int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
+int client_secret_write(const struct client_secret *secret, const cJSON *texts, const char *token, bool *ret_changed,
                         struct err *err)
 {
-	_cleanup_(found_release) struct found found = { 0 };
-	_cleanup_secret_ char *token = NULL;
+	_cleanup_(apply_list_release) struct apply_list list = { 0 };
 	struct apply_object *object;
-	bool is_new = false;
 
 	assert(secret->name);
-	if (find(secret, &found, err) < 0 ||
-	    (secret->has_token &&
-	     (client_secret_check_policies(secret, err) < 0 || choose_token(secret, &found, &token, &is_new, err) < 0)))
+	if (find(secret, &list, err) < 0)
 		return -1;
-	object = &found.list.items[0];
+	object = &list.items[0];
+	if (is_foreign(object))
+		return refuse_foreign(secret, object, err);
 	if (apply(secret, object, texts, token, err) < 0)
 		return -1;
 	report(secret, object->resource, apply_change_name(object->change), true);
 	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
-	if (token && client_secret_write_token(secret, token, is_new, err) < 0)
+	if (token && client_secret_write_token(secret, token, err) < 0)
 		return err_wrap(err,
 		                "cannot write the ACL token to Consul, so the token in %s may not work until you run "
 		                "this command again successfully",
 		                object->resource);
-	if (is_new && found.accessors.count > 0)
-		progress_notify(secret->progress,
-		                "Warning: this client still has earlier tokens that are valid (%zu in total); to "
-		                "revoke all of the client's tokens, use %s",
-		                found.accessors.count,
-		                str_equal(secret->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
-	if (!secret->dry_run)
-		*ret_token = TAKE(token);
 	return 0;
 }
 
 int client_secret_remove(const struct client_secret *secret, struct err *err)
 {
 	const struct acl_caller *caller = secret->caller;
-	_cleanup_(found_release) struct found found = { 0 };
+	_cleanup_(apply_list_release) struct apply_list list = { 0 };
 	const struct apply_object *object;
 	bool deleted = true;
 	const char *uid;
 
-	if (find(secret, &found, err) < 0)
+	if (find(secret, &list, err) < 0)
 		return -1;
-	for (size_t i = 0; i < found.accessors.count; i++) {
-		if (!secret->dry_run && acl_token_delete(caller, found.accessors.items[i], err) < 0)
-			return -1;
-		report(secret, "ACL token", "revoked", false);
-	}
-	if (!secret->name)
+	object = &list.items[0];
+	if (is_foreign(object)) {
+		progress_notify(
+		    secret->progress,
+		    "%s in namespace %s was not created for this client of this cluster, so it is left unchanged.",
+		    object->resource, secret->namespace_name);
 		return 0;
-	object = &found.list.items[0];
+	}
 	uid = json_string_at(object->live, "metadata.uid");
 	if (uid && !secret->dry_run &&
 	    kube_delete_as_seen(caller->client, object->path, uid, NULL, caller->deadline_ms, &deleted, err) < 0)

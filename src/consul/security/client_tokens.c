@@ -4,9 +4,9 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/tokens/plan.h"
 #include "consul/observe/token_holders.h"
 #include "consul/run/poller.h"
-#include "consul/security/machine_token.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -49,16 +49,18 @@ static void add_token(struct client_tokens *tokens, const cJSON *secret, char *c
 		free(command);
 }
 
-static int read_rights(const struct acl_caller *caller, struct client_tokens *tokens, struct client_token *token,
-                       struct err *err)
+static int read_rights(const struct acl_caller *caller, const struct token_record *record, struct client_tokens *tokens,
+                       struct client_token *token, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *json = NULL;
+	const struct token_entry *entry;
 	const char *description;
 
 	if (acl_token_read(caller, token->secret, &json, err) < 0)
 		return -1;
 	description = json_string_at(json, "Description");
-	if (!description || !str_ends_with(description, CLIENT_DESCRIPTION_END))
+	entry = token_record_find(record, json_string_at(json, "AccessorID"));
+	if (entry ? entry->state == TOKEN_REVOKED : !description || !str_ends_with(description, CLIENT_DESCRIPTION_END))
 		return 0;
 	JSON_FOR_EACH (link, json_get(json, "Policies")) {
 		const char *name = json_string_at(link, "Name");
@@ -114,71 +116,52 @@ static int note_unread(struct client_tokens *tokens, struct err *err)
 	return 0;
 }
 
-static int add_machine_tokens(const struct acl_caller *caller, const struct cluster_state *state,
-                              struct client_tokens *tokens, struct err *err)
+static bool has_token(const struct client_tokens *tokens, const char *secret)
+{
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		if (str_equal(token->secret, secret))
+			return true;
+	return false;
+}
+
+/* Adds the recorded tokens that were not found in a Secret. */
+static int add_recorded_tokens(const struct acl_caller *caller, const struct cluster_state *state,
+                               const struct token_record *record, struct client_tokens *tokens, struct err *err)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		_cleanup_secret_ char *secret = NULL;
+
+		if (!token_plan_survives_restore(record, entry))
+			continue;
+		if (acl_token_secret(caller, entry->accessor, &secret, err) < 0 && note_unread(tokens, err) < 0)
+			return -1;
+		if (secret && !has_token(tokens, secret))
+			*ARRAY_PUSH(tokens->items, tokens->count) = (struct client_token){
+				.place = client_key_text(entry->client),
+				.command = client_key_command(entry->client, cluster_state_target(state)),
+				.secret = TAKE(secret),
+			};
+	}
+	return 0;
+}
+
+/* Earlier releases did not record the ID of a machine's token, so the snapshot cannot be searched for it. */
+static void note_absent_machines(const struct cluster_state *state, const struct token_record *record,
+                                 struct client_tokens *tokens)
 {
 	ARRAY_FOR_EACH (machine, state->inventory.machines.items, state->inventory.machines.count) {
-		char *secret = NULL;
+		_cleanup_free_ char *key = client_key("machine", machine->name, NULL);
 
-		if (machine_token_read(caller, machine->name, &secret, err) < 0) {
-			err_wrap(err, "machine %s", machine->name);
-			if (note_unread(tokens, err) < 0)
-				return -1;
-		} else if (secret) {
-			*ARRAY_PUSH(tokens->items, tokens->count) = (struct client_token){
-				.place = xasprintf("machine %s", machine->name),
-				.command = machine_renew_command(machine, cluster_state_target(state)),
-				.secret = secret,
-			};
-		} else if (machine->has_token) {
+		if (machine->has_token && record->tokens && !token_record_current(record, key))
 			strv_addf(&tokens->unchecked,
-			          "the ACL token of machine %s does not currently exist in Consul; after the restore, "
+			          "Consul currently has no known ACL token of machine %s; after the restore, "
 			          "the token will work only if the snapshot contains it",
 			          machine->name);
-		}
 	}
-	return 0;
-}
-
-/* Adds the accessor ID and the name of a token of `client token` to the JSON object in `context`. */
-static int take_named(void *context, const cJSON *token, struct err *err)
-{
-	const char *text = json_string_at(token, "Description"), *accessor = json_string_at(token, "AccessorID");
-
-	(void)err;
-	if (accessor && text && str_starts_with(text, CLIENT_KIND_TOKEN " ") &&
-	    str_ends_with(text, CLIENT_DESCRIPTION_END)) {
-		text += strlen(CLIENT_KIND_TOKEN " ");
-		json_set(context, accessor, json_stringf("%.*s", (int)strcspn(text, ","), text));
-	}
-	return 0;
-}
-
-static int add_named_tokens(const struct acl_caller *caller, struct command_target target, struct client_tokens *tokens,
-                            struct err *err)
-{
-	_cleanup_json_ cJSON *names = cJSON_CreateObject();
-
-	if (acl_token_each(caller, take_named, names, err) < 0)
-		return note_unread(tokens, err);
-	JSON_FOR_EACH (name, names) {
-		_cleanup_free_ char *word = shell_quote(name->valuestring);
-		char *secret = NULL;
-
-		if (acl_token_secret(caller, name->string, &secret, err) == 0)
-			*ARRAY_PUSH(tokens->items, tokens->count) = (struct client_token){
-				.place = xstrdup(word),
-				.command = printed_text(target, "kubectl consul client token %s {set}", word),
-				.secret = secret
-			};
-		else if (note_unread(tokens, err) < 0)
-			return -1;
-	}
-	return 0;
 }
 
 int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state,
-                       struct client_tokens *ret_tokens, struct err *err)
+                       const struct token_record *record, struct client_tokens *ret_tokens, struct err *err)
 {
 	static const struct {
 		const char *suffix, *command;
@@ -199,11 +182,11 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 	}
 	JSON_FOR_EACH (secret, state->inventory.secrets)
 		add_token(ret_tokens, secret, client_secret_command(cluster_state_target(state), secret));
-	if (add_machine_tokens(caller, state, ret_tokens, err) < 0 ||
-	    add_named_tokens(caller, cluster_state_target(state), ret_tokens, err) < 0)
+	if (add_recorded_tokens(caller, state, record, ret_tokens, err) < 0)
 		return -1;
+	note_absent_machines(state, record, ret_tokens);
 	ARRAY_FOR_EACH (token, ret_tokens->items, ret_tokens->count) {
-		if (read_rights(caller, ret_tokens, token, err) == 0)
+		if (read_rights(caller, record, ret_tokens, token, err) == 0)
 			continue;
 		err_wrap(err, "%s", token->place);
 		if (note_unread(ret_tokens, err) < 0)

@@ -12,21 +12,6 @@ static cJSON *policy_links(void)
 	return json_array(json_object("Name", json_string(grant.policy), NULL));
 }
 
-static char *description_of(const char *name)
-{
-	return xasprintf("machine %s, made by kubectl-consul", name);
-}
-
-int machine_token_read(const struct acl_caller *caller, const char *name, char **ret_token, struct err *err)
-{
-	_cleanup_free_ char *description = description_of(name);
-	_cleanup_strv_ struct strv accessors = STRV_INIT;
-
-	if (acl_token_list(caller, description, &accessors, err) < 0)
-		return -1;
-	return accessors.count > 0 ? acl_token_secret(caller, accessors.items[0], ret_token, err) : 0;
-}
-
 /* kind is "node" or "service". */
 static int read_catalog(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                         struct err *err)
@@ -84,10 +69,10 @@ int machine_token_check_services(const struct acl_caller *caller, const char *na
 	return check_service(caller, name, "", err) < 0 ? -1 : check_service(caller, name, "-sidecar-proxy", err);
 }
 
-int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
-                         struct err *err)
+int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter,
+                         const char *accessor, const char *token, struct err *err)
 {
-	_cleanup_free_ char *description = description_of(name);
+	_cleanup_free_ char *description = xasprintf("machine %s" CLIENT_DESCRIPTION_END, name);
 	cJSON *node, *service;
 
 	if (acl_policy_create(caller, &grant, err) < 0)
@@ -96,9 +81,9 @@ int machine_token_create(const struct acl_caller *caller, const char *name, cons
 	service =
 	    json_object("ServiceName", json_string(name), "Datacenters", json_array(json_string(datacenter)), NULL);
 	return acl_put(caller, "/v1/acl/token",
-	               json_object("SecretID", json_string(token), "Description", json_string(description),
-	                           "NodeIdentities", json_array(node), "ServiceIdentities", json_array(service),
-	                           "Policies", policy_links(), NULL),
+	               json_object("AccessorID", json_string(accessor), "SecretID", json_string(token), "Description",
+	                           json_string(description), "NodeIdentities", json_array(node), "ServiceIdentities",
+	                           json_array(service), "Policies", policy_links(), NULL),
 	               "create an ACL token", err);
 }
 
@@ -120,19 +105,4 @@ int machine_token_update(const struct acl_caller *caller, const char *token, boo
 	if (acl_policy_create(caller, &grant, err) < 0)
 		return -1;
 	return acl_token_extend(caller, wanted, ret_changed, err);
-}
-
-int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count,
-                         struct err *err)
-{
-	_cleanup_free_ char *description = description_of(name);
-	_cleanup_strv_ struct strv accessors = STRV_INIT;
-
-	if (acl_token_list(caller, description, &accessors, err) < 0)
-		return -1;
-	for (size_t i = 0; !dry_run && i < accessors.count; i++)
-		if (acl_token_delete(caller, accessors.items[i], err) < 0)
-			return -1;
-	*ret_count = accessors.count;
-	return 0;
 }

@@ -7,7 +7,6 @@
 #include "util/format.h"
 #include "util/json.h"
 
-#define ANONYMOUS "00000000-0000-0000-0000-000000000002"
 /* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
 #define OF_CHART_SERVER "Server Token for "
 
@@ -18,7 +17,9 @@
  */
 #define ELECTION_MS ((int64_t)60 * 1000)
 
-enum { MANAGEMENT_TOKENS_MAX = 5 };
+#define GO_EPOCH_S ((uint64_t)62135596800) /* From the year 1 to 1970. */
+
+enum { MANAGEMENT_TOKENS_MAX = 5, GO_TIME_BYTES = 15 };
 
 /* ---------------------------------------------------------------------------------------- the snapshot */
 
@@ -32,6 +33,51 @@ static bool is_management(struct msgpack token)
 	return false;
 }
 
+/*
+ * Returns a time that Go's Time.MarshalBinary has encoded: a version byte, and then the seconds since the year 1 in
+ * eight bytes. Returns NULL for any other value.
+ */
+static cJSON *decode_time(struct msgpack value)
+{
+	const struct msgpack bytes = msgpack_bytes(value);
+	_cleanup_free_ char *text = NULL;
+	uint64_t seconds = 0;
+
+	if (bytes.length < GO_TIME_BYTES)
+		return NULL;
+	for (size_t i = 1; i <= sizeof(seconds); i++)
+		seconds = seconds << 8 | bytes.data[i];
+	if (seconds <= GO_EPOCH_S || seconds > 2 * GO_EPOCH_S)
+		return NULL;
+	text = clock_format_rfc3339((int64_t)(seconds - GO_EPOCH_S));
+	return json_string(text);
+}
+
+static void collect_client(struct saved_tokens *saved, struct msgpack record, const char *secret)
+{
+	_cleanup_free_ char *accessor = msgpack_text(msgpack_member(record, "AccessorID"));
+	_cleanup_free_ char *description = msgpack_text(msgpack_member(record, "Description"));
+	_cleanup_free_ char *client = client_key_described(description);
+	const struct msgpack links = msgpack_member(record, "Policies");
+	cJSON *token, *policies;
+
+	if (!client && !client_accessor_is_marked(accessor))
+		return;
+	token = json_object("AccessorID", json_string(accessor), "SecretID", json_string(secret), "Description",
+	                    json_string(description), "ModifyIndex",
+	                    json_int((int64_t)msgpack_unsigned(msgpack_member(record, "ModifyIndex"))),
+	                    "ExpirationTime", decode_time(msgpack_member(record, "ExpirationTime")), NULL);
+	policies = cJSON_AddArrayToObject(token, "Policies");
+	for (size_t i = 0; msgpack_is_set(msgpack_item(links, i)); i++) {
+		_cleanup_free_ char *name = msgpack_text(msgpack_member(msgpack_item(links, i), "Name"));
+
+		cJSON_AddItemToArray(policies, json_object("Name", json_string(name), NULL));
+	}
+	if (!saved->clients)
+		saved->clients = cJSON_CreateArray();
+	cJSON_AddItemToArray(saved->clients, token);
+}
+
 int saved_tokens_collect(void *context, struct msgpack record, struct err *err)
 {
 	struct saved_tokens *saved = context;
@@ -43,6 +89,7 @@ int saved_tokens_collect(void *context, struct msgpack record, struct err *err)
 	if (saved->management.count < MANAGEMENT_TOKENS_MAX && is_management(record) &&
 	    access_check_token(secret, &unusable) == 0)
 		strv_add(&saved->management, secret);
+	collect_client(saved, record, secret);
 	strv_take(&saved->secrets, TAKE(secret));
 	return 0;
 }
@@ -50,6 +97,7 @@ int saved_tokens_collect(void *context, struct msgpack record, struct err *err)
 void saved_tokens_release(struct saved_tokens *saved)
 {
 	strv_release(&saved->accessors);
+	json_free_secret(TAKE(saved->clients));
 	strv_release_secret(&saved->secrets);
 	strv_release_secret(&saved->management);
 }
@@ -162,7 +210,7 @@ static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
 static bool is_reinstalled(const struct saved_tokens *saved, const cJSON *own, const cJSON *listed, bool is_given)
 {
 	JSON_FOR_EACH (token, is_given ? listed : NULL)
-		if (is_saved(saved, token) && !str_equal(json_string_at(token, "AccessorID"), ANONYMOUS))
+		if (is_saved(saved, token) && !str_equal(json_string_at(token, "AccessorID"), ACL_ANONYMOUS_TOKEN))
 			return false;
 	return !is_saved(saved, own);
 }
@@ -207,8 +255,9 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 		strv_addf(notes,
 		          "The snapshot does not contain your ACL token, which is typical after a new installation. "
 		          "After the restore, the plugin recreates the current tokens that are not in the snapshot (%d "
-		          "in total), with their policies and roles. This preserves access for you and the agents. All "
-		          "tokens in the snapshot also become valid, even those that were revoked after it was saved.",
+		          "in total), with their policies and roles. This preserves access for you and the agents. The "
+		          "tokens in the snapshot also become valid, even those that were revoked after it was saved, "
+		          "unless the plugin has recorded the revocation.",
 		          tokens);
 	else
 		strv_addf(notes,

@@ -67,7 +67,7 @@ client token read-prefix --remove
 client app read-prefix --remove
 for each in "${revoked[@]}"; do check 'every server and agent rejects the revoked token' until_true 300 everywhere is_rejected "$each"; done
 check 'every server and agent rejects the expired token' until_true 300 everywhere is_rejected "$brief"
-check 'the list marks the expired token' until_true 60 is_listed brief '.status == "token-missing"'
+check 'the list marks the expired token' until_true 60 is_listed brief '.status == "expired"'
 client token brief
 expect 'the next token also expires' 0 'The token expires at' 'read-prefix shop/'
 

@@ -21,5 +21,6 @@ check 'a revoked token is rejected' is_rejected "$ci"
 
 check 'Helm removes the servers' helm uninstall m -n "$namespace" --wait
 plugin_until 0 client app web --remove -n "$namespace" --name "$servers"
-check 'the Secret and the record are deleted afterward' \
-	prints_nothing kube get "secret/$servers-app-web" "configmap/$servers-clients" --ignore-not-found -o name
+check 'the Secret is deleted afterward' prints_nothing kube get "secret/$servers-app-web" --ignore-not-found -o name
+check 'the record keeps only the revocations' jq -e '.data | del(.log) | length == 3 and all(fromjson.state == "revoked")' \
+	<(kube get configmap "$servers-clients" -o json)

@@ -75,9 +75,7 @@ check 'a token survives the restore of an older snapshot' responds 200 "$alice" 
 check 'a token with a built-in policy also survives' responds 200 "$audit" GET kv/?keys
 client token audit --expires 8h
 expect 'a restored token keeps its lifetime' 0 'no token was created'
-client token bob
-expect 'a token that the restore brought back is reported' 0 'bob has 2 tokens'
-check 'its permissions are listed' is_listed bob '.permissions == "reads keys shop/; another token: writes keys shop/"'
+check 'the restore does not bring a revoked token back' is_listed bob '.permissions == "reads keys shop/" and (.accessors | length) == 1'
 lose_token "$alice"
 client token alice
 check 'a lost token of a person is replaced' responds 200 "$out" PUT kv/shop/a

@@ -37,4 +37,4 @@ expect 'an edited token stops the command' 1 'the conflicting key was edited'
 check 'and stays' test "$(secret_of consul-app-web CONSUL_HTTP_TOKEN)" = mine
 kube delete secret consul-app-web >/dev/null
 client app web
-expect 'a token that has lost its Secret is named' 0 'still has earlier tokens that are valid \(1 in total\)'
+expect 'a token that has lost its Secret is named' 0 'also has 1 other valid token'

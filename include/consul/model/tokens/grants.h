@@ -7,8 +7,7 @@
 #ifndef CONSUL_MODEL_TOKENS_GRANTS_H
 #define CONSUL_MODEL_TOKENS_GRANTS_H
 
-#include "util/err.h"
-#include "util/str.h"
+#include "util/json.h"
 
 /*
  * This struct describes a token's permissions. The token gets the policy named `policy`. If `policy` is NULL, the token
@@ -21,22 +20,39 @@ struct acl_grant {
 	const char *service;
 };
 
+/* Every token with --read-only has this policy. */
+#define GRANTS_READ_ONLY_POLICY "kubectl-consul-read-only-catalog"
+
 enum grant_option { GRANT_READ, GRANT_WRITE, GRANT_LOCK, GRANT_POLICY, GRANT_OPTIONS };
 
 struct grants {
 	struct strv of[GRANT_OPTIONS]; /* --read-prefix, --write-prefix, --key-prefix and --policy */
 	int64_t lifetime_s;            /* --expires, or 0 */
+	bool is_read_only;             /* --read-only: the token reads services and nodes, and has no service identity */
+	bool reads_all_keys;           /* --read-only of `client token`, without --read-prefix */
 };
 
 void grants_release(struct grants *grants);
 
-/* Returns the number of prefixes and policies. */
+/* Returns the number of ACL policies that the options stand for. */
 size_t grants_count(const struct grants *grants);
+
+/* Returns whether an option grants write access. A policy counts, because its rules can change. */
+bool grants_may_write(const struct grants *grants);
+
+/* Adds the permissions of `from` that `except` does not have. `except` may be NULL. The lifetime is not changed. */
+void grants_add(struct grants *grants, const struct grants *from, const struct grants *except);
+
+/* Returns whether the policy with this name is attached to `token`, which is a token in Consul's format. */
+bool grants_is_attached(const cJSON *token, const char *name);
+
+/* Adds the permissions of `from` whose policies are not attached to `token`. */
+void grants_add_missing(struct grants *grants, const struct grants *from, const cJSON *token);
 
 /* Fails with ERR_USAGE if a prefix or the name of a policy is invalid. */
 int grants_check(const struct grants *grants, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the prefix option that creates exactly this policy, or otherwise --policy NAME. `rules` may be NULL. */
+/* Adds the option that creates exactly this policy, or otherwise --policy NAME. `rules` may be NULL. */
 void grants_add_policy(struct grants *grants, const char *name, const char *rules);
 
 /* Returns a new array of grants_count policies. Their strings belong to `grants` and `texts`. */

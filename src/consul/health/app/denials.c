@@ -1,5 +1,6 @@
 /* This part of the "token" step explains a request that Consul denied because the token lacks a permission. */
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/tokens/grants.h"
 #include "judge.h"
 
 /* The suggested commands show policies but never the token, because `acl token read` would print its secret. */
@@ -48,7 +49,11 @@ void advise_permission(const struct judge *judge, const char *resource, const ch
 	    secret && segment && !strchr("-/", *segment) && !str_ends_with(segment, "*") && !strstr(segment, "${");
 	const bool writes = str_equal(access, "write");
 
-	if (is_usable && writes && str_equal(resource, "service")) {
+	if (secret && writes && grants_is_attached(judge->app->token.json, GRANTS_READ_ONLY_POLICY)) {
+		step_cause(judge,
+		           "The token was created with --read-only. If the application must write, run `client app` "
+		           "with --remove, and then without --read-only.");
+	} else if (is_usable && writes && str_equal(resource, "service")) {
 		advise_service(judge, segment);
 	} else if (is_usable && str_equal(resource, "key")) {
 		_cleanup_free_ char *word = shell_quote(segment),

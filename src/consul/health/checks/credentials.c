@@ -1,5 +1,6 @@
 /*
  * Findings 645 to 648 report clients that have lost their ACL token, or that cannot get a token or a mesh certificate.
+ * Findings 658 and 659 report tokens that differ from the record of access.
  */
 #include "consul/health/evidence/log_quotes.h"
 
@@ -8,6 +9,7 @@
 #include "consul/model/inventory/restarts.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/owners/owner_advice.h"
+#include "consul/model/tokens/record.h"
 #include "util/format.h"
 
 /* At most this many Secrets get their own finding. The last finding lists the remaining Secrets. */
@@ -172,6 +174,62 @@ static void check_agent_secret(struct diagnosis *diagnosis)
 	}
 }
 
+/* ------------------------------------------------------------------------------------------ the record */
+
+static void report_revived(struct diagnosis *diagnosis, const struct token_entry *entry)
+{
+	_cleanup_free_ char *client = client_key_text(entry->client), *word = shell_quote(entry->accessor);
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_REVOKED_TOKEN_VALID, NULL, "a revoked ACL token of %s is valid", client);
+
+	finding_guess(finding, "a snapshot was restored without the plugin, or a restore or a removal was interrupted");
+	finding_set_command(finding, "kubectl consul exec {set} -- acl token delete -id %s", word);
+}
+
+static void report_lost_access(struct diagnosis *diagnosis, const struct token_entry *entry,
+                               const struct grants *missing)
+{
+	_cleanup_free_ char *client = client_key_text(entry->client),
+	                    *options = grants_text(missing, &(struct grants){ 0 });
+	struct finding *finding;
+
+	if (entry->listed) {
+		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
+		                        "the ACL token of %s lacks recorded permissions:%s", client, options);
+		finding_guess(finding, "a snapshot from before these permissions was restored");
+	} else {
+		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
+		                        "Consul does not have the recorded ACL token of %s", client);
+		finding_guess(finding,
+		              "the token was deleted, or was removed by a snapshot restore; if it was deleted on "
+		              "purpose, add --remove to the command below");
+	}
+	replace_string(&finding->command, client_key_command(entry->client, cluster_state_target(diagnosis->state)));
+}
+
+/* A lost token in a Secret has its own finding. */
+static void check_record(struct diagnosis *diagnosis)
+{
+	const struct token_holders *holders = &diagnosis->state->diagnostics.tokens;
+	_cleanup_(token_record_release) struct token_record record = {
+		.data = cJSON_Duplicate(holders->record, true),
+		.tokens = cJSON_Duplicate(holders->recorded_tokens, true),
+		.now_s = diagnosis->state->taken_at,
+	};
+
+	token_record_compare(&record);
+	ARRAY_FOR_EACH (entry, record.entries, record.count) {
+		_cleanup_(grants_release) struct grants missing = { 0 };
+		const enum token_difference difference = token_entry_difference(&record, entry, &missing);
+
+		if (difference == TOKEN_REVIVED)
+			report_revived(diagnosis, entry);
+		else if (difference == TOKEN_OUTDATED ||
+		         (difference == TOKEN_LOST && !client_key_has_secret(entry->client)))
+			report_lost_access(diagnosis, entry, &missing);
+	}
+}
+
 /* --------------------------------------------------------------------------------- the servers' log lines */
 
 /*
@@ -244,6 +302,11 @@ static void check_trust_domain(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check credential_checks[] = {
-	{ .cluster = check_trust_domain }, { .cluster = check_logins },       { .cluster = check_secret_tokens },
-	{ .cluster = check_agent_secret }, { .cluster = check_login_tokens }, { 0 },
+	{ .cluster = check_trust_domain },
+	{ .cluster = check_logins },
+	{ .cluster = check_secret_tokens },
+	{ .cluster = check_agent_secret },
+	{ .cluster = check_login_tokens },
+	{ .cluster = check_record },
+	{ 0 },
 };

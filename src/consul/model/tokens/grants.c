@@ -27,19 +27,44 @@ static const struct {
 	[GRANT_POLICY] = { .name = "policy" },
 };
 
+static const struct acl_grant read_catalog = {
+	.policy = GRANTS_READ_ONLY_POLICY,
+	.rules = "service_prefix \"\" { policy = \"read\" }\nnode_prefix \"\" { policy = \"read\" }",
+};
+static const struct acl_grant read_all_keys = {
+	.policy = "kubectl-consul-read-only-keys",
+	.rules = "key_prefix \"\" { policy = \"list\" }",
+};
+
 void grants_release(struct grants *grants)
 {
 	ARRAY_FOR_EACH (values, grants->of, GRANT_OPTIONS)
 		strv_release(values);
+	*grants = (struct grants){ 0 };
 }
 
 size_t grants_count(const struct grants *grants)
 {
-	size_t count = 0;
+	size_t count = (size_t)grants->is_read_only + (size_t)grants->reads_all_keys;
 
 	ARRAY_FOR_EACH (values, grants->of, GRANT_OPTIONS)
 		count += values->count;
 	return count;
+}
+
+bool grants_may_write(const struct grants *grants)
+{
+	return grants->of[GRANT_WRITE].count + grants->of[GRANT_LOCK].count + grants->of[GRANT_POLICY].count > 0;
+}
+
+void grants_add(struct grants *grants, const struct grants *from, const struct grants *except)
+{
+	for (size_t i = 0; i < GRANT_OPTIONS; i++)
+		ARRAY_FOR_EACH (value, from->of[i].items, from->of[i].count)
+			if (!except || !strv_contains(&except->of[i], *value))
+				strv_add_once(&grants->of[i], *value);
+	grants->is_read_only |= from->is_read_only && !(except && except->is_read_only);
+	grants->reads_all_keys |= from->reads_all_keys && !(except && except->reads_all_keys);
 }
 
 static int check_prefix(const char *option, const char *prefix, struct err *err)
@@ -82,6 +107,27 @@ static struct acl_grant policy_for(size_t option, const char *prefix, struct str
 	return (struct acl_grant){ .policy = name, .rules = rules };
 }
 
+bool grants_is_attached(const cJSON *token, const char *name)
+{
+	JSON_FOR_EACH (link, json_get(token, "Policies"))
+		if (str_equal(json_string_at(link, "Name"), name))
+			return true;
+	return false;
+}
+
+void grants_add_missing(struct grants *grants, const struct grants *from, const cJSON *token)
+{
+	_cleanup_strv_ struct strv texts = STRV_INIT;
+
+	for (size_t i = 0; i < GRANT_OPTIONS; i++)
+		ARRAY_FOR_EACH (value, from->of[i].items, from->of[i].count)
+			if (!grants_is_attached(token,
+			                        i == GRANT_POLICY ? *value : policy_for(i, *value, &texts).policy))
+				strv_add_once(&grants->of[i], *value);
+	grants->is_read_only |= from->is_read_only && !grants_is_attached(token, read_catalog.policy);
+	grants->reads_all_keys |= from->reads_all_keys && !grants_is_attached(token, read_all_keys.policy);
+}
+
 void grants_add_policy(struct grants *grants, const char *name, const char *rules)
 {
 	_cleanup_err_ struct err invalid = ERR_INIT;
@@ -89,6 +135,14 @@ void grants_add_policy(struct grants *grants, const char *name, const char *rule
 	_cleanup_json_ cJSON *parsed = NULL;
 	const cJSON *rule = NULL;
 
+	if (str_equal(name, read_catalog.policy)) {
+		grants->is_read_only = true;
+		return;
+	}
+	if (str_equal(name, read_all_keys.policy)) {
+		grants->reads_all_keys = true;
+		return;
+	}
 	if (rules && hcl_parse(rules, strlen(rules), &parsed, &invalid) == 0)
 		rule = json_first(json_get(parsed, "key_prefix"));
 	for (size_t i = 0; rule && rule->string && i < GRANT_POLICY; i++) {
@@ -113,6 +167,10 @@ struct acl_grant *grants_policies(const struct grants *grants, struct strv *text
 				ARRAY_PUSH(policies, count)->policy = *value;
 			else
 				*ARRAY_PUSH(policies, count) = policy_for(i, *value, texts);
+	if (grants->is_read_only)
+		*ARRAY_PUSH(policies, count) = read_catalog;
+	if (grants->reads_all_keys)
+		*ARRAY_PUSH(policies, count) = read_all_keys;
 	return policies;
 }
 
@@ -122,6 +180,8 @@ char *grants_encode(const struct grants *grants)
 
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		json_set(json, options[i].name, grants->of[i].count ? json_strings(&grants->of[i]) : NULL);
+	json_set(json, "read-only", grants->is_read_only ? json_bool(true) : NULL);
+	json_set(json, "all-keys", grants->reads_all_keys ? json_bool(true) : NULL);
 	return json_text_take(json);
 }
 
@@ -132,6 +192,8 @@ int grants_decode(struct grants *grants, const char *text, struct err *err)
 	if (json_parse(text, strlen(text), &json, err) < 0)
 		return -1;
 	grants->lifetime_s = json_int_at(json, "expires", 0);
+	grants->is_read_only |= json_bool_at(json, "read-only", false);
+	grants->reads_all_keys |= json_bool_at(json, "all-keys", false);
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		JSON_FOR_EACH (value, json_get(json, options[i].name))
 			strv_add_once(&grants->of[i], cJSON_IsString(value) ? value->valuestring : "");
@@ -142,6 +204,8 @@ char *grants_text(const struct grants *grants, const struct grants *except)
 {
 	struct buf text = BUF_TEXT;
 
+	if ((grants->is_read_only || grants->reads_all_keys) && !except->is_read_only)
+		buf_adds(&text, " --read-only");
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		ARRAY_FOR_EACH (value, grants->of[i].items, grants->of[i].count) {
 			_cleanup_free_ char *word = shell_quote(*value);

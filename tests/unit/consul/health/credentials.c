@@ -270,3 +270,40 @@ Test(credentials, advises_the_charts_acl_job_for_a_server_without_a_token)
 	state.set.partition = 3;
 	cr_expect(strstr(find("log-errors")->command, "logs --errors"));
 }
+
+static void record_token(const char *accessor, const char *entry, bool is_listed)
+{
+	struct token_holders *holders = &state.diagnostics.tokens;
+
+	if (!holders->record) {
+		holders->record = json_object("token.ci", json_string("{\"read-prefix\":[\"shop/\"]}"), NULL);
+		holders->recorded_tokens = cJSON_CreateArray();
+	}
+	json_set(holders->record, accessor, json_stringf("{\"client\":\"token.ci\",%s}", entry));
+	if (is_listed)
+		cJSON_AddItemToArray(holders->recorded_tokens, json_object("AccessorID", json_string(accessor),
+		                                                           "ModifyIndex", json_int(5), NULL));
+}
+
+Test(credentials, reports_a_revoked_token_only_while_it_is_valid)
+{
+	record_token("gone", "\"state\":\"revoked\"", false);
+	record_token("expired", "\"state\":\"revoked\",\"expires\":1", true);
+	cr_expect_null(find("revoked-token-valid"));
+	record_token("leaked", "\"state\":\"revoked\"", true);
+	cr_assert_not_null(find("revoked-token-valid"));
+	cr_expect(str_ends_with(find("revoked-token-valid")->command, "-- acl token delete -id leaked"));
+}
+
+Test(credentials, reports_lost_access_but_no_expiry_and_no_detached_policy)
+{
+	record_token("id", "\"state\":\"current\",\"expires\":1", false);
+	cr_expect_null(find("recorded-access-lost"));
+	record_token("id", "\"state\":\"current\"", false);
+	cr_expect_not_null(find("recorded-access-lost"));
+	record_token("id", "\"state\":\"current\",\"index\":5", true);
+	cr_expect_null(find("recorded-access-lost"));
+	record_token("id", "\"state\":\"current\",\"index\":6", false);
+	cr_assert_not_null(find("recorded-access-lost"));
+	cr_expect(str_ends_with(find("recorded-access-lost")->message, "--read-prefix shop/"));
+}

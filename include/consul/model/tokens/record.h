@@ -1,0 +1,103 @@
+/*
+ * consul/model/tokens/record.h - the record of who should have access, and its differences from Consul's tokens. Pure.
+ *
+ * A restore moves Consul back in time, but not Kubernetes. The record is therefore the data of the ConfigMap
+ * NAME-clients. It contains no secrets, and each value is JSON text:
+ *
+ *     CLIENT_KEY   the options of the client's current token (grants.h)
+ *     ACCESSOR_ID  {"client":CLIENT_KEY,"state":"current","at":SECONDS,"expires":SECONDS,"index":NUMBER}
+ *     log          [{"at":SECONDS,"user":TEXT,"client":CLIENT_KEY,"action":"granted","options":TEXT}]
+ *
+ * Earlier releases ignore the keys that contain no dot. A missing or damaged value means "unknown".
+ */
+#ifndef CONSUL_MODEL_TOKENS_RECORD_H
+#define CONSUL_MODEL_TOKENS_RECORD_H
+
+#include "consul/model/tokens/client_key.h"
+#include "consul/model/tokens/grants.h"
+
+#define CLIENTS_SUFFIX   "-clients"
+#define TOKEN_RECORD_LOG "log"
+
+/* The record keeps all current tokens, and at most this many other tokens and log entries. */
+enum { TOKEN_RECORD_FORMER_MAX = 1000, TOKEN_RECORD_LOG_MAX = 100 };
+
+enum token_status {
+	TOKEN_CURRENT, /* The plugin hands out this token. A client has at most one. */
+	TOKEN_FORMER,  /* A replaced token, or one whose past is unknown. It works until the client is removed. */
+	TOKEN_COPIED,  /* The token comes from another installation. It also works until the client is removed. */
+	TOKEN_REVOKED, /* The user has asked to revoke the token. */
+};
+
+struct token_entry {
+	char *accessor, *client;
+	enum token_status state;
+	int64_t changed_at, expires_at; /* expires_at is 0 if the token does not expire. */
+	/*
+	 * The recorded options apply to any version of the token with a lower ModifyIndex, which only a restore brings
+	 * back. If a later version lacks a policy, a user has detached it. 0 if the options never apply.
+	 */
+	int64_t index;
+	bool is_recorded;    /* False for a token that was recognized by its description. The next write records it. */
+	const cJSON *listed; /* Points into token_record.tokens. NULL if Consul does not have the token. */
+};
+
+/* The caller sets the members of the first group, and then calls token_record_compare. The struct owns its members. */
+struct token_record {
+	cJSON *data;     /* NULL if the record is missing or was not read. */
+	cJSON *tokens;   /* An array of Consul's tokens. Those from logins may be omitted. */
+	cJSON *policies; /* Optional: one client's policies by name. */
+	char *held;      /* Optional: the accessor ID of the token in that client's Secret. */
+	char *installation; /* See client_accessor_mark. */
+	int64_t now_s;
+
+	struct token_entry *entries;
+	size_t count;
+};
+
+enum token_difference {
+	TOKEN_AGREES,
+	TOKEN_REVIVED,  /* A revoked token is valid. */
+	TOKEN_LOST,     /* Consul does not have a current token that has not expired. */
+	TOKEN_OUTDATED, /* A current token is older than its recorded options, and lacks some of them. */
+};
+
+void token_record_release(struct token_record *record);
+
+/*
+ * Decodes the entries, and matches them with the tokens by accessor ID. A token without an entry gets one if its
+ * description names a client. Such a token becomes current only if the record knows no token of that client.
+ */
+void token_record_compare(struct token_record *record);
+
+/* Adds an entry in the state TOKEN_FORMER. Earlier pointers to entries become invalid. */
+struct token_entry *token_record_add(struct token_record *record, const char *accessor, const char *client);
+
+/* These functions return NULL if there is no such entry. `accessor` may be NULL. */
+struct token_entry *token_record_find(const struct token_record *record, const char *accessor);
+struct token_entry *token_record_current(const struct token_record *record, const char *client);
+
+/* Returns the client's recorded options for grants_decode, or NULL. */
+const char *token_record_options(const struct token_record *record, const char *client);
+
+/* Returns whether the record lists any token of the client. */
+bool token_record_knows(const struct token_record *record, const char *client);
+
+bool token_entry_is_expired(const struct token_record *record, const struct token_entry *entry);
+bool token_entry_is_valid(const struct token_record *record, const struct token_entry *entry);
+bool token_entry_is_older_than_record(const struct token_entry *entry);
+
+/* If the result is TOKEN_OUTDATED, adds the options that the token lacks to ret_missing, which may be NULL. */
+enum token_difference token_entry_difference(const struct token_record *record, const struct token_entry *entry,
+					     struct grants *ret_missing);
+
+/* Returns the data for the ConfigMap as a new object, within the limits. Unknown keys are preserved. */
+cJSON *token_record_encode(const struct token_record *record) __attribute__((warn_unused_result));
+
+/* Adds a log entry to the result of token_record_encode. Takes ownership of `event`. */
+void token_record_log(cJSON *data, cJSON *event);
+
+/* Returns the log in `data` as a new array, oldest first. */
+cJSON *token_record_read_log(const cJSON *data) __attribute__((warn_unused_result));
+
+#endif

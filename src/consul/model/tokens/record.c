@@ -1,0 +1,236 @@
+#include "consul/model/tokens/record.h"
+
+/* An expired token is forgotten only after this time, because the clocks of Consul and Kubernetes can differ. */
+#define EXPIRED_KEPT_S ((int64_t)24 * 60 * 60)
+
+static const char *const state_names[] = { "current", "former", "copied", "revoked" };
+
+void token_record_release(struct token_record *record)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		free(entry->accessor);
+		free(entry->client);
+	}
+	free(record->entries);
+	cJSON_Delete(record->data);
+	json_free_secret(record->tokens);
+	cJSON_Delete(record->policies);
+	free(record->held);
+	free(record->installation);
+	*record = (struct token_record){ 0 };
+}
+
+struct token_entry *token_record_add(struct token_record *record, const char *accessor, const char *client)
+{
+	struct token_entry *entry = ARRAY_PUSH(record->entries, record->count);
+
+	*entry = (struct token_entry){ .accessor = xstrdup(accessor),
+		                       .client = xstrdup(client),
+		                       .state = TOKEN_FORMER,
+		                       .changed_at = record->now_s };
+	return entry;
+}
+
+struct token_entry *token_record_find(const struct token_record *record, const char *accessor)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		if (str_equal(entry->accessor, accessor))
+			return entry;
+	return NULL;
+}
+
+struct token_entry *token_record_current(const struct token_record *record, const char *client)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		if (entry->state == TOKEN_CURRENT && str_equal(entry->client, client))
+			return entry;
+	return NULL;
+}
+
+const char *token_record_options(const struct token_record *record, const char *client)
+{
+	return cJSON_GetStringValue(json_get(record->data, client));
+}
+
+bool token_record_knows(const struct token_record *record, const char *client)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		if (entry->is_recorded && str_equal(entry->client, client))
+			return true;
+	return false;
+}
+
+/* ------------------------------------------------------------------------------------------ comparing */
+
+static cJSON *parse_value(const cJSON *value)
+{
+	return cJSON_IsString(value) ? json_parse_or_null(value->valuestring, strlen(value->valuestring)) : NULL;
+}
+
+static void decode_entry(struct token_record *record, const cJSON *value)
+{
+	_cleanup_json_ cJSON *json = parse_value(value);
+	const char *client = json_string_at(json, "client");
+	struct token_entry *entry;
+
+	if (!value->string || !client || !client_key_is_valid(client))
+		return;
+	entry = token_record_add(record, value->string, client);
+	entry->is_recorded = true;
+	entry->changed_at = json_int_at(json, "at", 0);
+	entry->expires_at = json_int_at(json, "expires", 0);
+	entry->index = json_int_at(json, "index", 0);
+	for (size_t i = 0; i < ARRAY_SIZE(state_names); i++)
+		if (str_equal(json_string_at(json, "state"), state_names[i]))
+			entry->state = (enum token_status)i;
+	/* With --remove, earlier releases delete only the options. */
+	if (entry->state == TOKEN_CURRENT && entry->index > 0 && !token_record_options(record, client))
+		entry->state = TOKEN_FORMER;
+}
+
+/* Makes the entry current if it is the newest valid token of a client that the record does not know by ID. */
+static void adopt(struct token_record *record, struct token_entry *entry)
+{
+	struct token_entry *other = token_record_current(record, entry->client);
+
+	if (client_accessor_is_marked(entry->accessor) &&
+	    !client_accessor_is_of(entry->accessor, record->installation)) {
+		entry->state = TOKEN_COPIED;
+		return;
+	}
+	if (token_record_knows(record, entry->client) || !token_entry_is_valid(record, entry))
+		return;
+	if (other && json_int_at(other->listed, "CreateIndex", 0) > json_int_at(entry->listed, "CreateIndex", 0))
+		return;
+	if (other)
+		other->state = TOKEN_FORMER;
+	entry->state = TOKEN_CURRENT;
+	if (token_record_options(record, entry->client))
+		entry->index = json_int_at(entry->listed, "ModifyIndex", 0);
+}
+
+void token_record_compare(struct token_record *record)
+{
+	JSON_FOR_EACH (value, record->data)
+		decode_entry(record, value);
+	JSON_FOR_EACH (token, record->tokens) {
+		const char *accessor = json_string_at(token, "AccessorID");
+		struct token_entry *entry = token_record_find(record, accessor);
+		_cleanup_free_ char *client = client_key_described(json_string_at(token, "Description"));
+
+		if (!entry && accessor && client)
+			entry = token_record_add(record, accessor, client);
+		if (!entry)
+			continue;
+		entry->listed = token;
+		if (json_time_at(token, "ExpirationTime") > 0)
+			entry->expires_at = json_time_at(token, "ExpirationTime");
+		if (!entry->is_recorded)
+			adopt(record, entry);
+	}
+}
+
+bool token_entry_is_expired(const struct token_record *record, const struct token_entry *entry)
+{
+	return entry->expires_at > 0 && entry->expires_at <= record->now_s;
+}
+
+bool token_entry_is_valid(const struct token_record *record, const struct token_entry *entry)
+{
+	return entry->listed && !token_entry_is_expired(record, entry);
+}
+
+bool token_entry_is_older_than_record(const struct token_entry *entry)
+{
+	return json_int_at(entry->listed, "ModifyIndex", INT64_MAX) < entry->index;
+}
+
+enum token_difference token_entry_difference(const struct token_record *record, const struct token_entry *entry,
+                                             struct grants *ret_missing)
+{
+	_cleanup_(grants_release) struct grants recorded = { 0 }, missing = { 0 };
+	_cleanup_err_ struct err damaged = ERR_INIT;
+	const char *options = token_record_options(record, entry->client);
+
+	if (entry->state == TOKEN_REVOKED && token_entry_is_valid(record, entry))
+		return TOKEN_REVIVED;
+	if (entry->state != TOKEN_CURRENT || token_entry_is_expired(record, entry))
+		return TOKEN_AGREES;
+	if (!entry->listed)
+		return TOKEN_LOST;
+	if (!options || !token_entry_is_older_than_record(entry) || grants_decode(&recorded, options, &damaged) < 0)
+		return TOKEN_AGREES;
+	grants_add_missing(&missing, &recorded, entry->listed);
+	if (ret_missing)
+		grants_add(ret_missing, &missing, NULL);
+	return grants_count(&missing) > 0 ? TOKEN_OUTDATED : TOKEN_AGREES;
+}
+
+/* ------------------------------------------------------------------------------------------- encoding */
+
+static cJSON *text_value(cJSON *json)
+{
+	_cleanup_free_ char *text = json_text_take(json);
+
+	return json_string(text);
+}
+
+static cJSON *encode_entry(const struct token_entry *entry)
+{
+	const bool has_index = entry->state == TOKEN_CURRENT && entry->index > 0;
+
+	return text_value(json_object("client", json_string(entry->client), "state",
+	                              json_string(state_names[entry->state]), "at", json_int(entry->changed_at),
+	                              "expires", entry->expires_at > 0 ? json_int(entry->expires_at) : NULL, "index",
+	                              has_index ? json_int(entry->index) : NULL, NULL));
+}
+
+/* Sorts the entries that are most worth keeping first: the revoked tokens, and then the newest ones. */
+static int compare_worth(const void *left, const void *right)
+{
+	const struct token_entry *a = left, *b = right;
+
+	if ((a->state == TOKEN_REVOKED) != (b->state == TOKEN_REVOKED))
+		return a->state == TOKEN_REVOKED ? -1 : 1;
+	if (a->changed_at != b->changed_at)
+		return a->changed_at > b->changed_at ? -1 : 1;
+	return strcmp(a->accessor, b->accessor);
+}
+
+cJSON *token_record_encode(const struct token_record *record)
+{
+	cJSON *data = cJSON_IsObject(record->data) ? cJSON_Duplicate(record->data, true) : cJSON_CreateObject();
+	_cleanup_free_ struct token_entry *former = NULL;
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		if (entry->state == TOKEN_CURRENT)
+			json_set(data, entry->accessor, encode_entry(entry));
+		else if (entry->expires_at > 0 && entry->expires_at < record->now_s - EXPIRED_KEPT_S)
+			json_set(data, entry->accessor, NULL);
+		else
+			*ARRAY_PUSH(former, count) = *entry;
+	}
+	if (count > 0)
+		qsort(former, count, sizeof(*former), compare_worth);
+	for (size_t i = 0; i < count; i++)
+		json_set(data, former[i].accessor, i < TOKEN_RECORD_FORMER_MAX ? encode_entry(&former[i]) : NULL);
+	return data;
+}
+
+cJSON *token_record_read_log(const cJSON *data)
+{
+	_cleanup_json_ cJSON *log = parse_value(json_get(data, TOKEN_RECORD_LOG));
+
+	return cJSON_IsArray(log) ? TAKE(log) : cJSON_CreateArray();
+}
+
+void token_record_log(cJSON *data, cJSON *event)
+{
+	cJSON *log = token_record_read_log(data);
+
+	cJSON_AddItemToArray(log, event);
+	while (cJSON_GetArraySize(log) > TOKEN_RECORD_LOG_MAX)
+		cJSON_DeleteItemFromArray(log, 0);
+	json_set(data, TOKEN_RECORD_LOG, text_value(log));
+}
