@@ -17,6 +17,6 @@ enum pod_event history_last_exit(const struct kube_container *container);
 /* Each of these functions reads one object. Read the pods' events first, because they tell which nodes matter. */
 typedef void history_reader(struct history *history, const struct cluster_state *state, const cJSON *object);
 history_reader history_read_pod_event, history_read_node_event, history_read_node;
-history_reader history_read_revision, history_read_release, history_read_lease;
+history_reader history_read_revision, history_read_release, history_read_lease, history_read_access;
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "consul/history/objects.h"
 #include "consul/history/scan.h"
+#include "consul/model/tokens/record.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -171,6 +172,7 @@ static void request_objects(struct collection *run)
 {
 	const struct cluster_state *state = run->state;
 	_cleanup_free_ char *lease = journal_lease_name(state->set.name);
+	_cleanup_free_ char *clients = xasprintf("%s" CLIENTS_SUFFIX, state->set.name);
 
 	request_workload(run, state->namespace_name, state->set.selector, state->owner.release);
 	ARRAY_FOR_EACH (other, state->others, state->other_count)
@@ -179,6 +181,8 @@ static void request_objects(struct collection *run)
 		if (workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/"))
 			request_workload(run, workload->namespace_name, workload->selector, workload->release);
 	request(run, "journal", history_read_lease, kube_object_path(KUBE_LEASES, state->namespace_name, lease));
+	request(run, "record of access", history_read_access,
+	        kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, clients));
 	request(run, "node events", history_read_node_event,
 	        kube_list_path(KUBE_EVENTS, "default", "fieldSelector=involvedObject.kind=Node&limit=2000"));
 	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)

@@ -35,6 +35,7 @@ static const struct {
 	[INCIDENT_ROLLOUT] =          { "rollout", CLASS_CHANGE, NULL, NULL },
 	[INCIDENT_NODE] =             { "node", CLASS_CHANGE, NULL, NULL },
 	[INCIDENT_FOUNDED] =          { "founded", CLASS_CHANGE, "became the first leader", NULL },
+	[INCIDENT_ACCESS] =           { "access", CLASS_CHANGE, NULL, NULL },
 };
 /* clang-format on */
 

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 
 #include "consul/model/journal/journal.h"
+#include "consul/model/labels.h"
+#include "consul/model/tokens/record.h"
 #include "util/clock.h"
 
 #define RESTARTED_AT "data.spec.template.metadata.annotations|kubectl.kubernetes.io/restartedAt"
@@ -374,5 +376,22 @@ void history_read_lease(struct history *history, const struct cluster_state *sta
 			change->to = later(change->to, history->to);
 		if (is_done)
 			history_add_sighting(history, change->to, run->term, NULL);
+	}
+}
+
+void history_read_access(struct history *history, const struct cluster_state *state, const cJSON *object)
+{
+	_cleanup_json_ cJSON *log = token_record_read_log(manifest_is_ours(object) ? json_get(object, "data") : NULL);
+
+	(void)state;
+	JSON_FOR_EACH (event, log) {
+		const char *user = json_string_at(event, "user"), *action = json_string_at(event, "action");
+		const char *client = json_string_at(event, "client"), *options = json_string_at(event, "options");
+		const int64_t at = json_int_at(event, "at", 0);
+		_cleanup_free_ char *text = client && client_key_is_valid(client) ? client_key_text(client) : NULL;
+
+		if (user && action && text && at > 0 && at < INT64_MAX / SECONDS(2))
+			add_change(history, INCIDENT_ACCESS, SECONDS(at), NULL, "%s %s access for %s%s%s", user, action,
+			           text, options ? ": " : "", options ? options : "");
 	}
 }

@@ -69,7 +69,7 @@ static cJSON *encode(const struct history *history, struct limits limits)
 			if ((*witness)->is_server)
 				add_period(servers, limits, span->from, span->to, (*witness)->name);
 	ARRAY_FOR_EACH (incident, history->incidents.items, history->incidents.count)
-		if (!incident_is_planned(incident) &&
+		if (!incident_is_planned(incident) && incident->kind != INCIDENT_ACCESS &&
 		    incident->to >= (incident->is_of_agents ? limits.agents_from : limits.from))
 			cJSON_AddItemToArray(incidents, encode_incident(incident));
 	return json_object("at", json_int(history->to), "term", knows_term ? json_int(last->term) : NULL, "reigns",

@@ -246,6 +246,24 @@ Test(history, the_summary_replaces_lost_logs_and_repeats_nothing_from_remaining_
 	story_expect(expected);
 }
 
+Test(history, shows_each_grant_once_although_the_journal_has_a_summary)
+{
+	for (int round = 0; round < 2; round++) {
+		_cleanup_json_ cJSON *record =
+		    cJSON_Parse("{\"metadata\":{\"labels\":{\"app.kubernetes.io/managed-by\":\"kubectl-consul\"}}}");
+
+		json_set(record, "data",
+		         json_object("log",
+		                     json_stringf("[7, {\"at\":%lld,\"user\":\"alice\",\"client\":\"token.ci\","
+		                                  "\"action\":\"granted\",\"options\":\"--read-only\"}]",
+		                                  (long long)STORY_MS(100) / 1000),
+		                     NULL));
+		history_read_access(&story, &story_state, record);
+		story_expect("100 alice granted access for ci: --read-only\nunknown 0 to 3600\n");
+		begin_again_with_summary();
+	}
+}
+
 Test(history, a_full_summary_keeps_the_newest_incidents_and_calls_the_rest_unknown)
 {
 	struct story_line lines[600];
