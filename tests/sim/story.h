@@ -29,6 +29,7 @@ struct totals {
 	int64_t rotated_certificates, rotated_cas, paused_cas, rotated_gossip_keys;
 	int64_t resumed;     /* printed commands that the rule "resume" has run */
 	int64_t cells, redirected_cells, impossible_cells, faulty_cells; /* see story_matrix.c */
+	int64_t grants, revocations, revoked_again, given_back; /* see year_access.h */
 	int64_t minutes;     /* of the model's time */
 
 	/* Rollouts without faults, by how long there was no leader, in steps of the model; the last one: or longer. */

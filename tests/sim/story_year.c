@@ -1,5 +1,6 @@
 /* See year.h: chooses the events of a year, and the time between them. */
 #include "year.h"
+#include "year_access.h"
 
 enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32, CHART_EVENTS = 12 };
 
@@ -82,6 +83,7 @@ static void live(struct year *year)
 		insert_anywhere(year, &calendar, choose_extra(year));
 	for (int i = 0; i < calendar.count && rules->violations == 0; i++) {
 		pass_time(year);
+		year_access_pass_time(year->access);
 		calendar.events[i](year);
 		if (year_chance(year, 500))
 			year_health(year);
@@ -98,6 +100,7 @@ struct year *year_new(struct story *story)
 
 	year->story = year->deploy.story = story;
 	year->model = year->deploy.api.model = &story->model;
+	year->access = year_access_new(year->model, &story->rules, story->totals);
 	year->may_fail = true;
 	year->model->traits.needs_tokens = true;
 	choose_traits(year);
@@ -107,6 +110,7 @@ struct year *year_new(struct story *story)
 void year_free(struct year *year)
 {
 	keys_release(&year->keys);
+	year_access_free(year->access);
 	sim_journal_delete(&year->journal);
 	api_release(&year->deploy.api);
 	free(year->last.line);

@@ -33,6 +33,10 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->redirected_cells += from->redirected_cells;
 	to->impossible_cells += from->impossible_cells;
 	to->faulty_cells += from->faulty_cells;
+	to->grants += from->grants;
+	to->revocations += from->revocations;
+	to->revoked_again += from->revoked_again;
+	to->given_back += from->given_back;
 	to->minutes += from->minutes;
 	for (int i = 0; i < LEADERLESS_MAX; i++)
 		to->leaderless[i] += from->leaderless[i];

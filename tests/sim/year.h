@@ -78,6 +78,7 @@ struct year {
 	struct story *story;
 	struct model *model;
 	struct sim_journal journal;
+	struct year_access *access; /* year_access.h */
 	unsigned commands;          /* a bit for each enum year_command that has run */
 
 	struct keys keys;

@@ -1,6 +1,7 @@
 /* See year.h: the commands that do not apply objects. */
 #include "view.h"
 #include "year.h"
+#include "year_access.h"
 
 static enum year_outcome pursue(struct year *year, const struct year_request *request, const struct goal *goal)
 {
@@ -198,6 +199,7 @@ static void save(struct year *year, const struct cluster_state *state)
 	(void)state;
 	trace(year->model, "GOAL snapshot save");
 	year->snapshot_index = year->model->acknowledged.last;
+	year_access_save(year->access);
 }
 
 void year_save(struct year *year)
@@ -226,6 +228,7 @@ static void restore(struct year *year, const struct cluster_state *state)
 	year->story->totals->restores++;
 	if (year->model->lacks_probe_token)
 		deploy_set_tokens(&year->deploy, true);
+	year_access_restore(year->access);
 	accept_data(year, state);
 }
 

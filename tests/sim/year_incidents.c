@@ -1,5 +1,6 @@
 /* See year.h: what happens to the cluster without the plugin. */
 #include "year.h"
+#include "year_access.h"
 
 /* An interrupted `replace` can leave a PVC that is deleted together with its pod. */
 static bool survives_rolling_update(const struct model *model)
@@ -107,6 +108,7 @@ void year_lose_data(struct year *year)
 		lose_volume(model, i);
 	trace(model, "EVENT all data is lost");
 	raft_start_over(model);
+	year_access_lose_data(year->access);
 	year->is_lost = true;
 	year->is_loss_recorded = year->journal.entry.exists;
 	year->lost_at = model->now;

@@ -1,0 +1,361 @@
+/* See year_access.h: the events. */
+#include "year_access.h"
+
+#define chance(access_, permille_) random_chance(&(access_)->random, permille_)
+#define any(access_, low_, high_)  random_int(&(access_)->random, low_, high_)
+
+enum { APPLICATION = ACCESS_CLIENTS - 1, KILL_PERMILLE = 200 };
+
+static void access_run_release(struct access_run *run)
+{
+	token_record_release(&run->record);
+}
+
+static struct access_run begin_run(struct year_access *access, int client)
+{
+	return (struct access_run){ .access = access,
+		                    .client = client,
+		                    .killed_at = chance(access, KILL_PERMILLE) ? any(access, 2, 7) : 0 };
+}
+
+/* A run may be killed, be refused, or lose a race against a removal. Any other failure is a fault. */
+static void check_failure(const struct access_run *run, const struct err *err)
+{
+	trace(run->access->model, "access: the run fails: %s", err->message);
+	if (err->kind != ERR_INTERRUPTED && err->kind != ERR_REFUSED && err->kind != ERR_USAGE &&
+	    (err->kind != ERR_CONFLICT || run->overlaps_at == 0))
+		rules_violation(run->access->rules, "access", "a run failed: %s", err->message);
+}
+
+/* -------------------------------------------------------------------------------------------- commands */
+
+static unsigned choose_options(struct year_access *access)
+{
+	static const unsigned choices[] = { 0, 0, READS_A, READS_B, WRITES_A, LOCKS_C, READ_ONLY, READ_ONLY | READS_A };
+
+	return choices[any(access, 0, (int)ARRAY_SIZE(choices) - 1)];
+}
+
+static bool run_grant(struct access_run *run)
+{
+	struct year_access *access = run->access;
+	_cleanup_(grants_release) struct grants given = access_grants(run->given);
+	_cleanup_(token_plan_release) struct token_plan plan = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+	const struct token_ops ops = access_ops(run);
+
+	given.lifetime_s = run->client != APPLICATION && chance(access, 300) ? ACCESS_LIFETIME_S : 0;
+	trace(access->model, "access: grant %#x to %s%s", run->given, access_clients[run->client],
+	      given.lifetime_s ? " --expires 8h" : "");
+	access_rules_request(access, run->client, run->given);
+	if (token_changes_grant(&ops, &(struct token_request){ access_clients[run->client], &given, "user" }, &plan,
+	                        &err) < 0) {
+		check_failure(run, &err);
+		return false;
+	}
+	access_rules_printed(run, access_token_number(plan.accessor), given.lifetime_s);
+	access->totals->grants++;
+	return true;
+}
+
+static void run_removal(struct access_run *run, bool overlaps)
+{
+	struct year_access *access = run->access;
+	_cleanup_strv_ struct strv revoked = STRV_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	const struct token_ops ops = access_ops(run);
+
+	trace(access->model, "access: remove %s", access_clients[run->client]);
+	run->is_removal = true;
+	access_rules_removal_begins(access, run->client);
+	if (token_changes_revoke(&ops, &(struct token_request){ access_clients[run->client], NULL, "user" }, &revoked,
+	                         &err) < 0) {
+		check_failure(run, &err);
+		return;
+	}
+	if (run->client == APPLICATION)
+		access->held = 0;
+	access_rules_removed(access, run->client, overlaps);
+	access->totals->revocations++;
+}
+
+/* Another user runs a command while `outer` is in progress. */
+static void overlap(struct access_run *outer)
+{
+	struct year_access *access = outer->access;
+	const bool is_same = outer->client >= 0 && !outer->is_removal && chance(access, 600);
+	const int other = (outer->client + any(access, 1, ACCESS_CLIENTS - 1)) % ACCESS_CLIENTS;
+	_cleanup_(access_run_release) struct access_run run = { .access = access,
+		                                                .client = is_same ? outer->client : other };
+
+	trace(access->model, "access: another run overlaps");
+	if (chance(access, 300)) {
+		run_removal(&run, is_same);
+		return;
+	}
+	run.given = choose_options(access);
+	if (run_grant(&run) && is_same && run.client == APPLICATION)
+		outer->also_given = run.given;
+}
+
+static struct access_run begin_client_run(struct year_access *access)
+{
+	struct access_run run = begin_run(access, any(access, 0, ACCESS_CLIENTS - 1));
+
+	run.overlap = overlap;
+	run.overlaps_at = chance(access, 250) ? any(access, 2, 4) : 0;
+	return run;
+}
+
+static void grant(struct year_access *access)
+{
+	_cleanup_(access_run_release) struct access_run run = begin_client_run(access);
+
+	run.given = choose_options(access);
+	run_grant(&run);
+}
+
+static void remove_client(struct year_access *access)
+{
+	_cleanup_(access_run_release) struct access_run run = begin_client_run(access);
+
+	run_removal(&run, false);
+}
+
+/* -------------------------------------------------------------------------------------------- restores */
+
+static void replace_data(struct year_access *access, const struct acl_data *snapshot)
+{
+	const int64_t index = access->consul.index > snapshot->index ? access->consul.index : snapshot->index;
+
+	access->consul = *snapshot;
+	access->consul.index = index + 1;
+	access_rules_data_replaced(access);
+}
+
+/* This stands in for consul/security/client_tokens.h, which writes the surviving tokens back. */
+static void write_back(struct year_access *access, const struct token_record *record, const struct acl_data *before)
+{
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		const int token = access_token_number(entry->accessor);
+		struct acl_version *version = &access->consul.tokens[token];
+
+		if (!token_plan_survives_restore(record, entry))
+			continue;
+		if (!version->exists) {
+			*version = before->tokens[token];
+			version->create_index = version->modify_index = ++access->consul.index;
+		} else if (before->tokens[token].permissions & ~version->permissions) {
+			version->permissions |= before->tokens[token].permissions;
+			version->modify_index = ++access->consul.index;
+		}
+	}
+}
+
+static int run_restore(struct access_run *run, const struct acl_data *data, bool is_foreign, struct err *err)
+{
+	struct year_access *access = run->access;
+	_cleanup_json_ cJSON *tokens = access_list(access, data);
+	_cleanup_strv_ struct strv accessors = STRV_INIT, held = STRV_INIT;
+	const struct token_snapshot snapshot = { &accessors, tokens, &held, fact_of(!is_foreign) };
+	const struct token_ops ops = access_ops(run);
+	struct token_record *record = NULL;
+	struct acl_data before;
+
+	strv_add(&accessors, "anonymous");
+	strv_add(&accessors, "management");
+	JSON_FOR_EACH (token, tokens)
+		strv_add(&accessors, json_string_at(token, "AccessorID"));
+	strv_sort(&accessors);
+	if (data->tokens[access->held].exists)
+		strv_take(&held, access_accessor(access, access->held));
+	if (token_changes_prepare_restore(&ops, &snapshot, err) < 0 || ops.read(run, &record, err) < 0)
+		return -1;
+	before = access->consul;
+	replace_data(access, data);
+	for (int token = 1; is_foreign && token <= access->token_count; token++)
+		access->truth[token].is_known |= data->tokens[token].exists;
+	if (chance(access, KILL_PERMILLE))
+		return err_set(err, ERR_INTERRUPTED, "killed after the upload");
+	write_back(access, record, &before);
+	return token_changes_repair(&ops, err);
+}
+
+static void restore_with_plugin(struct year_access *access, const struct acl_data *data, bool is_foreign)
+{
+	do {
+		_cleanup_(access_run_release) struct access_run run = begin_run(access, -1);
+		_cleanup_err_ struct err err = ERR_INIT;
+
+		trace(access->model, "access: restore the snapshot of %s cluster", is_foreign ? "another" : "this");
+		if (run_restore(&run, data, is_foreign, &err) == 0) {
+			access_rules_restored(access);
+			return;
+		}
+		check_failure(&run, &err);
+	} while (chance(access, 700));
+}
+
+void year_access_save(struct year_access *access)
+{
+	trace(access->model, "access: a snapshot is saved");
+	access->snapshots[any(access, 0, 1)] = access->consul;
+}
+
+void year_access_restore(struct year_access *access)
+{
+	restore_with_plugin(access, &access->snapshots[any(access, 0, 1)], false);
+}
+
+static void restore_without_plugin(struct year_access *access)
+{
+	trace(access->model, "access: a user restores a snapshot without the plugin");
+	replace_data(access, &access->snapshots[any(access, 0, 1)]);
+}
+
+static void restore_other_cluster(struct year_access *access)
+{
+	struct acl_data data = { .index = any(access, 1, 200) };
+	const bool is_marked = chance(access, 500);
+
+	for (int client = 0; client < ACCESS_CLIENTS; client++)
+		access_create(access, &data,
+		              (struct token_truth){ .client = client, .is_marked = is_marked, .is_foreign = true },
+		              WRITES_A);
+	if (chance(access, 700))
+		restore_with_plugin(access, &data, true);
+	else
+		replace_data(access, &data);
+}
+
+void year_access_lose_data(struct year_access *access)
+{
+	trace(access->model, "access: all tokens are lost");
+	access->consul = (struct acl_data){ .index = 10 };
+	access->has_lost_data = true;
+	access_rules_data_replaced(access);
+}
+
+/* ------------------------------------------------------------------------------------- without the plugin */
+
+/* Returns a valid token, or 0. */
+static int choose_token(struct year_access *access)
+{
+	int chosen = 0, count = 0;
+
+	for (int token = 1; token <= access->token_count; token++)
+		if (access_is_valid(access, token) && any(access, 0, count++) == 0)
+			chosen = token;
+	return chosen;
+}
+
+static void edit_description(struct year_access *access)
+{
+	const int token = choose_token(access);
+
+	if (token == 0)
+		return;
+	trace(access->model, "access: a user edits the description of token %d", token);
+	access->consul.tokens[token].is_edited = true;
+	access->consul.tokens[token].modify_index = ++access->consul.index;
+	/* If a restore has already taken permissions from the token, the edit makes that look deliberate. */
+	access->truth[token].granted &= access->consul.tokens[token].permissions;
+}
+
+static void detach_policy(struct year_access *access)
+{
+	const int token = choose_token(access);
+	struct acl_version *version = &access->consul.tokens[token];
+	const unsigned permission = version->permissions & (WRITES_A | LOCKS_C);
+
+	if (permission == 0)
+		return;
+	trace(access->model, "access: a user detaches %#x from token %d", permission, token);
+	version->permissions &= ~permission;
+	version->modify_index = ++access->consul.index;
+	access->truth[token].detached |= permission;
+	access->truth[token].granted = 0;
+}
+
+static void lose_record(struct year_access *access)
+{
+	trace(access->model, "access: the record is deleted");
+	cJSON_Delete(TAKE(access->record));
+	access->record_version++;
+	access_rules_record_lost(access);
+}
+
+static void wait_some_hours(struct year_access *access)
+{
+	access->added_s += any(access, 1, ACCESS_LIFETIME_S);
+}
+
+/* ------------------------------------------------------------------------------------------------ the year */
+
+void year_access_pass_time(struct year_access *access)
+{
+	static const struct {
+		void (*happen)(struct year_access *access);
+		int weight;
+	} events[] = {
+		{ grant, 40 },
+		{ remove_client, 12 },
+		{ wait_some_hours, 8 },
+		{ year_access_save, 10 },
+		{ year_access_restore, 8 },
+		{ restore_without_plugin, 5 },
+		{ edit_description, 5 },
+		{ detach_policy, 3 },
+		{ restore_other_cluster, 2 },
+		{ lose_record, 2 },
+		{ year_access_lose_data, 2 },
+	};
+
+	for (int left = any(access, 0, 4); left > 0 && access->rules->violations == 0; left--) {
+		size_t chosen = 0;
+		int sum = 0;
+
+		for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
+			sum += events[i].weight;
+			if (any(access, 1, sum) <= events[i].weight)
+				chosen = i;
+		}
+		events[chosen].happen(access);
+	}
+}
+
+/* The earlier release has recorded the options, but no accessor ID. */
+static void add_released_client(struct year_access *access, int client)
+{
+	_cleanup_(grants_release) struct grants grants = access_grants(WRITES_A);
+	_cleanup_free_ char *options = grants_encode(&grants);
+	const int token = access_create(access, &access->consul, (struct token_truth){ .client = client }, WRITES_A);
+
+	if (!access->record)
+		access->record = cJSON_CreateObject();
+	json_set(access->record, access_clients[client], json_string(options));
+	access->asked[client] = WRITES_A;
+	if (client == APPLICATION)
+		access->held = token;
+}
+
+struct year_access *year_access_new(struct model *model, struct rules *rules, struct totals *totals)
+{
+	struct year_access *access = xcalloc(1, sizeof(*access));
+
+	access->model = model;
+	access->rules = rules;
+	access->totals = totals;
+	access->random.state = model->seed ^ 0xacce55;
+	for (int client = 0; client < ACCESS_CLIENTS; client++)
+		if (chance(access, 300))
+			add_released_client(access, client);
+	access->snapshots[0] = access->consul;
+	return access;
+}
+
+void year_access_free(struct year_access *access)
+{
+	cJSON_Delete(access->record);
+	free(access);
+}

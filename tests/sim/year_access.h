@@ -1,0 +1,125 @@
+/*
+ * The access of three clients during an operator's year (year.h): grants, revocations, expiry, manual edits of tokens,
+ * restores with and without the plugin, snapshots of another cluster, and a lost record. Runs are killed, and overlap.
+ *
+ * The plans and the loops are the plugin's own (consul/run/token_changes.h). These rules know only the truth:
+ *   revoked      While the record exists, a revoked token is never printed, and is invalid after any completed restore.
+ *   permissions  No permission grows unasked.
+ *   revocation   No token is revoked unless the user asked for that.
+ *   access       A completed grant or restore leaves the access that was asked for, with a token of this cluster.
+ *
+ * These events have their own random numbers, and add to their own clock, so they do not change the rest of a year.
+ */
+#ifndef SIM_YEAR_ACCESS_H
+#define SIM_YEAR_ACCESS_H
+
+#include "consul/run/token_changes.h"
+#include "rules.h"
+#include "story.h"
+
+enum { ACCESS_CLIENTS = 3, ACCESS_TOKENS_MAX = 256, ACCESS_LIFETIME_S = 8 * 3600 };
+
+/* Each permission is a bit. */
+enum { READS_A = 1, READS_B = 2, WRITES_A = 4, LOCKS_C = 8, READ_ONLY = 16, READS_ALL = 32, PERMISSIONS = 6 };
+
+/* What never changes about a token, and what the rules know about it. Tokens are numbered from 1. */
+struct token_truth {
+	int client;
+	int64_t expires_at;
+	bool is_marked, is_foreign;
+	bool is_adopted;     /* It is foreign, but was printed when nothing showed that. */
+	bool may_be_revoked; /* The user has asked to remove its client. */
+	bool is_recognizable; /* It was valid and had its description when the last removal of its client began. */
+
+	/* A loss of the record resets the following members. */
+	bool is_known;     /* A completed run has printed it, or has restored it from another cluster. */
+	bool is_revoked;   /* A removal has completed. */
+	unsigned granted;  /* What it had when it was last printed. */
+
+	unsigned detached; /* What a user has detached since the last request for it, and since the last restore. */
+};
+
+/* Consul's tokens, or a snapshot of them. */
+struct acl_data {
+	struct acl_version {
+		bool exists, is_edited;
+		unsigned permissions;
+		int64_t create_index, modify_index;
+	} tokens[ACCESS_TOKENS_MAX];
+	int64_t index;
+};
+
+struct year_access {
+	struct model *model;
+	struct rules *rules;
+	struct totals *totals;
+	struct random random;
+	int64_t added_s;
+
+	struct acl_data consul, snapshots[2];
+	cJSON *record; /* NULL if the ConfigMap does not exist. */
+	int record_version;
+	int held; /* The token in the application's Secret, or 0. */
+
+	struct token_truth truth[ACCESS_TOKENS_MAX];
+	int token_count;
+	unsigned asked[ACCESS_CLIENTS]; /* Since the client's last removal. */
+	int printed[ACCESS_CLIENTS];    /* The token of the last grant, or 0 if a later run may have replaced it. */
+	bool has_lost_data;
+};
+
+struct year_access *year_access_new(struct model *model, struct rules *rules, struct totals *totals);
+void year_access_free(struct year_access *access);
+
+/* Runs the events that happen between two other events of the year. */
+void year_access_pass_time(struct year_access *access);
+
+/* These functions are the part of the year's other events that concerns the tokens. */
+void year_access_save(struct year_access *access);
+void year_access_restore(struct year_access *access);
+void year_access_lose_data(struct year_access *access);
+
+/* ------------------------------------------------------------------------------------- year_access_ops.c */
+
+/* One run of the plugin. */
+struct access_run {
+	struct year_access *access;
+	int client;          /* -1 for a restore. */
+	unsigned given;
+	unsigned also_given; /* By an overlapping run for the same application. */
+	unsigned present;    /* What the client's valid tokens allowed when the run read them. */
+	int calls;           /* The number of operations so far. */
+	int killed_at;       /* The operation before which the run is killed, or 0. */
+	int overlaps_at;     /* The operation before which `overlap` runs, or 0. */
+	void (*overlap)(struct access_run *run);
+	bool is_removal;
+	int record_version;  /* At the last read. */
+	int64_t waited_ms;
+	struct token_record record;
+};
+
+extern const char *const access_clients[ACCESS_CLIENTS];
+
+struct token_ops access_ops(struct access_run *run);
+int64_t access_now(const struct year_access *access);
+bool access_is_valid(const struct year_access *access, int token);
+struct grants access_grants(unsigned permissions);
+char *access_accessor(const struct year_access *access, int token);
+int access_token_number(const char *accessor);
+int access_create(struct year_access *access, struct acl_data *data, struct token_truth truth, unsigned permissions);
+cJSON *access_list(const struct year_access *access, const struct acl_data *data);
+
+/* ----------------------------------------------------------------------------------- year_rules_access.c */
+
+void access_rules_request(struct year_access *access, int client, unsigned given);
+void access_rules_read(struct access_run *run);
+void access_rules_write(const struct access_run *run, int token, unsigned permissions, bool is_new);
+void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s);
+void access_rules_removal_begins(struct year_access *access, int client);
+void access_rules_delete(const struct access_run *run, int token);
+void access_rules_removed(struct year_access *access, int client, bool overlaps);
+void access_rules_data_replaced(struct year_access *access);
+void access_rules_restored(struct year_access *access);
+void access_rules_record_lost(struct year_access *access);
+
+#endif

@@ -1,0 +1,150 @@
+/* See year_access.h: the rules. */
+#include "year_access.h"
+
+static bool has_secret(int client)
+{
+	return client_key_has_secret(access_clients[client]);
+}
+
+void access_rules_request(struct year_access *access, int client, unsigned given)
+{
+	/* Without a prefix, --read-only of `client token` stands for all keys. */
+	if (given == READ_ONLY && !has_secret(client))
+		given |= READS_ALL;
+	access->asked[client] |= given;
+	access->printed[client] = 0;
+	for (int token = 1; token <= access->token_count; token++)
+		if (access->truth[token].client == client)
+			access->truth[token].detached &= ~given;
+}
+
+/* A new token may also get the permissions that the client has through a valid token that was not revoked. */
+static unsigned present_permissions(const struct year_access *access, int client)
+{
+	unsigned permissions = 0;
+
+	for (int token = 1; token <= access->token_count; token++)
+		if (access->truth[token].client == client && !access->truth[token].is_revoked &&
+		    access_is_valid(access, token))
+			permissions |= access->consul.tokens[token].permissions;
+	return permissions;
+}
+
+void access_rules_write(const struct access_run *run, int token, unsigned permissions, bool is_new)
+{
+	struct year_access *access = run->access;
+	const struct token_truth *truth = &access->truth[token];
+	unsigned allowed;
+
+	if (run->client >= 0)
+		access->asked[truth->client] |= run->present;
+	allowed = access->asked[truth->client];
+	if (is_new && !has_secret(truth->client) && run->given != 0)
+		allowed = run->given | (run->given == READ_ONLY ? READS_ALL : 0u);
+	/* After a loss of data, Raft's indexes start over, and no longer show whether an edit is newer than the record.
+	 */
+	if (!access->has_lost_data)
+		allowed &= ~truth->detached;
+	if (permissions & ~allowed)
+		rules_violation(access->rules, "permissions", "token %d gets the permissions %#x unasked", token,
+		                permissions & ~allowed);
+}
+
+void access_rules_read(struct access_run *run)
+{
+	if (run->client >= 0)
+		run->present |= present_permissions(run->access, run->client);
+}
+
+void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s)
+{
+	struct year_access *access = run->access;
+	struct token_truth *truth = &access->truth[token];
+	const unsigned permissions = access->consul.tokens[token].permissions;
+
+	trace(access->model, "access: token %d is printed", token);
+	if (truth->is_revoked)
+		rules_violation(access->rules, "revoked", "the revoked token %d was printed", token);
+	else if (!access_is_valid(access, token) || truth->client != run->client)
+		rules_violation(access->rules, "access", "token %d was printed, but is not a valid token of the client",
+		                token);
+	if (truth->is_foreign && (truth->is_marked || truth->is_known) && !truth->is_adopted)
+		rules_violation(access->rules, "access", "token %d of another cluster was printed", token);
+	if ((run->given | run->also_given) & ~permissions)
+		rules_violation(access->rules, "access", "token %d lacks a permission that was asked for", token);
+	if (has_secret(run->client) && token != access->held && access->held != 0)
+		rules_violation(access->rules, "access", "token %d is not the token in the Secret", token);
+	if (lifetime_s > 0 && truth->expires_at - access_now(access) < lifetime_s / 2)
+		rules_violation(access->rules, "access", "token %d was printed, but is nearly expired", token);
+	truth->is_known = true;
+	truth->is_adopted = truth->is_foreign;
+	truth->granted = permissions;
+	access->printed[run->client] = token;
+}
+
+void access_rules_removal_begins(struct year_access *access, int client)
+{
+	access->printed[client] = 0;
+	for (int token = 1; token <= access->token_count; token++) {
+		struct token_truth *truth = &access->truth[token];
+
+		if (truth->client != client)
+			continue;
+		truth->may_be_revoked = true;
+		truth->is_recognizable = access_is_valid(access, token) && !access->consul.tokens[token].is_edited;
+	}
+}
+
+void access_rules_delete(const struct access_run *run, int token)
+{
+	if (!run->access->truth[token].may_be_revoked)
+		rules_violation(run->access->rules, "revocation", "token %d is revoked, but nobody asked for that",
+		                token);
+}
+
+void access_rules_removed(struct year_access *access, int client, bool overlaps)
+{
+	for (int token = 1; token <= access->token_count; token++) {
+		struct token_truth *truth = &access->truth[token];
+
+		if (truth->client != client || !(truth->is_known || truth->is_recognizable))
+			continue;
+		truth->is_revoked = true;
+		if (access_is_valid(access, token))
+			rules_violation(access->rules, "revoked", "token %d is valid after its removal", token);
+	}
+	if (!overlaps)
+		access->asked[client] = 0;
+}
+
+void access_rules_data_replaced(struct year_access *access)
+{
+	for (int token = 1; token <= access->token_count; token++)
+		access->truth[token].detached = 0;
+}
+
+void access_rules_restored(struct year_access *access)
+{
+	for (int token = 1; token <= access->token_count; token++) {
+		const struct token_truth *truth = &access->truth[token];
+
+		if (!access_is_valid(access, token))
+			continue;
+		if (truth->is_revoked)
+			rules_violation(access->rules, "revoked", "the revoked token %d is valid after a restore",
+			                token);
+		if (token == access->printed[truth->client] &&
+		    (truth->granted & ~access->consul.tokens[token].permissions))
+			rules_violation(access->rules, "access", "token %d lacks a permission after a restore", token);
+	}
+}
+
+void access_rules_record_lost(struct year_access *access)
+{
+	for (int token = 1; token <= access->token_count; token++) {
+		struct token_truth *truth = &access->truth[token];
+
+		truth->is_known = truth->is_revoked = false;
+		truth->granted = 0;
+	}
+}
