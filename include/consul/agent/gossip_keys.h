@@ -45,8 +45,8 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 void keyring_release(struct keyring *ring); /* Also wipes the keys from memory. */
 
 /*
- * Returns false if an agent that has only this key is known to be unable to join. The other agents must encrypt with
- * the key, which they no longer do in the middle of a rotation.
+ * Returns false if an agent that has only this key is known to be unable to join. All agents of the LAN pool must
+ * encrypt with the key, which they no longer do in the middle of a rotation.
  */
 bool keyring_admits(const struct keyring *ring, const char *key);
 

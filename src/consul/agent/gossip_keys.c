@@ -85,8 +85,13 @@ int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
 
 bool keyring_admits(const struct keyring *ring, const char *key)
 {
-	ARRAY_FOR_EACH (entry, ring->entries, ring->entry_count)
-		if (str_equal(entry->key, key) && entry->users != 0)
-			return true;
-	return ring->entry_count == 0;
+	bool is_known = ring->entry_count == 0;
+
+	ARRAY_FOR_EACH (entry, ring->entries, ring->entry_count) {
+		if (str_equal(entry->key, key))
+			is_known = true;
+		else if (entry->users > 0 && !ring->pools[entry->pool].is_wan)
+			return false;
+	}
+	return is_known;
 }

@@ -61,7 +61,7 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 	state->blockers.is_key_unchecked = ring.entry_count == 0;
 	if (!keyring_admits(&ring, key))
 		start_blockers_add(&state->blockers, BLOCKER_EMPTY,
-		                   "secret/%s has a gossip key that the servers do not use, so a server or client "
+		                   "secret/%s has a gossip key that not all agents use, so a server or client "
 		                   "agent that starts with that key cannot join",
 		                   name)
 		    ->hint = printed_text(
