@@ -14,6 +14,8 @@ void restore_access_release(struct restore_access *access)
 	token_record_release(&access->before);
 	token_record_release(&access->after);
 	strv_release(&access->reattached);
+	strv_release(&access->extended);
+	strv_release(&access->recreated);
 	err_release(&access->unread);
 }
 
@@ -65,7 +67,7 @@ static int read_record(const struct client_secret *cluster, struct token_record 
 	return 0;
 }
 
-static void find_reattached(struct restore_access *access, const cJSON *saved)
+static void compare_policies(struct restore_access *access, const cJSON *saved)
 {
 	const struct token_entry *entry = token_record_find(&access->before, json_string_at(saved, "AccessorID"));
 	_cleanup_free_ char *client = entry ? client_key_text(entry->client) : NULL;
@@ -75,6 +77,9 @@ static void find_reattached(struct restore_access *access, const cJSON *saved)
 	JSON_FOR_EACH (link, json_get(saved, "Policies"))
 		if (!grants_is_attached(entry->listed, json_string_at(link, "Name")))
 			strv_addf(&access->reattached, "%s (policy %s)", client, json_string_at(link, "Name"));
+	JSON_FOR_EACH (link, json_get(entry->listed, "Policies"))
+		if (!grants_is_attached(saved, json_string_at(link, "Name")))
+			strv_add_once(&access->extended, client);
 }
 
 int restore_access_read(const struct acl_caller *caller, const struct cluster_state *state, struct saved_tokens *saved,
@@ -90,7 +95,11 @@ int restore_access_read(const struct acl_caller *caller, const struct cluster_st
 	access->is_of_other_cluster = token_plan_is_other_cluster(&access->before, &snapshot);
 	cJSON_Delete(token_plan_record_restore(&access->before, &snapshot, &access->after));
 	JSON_FOR_EACH (token, saved->clients)
-		find_reattached(access, token);
+		compare_policies(access, token);
+	ARRAY_FOR_EACH (entry, access->before.entries, access->before.count)
+		if (token_plan_survives_restore(&access->before, entry) &&
+		    !strv_search(&saved->accessors, entry->accessor))
+			strv_take(&access->recreated, client_key_text(entry->client));
 	return 0;
 }
 
@@ -164,12 +173,15 @@ void restore_access_describe(const struct restore_access *access, struct strv *l
 	add_sentence(lines, "The snapshot contains revoked tokens of these clients, which will be revoked again",
 	             &revived);
 	add_sentence(lines, "These clients get back recorded permissions that the snapshot lacks", &outdated);
+	add_sentence(lines, "These clients keep the permissions that they were given after the snapshot",
+	             &access->extended);
+	add_sentence(lines, "The snapshot lacks tokens of these clients, which will be recreated", &access->recreated);
 	add_sentence(lines, "These clients have policies in the snapshot that they do not have now",
 	             &access->reattached);
 	add_sentence(lines, "The tokens of these clients are missing now, and will work again", &returning);
 	add_sentence(
 	    lines,
-	    "The snapshot contains tokens of these clients that the record does not list as current. They will work "
+	    "The snapshot also contains earlier tokens of these clients, or those of another cluster. They will work "
 	    "until you remove the client with --remove",
 	    &former);
 }

@@ -14,6 +14,8 @@ struct restore_access {
 	struct token_record before; /* The record and the tokens before the restore. */
 	struct token_record after;  /* The prediction, or what restore_access_repair has left. */
 	struct strv reattached;     /* Names the policies that a token has only in the snapshot. */
+	struct strv extended;       /* The clients that have a policy now that they lack in the snapshot. */
+	struct strv recreated;      /* The clients that have a token which is newer than the snapshot. */
 	bool is_of_other_cluster;
 	struct err unread; /* Why the record is not accessible. */
 };

@@ -123,6 +123,7 @@ check_access 'before a restore'
 restore early
 show_last
 expect 'the plan names the revoked tokens' 0 'revoked again:[^.]* ci' 'revoked again:[^.]* edited' 'revoked again:[^.]*machine vm1'
+expect 'the plan names what is newer than the snapshot' 0 'given after the snapshot:[^.]*web' 'will be recreated:[^.]*late'
 check 'the snapshot is of this cluster' lacks 'another cluster' echo "$out"
 check_access 'after a restore'
 
