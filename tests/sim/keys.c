@@ -135,15 +135,17 @@ static void join_gossip(struct keys *keys, int ordinal, const struct key_server 
 	const struct server_truth *truth = &keys->model->servers[ordinal];
 	struct key_server *server = &keys->servers[ordinal];
 	_cleanup_free_ char *stored = keys_stored_gossip_key(keys);
+	_cleanup_free_ char *next = keys_text(keys, "consul-gossip", "next");
 
 	if (stored && server->data_id != truth->claim.data.id) {
+		keys->has_lost_keyring |= next && (!is_by_plugin || truth->hurt);
 		server->used_key = keys_gossip_index(keys, stored);
 		server->keyring = (uint64_t)1 << server->used_key;
 	}
 	server->data_id = truth->claim.data.id;
 	if (!member || ((server->keyring >> member->used_key & 1) && (member->keyring >> server->used_key & 1)))
 		return;
-	if (is_by_plugin && !truth->hurt)
+	if (is_by_plugin && !truth->hurt && !keys->has_lost_keyring)
 		rules_violation(keys->model->rules, "gossip", "server %d starts without the key in use", ordinal);
 	server->keyring = member->keyring;
 	server->used_key = member->used_key;

@@ -11,6 +11,7 @@
  *           steps of a pause cuts off no client.
  *   pause   No server gets a certificate from the new CA before a requested pause was reached and ended.
  *   gossip  Every member has the key that each other member uses, and the plugin starts no server without that key.
+ *           A volume that is lost during a rotation suspends the second part until that rotation has finished.
  */
 #ifndef SIM_KEYS_H
 #define SIM_KEYS_H
@@ -70,6 +71,7 @@ struct keys {
 	int64_t published_s;
 	char *signing_ca;   /* the CA of the stored server certificate */
 	bool owes_pause, is_paused;
+	bool has_lost_keyring; /* A server has lost its volume during a rotation of the gossip key. */
 	bool has_lost_record; /* The StatefulSet was deleted during a rotation. */
 
 	/* The run in progress. */

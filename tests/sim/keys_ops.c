@@ -22,6 +22,12 @@ static bool has_fault(struct keys *keys, int permille)
 	return keys->has_faults && random_chance(&keys->random, permille);
 }
 
+/* With the default policy "allow", the model's ACLs hide nothing. */
+static bool denies_plugin(const struct model *model)
+{
+	return model->lacks_management_token && model->set.denies[model->set.template];
+}
+
 static int begin_call(struct keys *keys, struct err *err)
 {
 	const int ordinal = random_int(&keys->random, 0, keys->model->set.replicas - 1);
@@ -219,7 +225,7 @@ static int reload(void *context, const struct server *server, struct err *err)
 
 	if (begin_write(keys, server->name, err) < 0)
 		return -1;
-	if (keys->model->lacks_management_token)
+	if (denies_plugin(keys->model))
 		return err_set(err, ERR_FORBIDDEN, "ACL not found");
 	keys_reload(keys, (int)server->ordinal);
 	return changes ? end_write(keys, err) : 0;
@@ -308,7 +314,7 @@ static int read_keyring(void *context, const struct server *server, struct keyri
 	struct keys *keys = context;
 
 	(void)server;
-	if (keys->model->lacks_management_token)
+	if (denies_plugin(keys->model))
 		return err_set(err, ERR_FORBIDDEN, "ACL not found");
 	keys_read_keyring(keys, ret_ring);
 	return begin_call(keys, err);

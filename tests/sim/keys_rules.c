@@ -116,6 +116,7 @@ static void check_gossip_result(struct keys *keys)
 	_cleanup_free_ char *stored = keys_stored_gossip_key(keys);
 	const int key = keys_gossip_index(keys, stored);
 
+	keys->has_lost_keyring = false;
 	ARRAY_FOR_EACH (server, keys->servers, ORDINALS)
 		if (server->uid && server->keyring != (uint64_t)1 << key)
 			violation(keys, "gossip", "the rotation is done, but a server has another key than the Secret");

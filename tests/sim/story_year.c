@@ -152,6 +152,8 @@ static void tell_year(struct story *story, bool is_plain)
 	if (!is_plain && story->rules.violations == 0) {
 		year_stop_faults(year);
 		year_settle(year);
+		/* Gossip takes longer than Raft to notice the last event. */
+		model_advance(year->model, MINUTES(2));
 		if (!needs_repair(year))
 			year_finish_changes(year);
 	}

@@ -162,12 +162,24 @@ static void check_claims(struct year *year)
 	}
 }
 
+/* A resumed rollback has changed the values earlier, and only restarts the remaining servers. */
+static bool undoes_later_run(const struct year *year)
+{
+	bool has_restarted = false;
+
+	for (int i = 0; i < ORDINALS; i++)
+		has_restarted |= year->pods[i] != year->model->servers[i].pod.uid;
+	return year->request.command == YEAR_ROLLBACK && (year->has_changed || has_restarted);
+}
+
 static void note_outcome(struct year *year, enum year_field field, enum year_outcome outcome)
 {
 	struct year_change *change = &year->changes[field];
 	const bool is_named = year->request.values.of[field] != OMITTED;
 	const int goal = year_goal(year, field);
 	const int left = goal == year->values.of[field] ? OMITTED : goal;
+	const bool runs_beside = field == FIELD_ACLS && left == OMITTED && year->changes[FIELD_TLS].paused != OMITTED &&
+	                         year->request.values.of[FIELD_TLS] == OMITTED;
 
 	if (outcome == YEAR_INTERRUPTED) {
 		if (!is_named || !year->deploy.has_applied_set)
@@ -176,9 +188,8 @@ static void note_outcome(struct year *year, enum year_field field, enum year_out
 		change->owes_pause = year->request.pause;
 		return;
 	}
-	/* The rollback of a later run leaves a pause in place. */
-	if ((is_named && !(year->request.command == YEAR_ROLLBACK && year->has_changed)) ||
-	    (outcome == YEAR_PAUSED && left != OMITTED))
+	/* The rollback of a later run leaves a pause in place, and so does a run that repeats the present policy. */
+	if ((is_named && !undoes_later_run(year) && !runs_beside) || (outcome == YEAR_PAUSED && left != OMITTED))
 		change->paused = left;
 	/* A run that has paused before its first change has not replaced the interrupted run. */
 	if (outcome == YEAR_PAUSED && change->interrupted != OMITTED && change->interrupted != goal &&

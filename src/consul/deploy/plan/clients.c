@@ -56,13 +56,17 @@ static void name_clients(const struct stage_planner *planner, const struct clien
 		          list);
 }
 
-/* A pause for TLS alone has not told the user to give tokens to the clients. */
-static bool has_paused_for(const struct deploy_existing *existing, const struct client_requirements *required)
+/*
+ * A pause for TLS alone has not told the user to give tokens to the clients. A rollback that pauses before its first
+ * change has not recorded its goal, but the next rollback has the same one.
+ */
+static bool has_paused_for(const struct stage_planner *planner, const struct client_requirements *required)
 {
-	const struct unfinished_change change = unfinished_deploy_of(existing->set);
+	const struct unfinished_change change = unfinished_deploy_of(planner->existing->set);
+	const bool repeats_rollback = change.goal.is_rollback && planner->request->rollback;
 
-	return existing->state == DEPLOY_LIVE && change.phase == UNFINISHED_PAUSED &&
-	       (!required->denies || change.goal.denies);
+	return planner->existing->state == DEPLOY_LIVE && change.phase == UNFINISHED_PAUSED &&
+	       (!required->denies || change.goal.denies || repeats_rollback);
 }
 
 static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage,
@@ -72,7 +76,7 @@ static bool pauses_before(const struct stage_planner *planner, const struct depl
 	const bool has_servers =
 	    deploy_has_servers(planner->existing) || deploy_starts_unchanged(planner->request, planner->existing);
 
-	if (has_paused_for(planner->existing, required) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
+	if (has_paused_for(planner, required) && stage == deploy_find_stage(planner->plan, STAGE_OBJECTS))
 		return pause == PAUSE_ASKED && stage->cuts_off_clients;
 	/* The user may know of clients that the plugin cannot find. */
 	if (pause == PAUSE_ASKED && has_servers && (required->tls != TRISTATE_UNSET || required->denies))
