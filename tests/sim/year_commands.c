@@ -226,7 +226,7 @@ static void restore(struct year *year, const struct cluster_state *state)
 		log->last = year->snapshot_index;
 	raft_append(year->model, leader);
 	year->story->totals->restores++;
-	if (year->model->lacks_probe_token)
+	if (year->model->lacks_probe_token && year->values.of[FIELD_ACLS] == YEAR_ACLS_DENY)
 		deploy_set_tokens(&year->deploy, true);
 	year_access_restore(year->access);
 	accept_data(year, state);

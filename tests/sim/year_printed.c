@@ -51,8 +51,10 @@ static enum year_outcome deploy(struct year *year, const struct strv *words)
 	request.yes = true;
 	request.pause = strv_contains(words, "--pause");
 	request.resets_acls = strv_contains(words, "--reset-acls");
-	if (strv_contains(words, "--tls") || strv_contains(words, "--no-tls"))
-		named[FIELD_TLS] = strv_contains(words, "--tls") ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
+	if (strv_contains(words, "--tls") || strv_contains(words, "--tls=true"))
+		named[FIELD_TLS] = MANIFEST_TLS_ON;
+	if (strv_contains(words, "--no-tls") || strv_contains(words, "--tls=false"))
+		named[FIELD_TLS] = MANIFEST_TLS_OFF;
 	if (policy)
 		named[FIELD_ACLS] = str_equal(policy, "deny") ? YEAR_ACLS_DENY : YEAR_ACLS_ALLOW;
 	if (strv_contains(words, "--acls=false"))
