@@ -19,7 +19,10 @@ commands_for() { # CODE
 	plugin health --deep -n "$namespace" -o json
 	jq -er --arg code "$1" '[.findings[] | select(.code == $code) | .command] | if length > 0 then .[] else null end' <<<"$out"
 }
-agrees_with_record() { plugin health --deep -n "$namespace" -o json && jq -e 'all(.findings[]; .code | test("CON65[89]") | not)' <<<"$out"; }
+agrees_with_record() {
+	plugin health --deep -n "$namespace" -o json &&
+		jq -e '[.findings[] | select(.code | test("CON65[89]")) | .message] | debug | length == 0' <<<"$out"
+}
 
 new_namespace staging
 staging=$namespace
