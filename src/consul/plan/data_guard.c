@@ -223,6 +223,15 @@ static int check_replicas(const struct cluster_state *state, const struct step *
 	return 0;
 }
 
+static bool keeps_deleted_claim(const struct cluster_state *state, int64_t replicas)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (cluster_state_would_want(state, server->ordinal, replicas) && loses_data_with_pod(state, server) &&
+		    data_volume_of(state, server).claim)
+			return true;
+	return false;
+}
+
 /*
  * Checks that `scale` keeps a copy of the data that survives the deletion of all pods. A scale-down is refused before
  * its first step. A server that has already left Consul is still removed, because its copy is outdated.
@@ -241,7 +250,10 @@ static int check_scaling(const struct cluster_state *state, const struct goal *g
 
 		return check_lasting_copy(state, goal->replicas, claim, err);
 	}
-	ARRAY_FOR_EACH (server, state->servers, stops_server && leader ? state->server_count : 0) {
+	/* If the remaining servers never had a PVC, stopping the others deletes no lasting copy. */
+	if (!stops_server || !leader || !keeps_deleted_claim(state, goal->replicas))
+		return 0;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct data_volume home = data_volume_of(state, server);
 
 		if (cluster_state_wants_ordinal(state, server->ordinal) &&
