@@ -17,7 +17,7 @@ enum client_status {
 	CLIENT_NOT_CHECKED,
 	CLIENT_EXPIRED,
 	CLIENT_REVIVED,             /* A revoked token is valid. */
-	CLIENT_PERMISSIONS_MISSING, /* The token lacks recorded permissions. */
+	CLIENT_PERMISSIONS_MISSING, /* The token is missing recorded permissions. */
 	CLIENT_COPIED,              /* The client's token comes from another installation. */
 	CLIENT_FORMER_TOKEN,        /* The client has a valid token, but not a current one. */
 };

@@ -18,7 +18,7 @@ struct cluster_state;
 
 /* If several changes are unfinished, the user must finish them in this order. */
 enum unfinished_kind {
-	UNFINISHED_TOKENS,  /* Consul lacks tokens that the Secrets contain. This kind is observed, not recorded. */
+	UNFINISHED_TOKENS,  /* Consul is missing tokens that the Secrets contain. This kind is observed, not recorded. */
 	UNFINISHED_DEPLOY,  /* `deploy`, `upgrade` or a rollback */
 	UNFINISHED_RESTART, /* `restart` has overridden the update partition. */
 	UNFINISHED_CERTIFICATE,

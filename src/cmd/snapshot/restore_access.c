@@ -172,10 +172,11 @@ void restore_access_describe(const struct restore_access *access, struct strv *l
 	}
 	add_sentence(lines, "The snapshot contains revoked tokens of these clients, which will be revoked again",
 	             &revived);
-	add_sentence(lines, "These clients get back recorded permissions that the snapshot lacks", &outdated);
+	add_sentence(lines, "These clients get back recorded permissions that are not in the snapshot", &outdated);
 	add_sentence(lines, "These clients keep the permissions that they were given after the snapshot",
 	             &access->extended);
-	add_sentence(lines, "The snapshot lacks tokens of these clients, which will be recreated", &access->recreated);
+	add_sentence(lines, "The snapshot is missing tokens of these clients, which will be recreated",
+	             &access->recreated);
 	add_sentence(lines, "These clients have policies in the snapshot that they do not have now",
 	             &access->reattached);
 	add_sentence(lines, "The tokens of these clients are missing now, and will work again", &returning);

@@ -14,7 +14,7 @@ struct restore_access {
 	struct token_record before; /* The record and the tokens before the restore. */
 	struct token_record after;  /* The prediction, or what restore_access_repair has left. */
 	struct strv reattached;     /* Names the policies that a token has only in the snapshot. */
-	struct strv extended;       /* The clients that have a policy now that they lack in the snapshot. */
+	struct strv extended;       /* The clients that have gained a policy since the snapshot. */
 	struct strv recreated;      /* The clients that have a token which is newer than the snapshot. */
 	bool is_of_other_cluster;
 	struct err unread; /* Why the record is not accessible. */
@@ -43,7 +43,7 @@ void restore_access_describe(const struct restore_access *access, struct strv *l
 /* Adds the clients without a Secret whose token is lost. */
 void restore_access_name_lost(const struct restore_access *access, struct strv *names);
 
-/* Adds the commands that repair those clients, and any client that still lacks recorded permissions. */
+/* Adds the commands that repair those clients, and any client that is still missing recorded permissions. */
 void restore_access_add_commands(const struct restore_access *access, struct command_target target, struct strv *commands);
 
 #endif

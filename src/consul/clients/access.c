@@ -120,8 +120,8 @@ static void explain_plan(const struct access_run *run, const char *key, const st
 	if (!str_is_empty(kept))
 		progress_notify(client->progress, "Earlier options are kept until you use --remove:%s", kept);
 	if (*dropped)
-		progress_notify(client->progress, "The token lacks these recorded options, so they are forgotten:%s",
-		                dropped);
+		progress_notify(client->progress,
+		                "The token is missing these recorded options, so they are forgotten:%s", dropped);
 	if (client->has_token && run->grant->given && !entry->record && !entry->token &&
 	    json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
 		progress_notify(client->progress, "Warning: found no record of this client's options. If its earlier "

@@ -166,7 +166,7 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 
 	switch (change->kind) {
 	case UNFINISHED_TOKENS:
-		/* If the followers lack their token too, the ACLs probably have never been bootstrapped. */
+		/* If the followers have no token either, the ACLs probably have never been bootstrapped. */
 		return xstrdup(change->blocks_servers ? "deploy" : "deploy --reset-acls");
 	case UNFINISHED_DEPLOY:
 		return xstrdup(deploy_arguments(change));

@@ -153,7 +153,7 @@ kill_after_upload() {
 }
 check 'a restore is killed after the upload' until_true 600 kill_after_upload
 restore early
-expect 'the resumed restore names the differences' 0 'recorded permissions that the snapshot lacks:[^.]*web[^.]*second/' 'must be reissued:[^.]* late'
+expect 'the resumed restore names the differences' 0 'recorded permissions that are not in the snapshot:[^.]*web[^.]*second/' 'must be reissued:[^.]* late'
 check 'its commands run' run_printed "$(grep -E '^ +kubectl consul (client|ui)' <<<"$out")"
 all_are_listed_ok() { client list -o json && jq -e 'all(.items[]; .status == "ok" or .name == "brief")' <<<"$out"; }
 check 'the commands after a restore repair every client' all_are_listed_ok

@@ -51,7 +51,7 @@ int token_plan_grant(const struct token_record *record, const struct token_reque
 
 /*
  * Updates a plan that was carried out with the changes of concurrent runs, which `record` shows. Sets *ret_needs_write
- * if the token lacks an option. Fails with ERR_CONFLICT if the token was revoked.
+ * if the token is missing an option. Fails with ERR_CONFLICT if the token was revoked.
  */
 int token_plan_review(const struct token_record *record, const struct token_request *request, struct token_plan *plan,
 		      bool *ret_needs_write, struct err *err) __attribute__((warn_unused_result));

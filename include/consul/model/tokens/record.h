@@ -35,7 +35,7 @@ struct token_entry {
 	int64_t changed_at, expires_at; /* expires_at is 0 if the token does not expire. */
 	/*
 	 * The recorded options apply to any version of the token with a lower ModifyIndex, which only a restore brings
-	 * back. If a later version lacks a policy, a user has detached it. 0 if the options never apply.
+	 * back. If a later version omits a policy, a user has detached it. 0 if the options never apply.
 	 */
 	int64_t index;
 	bool is_recorded;    /* False for a token that was recognized by its description. The next write records it. */
@@ -59,7 +59,7 @@ enum token_difference {
 	TOKEN_AGREES,
 	TOKEN_REVIVED,  /* A revoked token is valid. */
 	TOKEN_LOST,     /* Consul does not have a current token that has not expired. */
-	TOKEN_OUTDATED, /* A current token is older than its recorded options, and lacks some of them. */
+	TOKEN_OUTDATED, /* A current token is older than its recorded options, and is missing some of them. */
 };
 
 void token_record_release(struct token_record *record);
@@ -87,7 +87,7 @@ bool token_entry_is_expired(const struct token_record *record, const struct toke
 bool token_entry_is_valid(const struct token_record *record, const struct token_entry *entry);
 bool token_entry_is_older_than_record(const struct token_entry *entry);
 
-/* If the result is TOKEN_OUTDATED, adds the options that the token lacks to ret_missing, which may be NULL. */
+/* If the result is TOKEN_OUTDATED, adds the missing options to ret_missing, which may be NULL. */
 enum token_difference token_entry_difference(const struct token_record *record, const struct token_entry *entry,
 					     struct grants *ret_missing);
 

@@ -195,7 +195,7 @@ static void report_lost_access(struct diagnosis *diagnosis, const struct token_e
 
 	if (entry->listed) {
 		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
-		                        "the ACL token of %s lacks recorded permissions:%s", client, options);
+		                        "the ACL token of %s is missing recorded permissions:%s", client, options);
 		finding_guess(finding, "a snapshot from before these permissions was restored");
 	} else {
 		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
