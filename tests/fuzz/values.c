@@ -7,6 +7,7 @@
 #include "consul/manifest/merge.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 
