@@ -1,6 +1,7 @@
 /*
- * consul/plan/unblock.h - implements GOAL_UNBLOCK, which resolves two situations in which new servers would wait
- * forever: an outdated pod that never ran blocks a rolling update, or the servers have not found each other. Pure.
+ * consul/plan/unblock.h - implements GOAL_UNBLOCK, which resolves three situations in which new servers would wait
+ * forever: an outdated pod that never ran blocks a rolling update, the servers have not found each other, or their
+ * bootstrap_expect is too high. Pure.
  */
 #ifndef CONSUL_PLAN_UNBLOCK_H
 #define CONSUL_PLAN_UNBLOCK_H
@@ -40,5 +41,11 @@ void unblock_stuck_pods(const struct cluster_state *state, struct strv *names);
  *  - All live servers in its member list are pods of this StatefulSet.
  */
 const struct server *unblock_unjoined(const struct cluster_state *state, struct strv *names);
+
+/*
+ * Returns a server of `deploy` whose bootstrap_expect is higher than the number of servers, or NULL. A cluster is in
+ * that state if it was scaled down, and has then lost all data. The conditions of unblock_unjoined apply.
+ */
+const struct server *unblock_expecting_more(const struct cluster_state *state);
 
 #endif

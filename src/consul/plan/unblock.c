@@ -1,11 +1,14 @@
 /*
- * This file detects what prevents new servers from forming a cluster: outdated pods that never ran, and servers that
- * did not find each other.
+ * This file detects what prevents new servers from forming a cluster: outdated pods that never ran, servers that did
+ * not find each other, and servers that expect more servers than there are.
  */
 #include "consul/plan/unblock.h"
 
+#include <inttypes.h>
+
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/node_addresses.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
@@ -167,6 +170,66 @@ const struct server *unblock_unjoined(const struct cluster_state *state, struct 
 	return target;
 }
 
+/* ------------------------------------------------------------------------------- too few for an election */
+
+const struct server *unblock_expecting_more(const struct cluster_state *state)
+{
+	const struct server *found = NULL;
+
+	if (!statefulset_is_ours(&state->set) || state->other_count > 0)
+		return NULL;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct member *own = server_member_in(&server->view, server);
+
+		if (!runs(server))
+			continue;
+		if (!is_blank(state, server))
+			return NULL;
+		if (!found && own && own->expect > state->set.replicas)
+			found = server;
+	}
+	return found;
+}
+
+/* A server that does not run could have the data, so the setting is lowered only while all servers are running. */
+static bool all_servers_run(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!runs(server))
+			return false;
+	return (int64_t)state->server_count == state->set.replicas;
+}
+
+static struct step *plan_replacement(struct planner *planner, const struct server *server, const char *reason)
+{
+	struct step *step = plan_step(planner, STEP_RESTART, server->name, "replace pod/%s: %s", server->name, reason);
+
+	step->object = xstrdup(server->name);
+	step->uid = xstrdup(server->pod.uid);
+	return step;
+}
+
+static struct step *plan_lower_expect(struct planner *planner)
+{
+	const struct cluster_state *state = planner->state;
+	const struct expect_state *expect = &state->expect;
+	const struct server *server = unblock_expecting_more(state);
+	struct step *step;
+
+	if (!server || planner->goal->cannot_delete || err_is_set(&expect->err))
+		return NULL;
+	if (expect->known && expect->expect <= state->set.replicas)
+		return plan_replacement(planner, server, "it has no data, and must load the lower bootstrap_expect");
+	if ((expect->known && !expect->can_change) || !all_servers_run(state))
+		return NULL;
+	step = plan_step(planner, STEP_EXPECT, NULL,
+	                 "lower bootstrap_expect to %" PRId64
+	                 ", so that the servers, which have no data, can elect a leader",
+	                 state->set.replicas);
+	step->number = state->set.replicas;
+	return step;
+}
+
 bool plan_unblock(struct planner *planner)
 {
 	_cleanup_strv_ struct strv stuck = STRV_INIT, unjoined = STRV_INIT;
@@ -177,10 +240,7 @@ bool plan_unblock(struct planner *planner)
 	if (stuck.count > 0 && !planner->goal->cannot_delete) {
 		const struct server *server = cluster_state_server_by_name(planner->state, stuck.items[0]);
 
-		step = plan_step(planner, STEP_RESTART, server->name,
-		                 "replace pod/%s: it never ran, and blocks the update", server->name);
-		step->object = xstrdup(server->name);
-		step->uid = xstrdup(server->pod.uid);
+		step = plan_replacement(planner, server, "it never ran, and blocks the update");
 	} else if (unjoined.count > 0 && !planner->goal->cannot_join) {
 		step = plan_step(planner, STEP_JOIN, unjoined.items[0], "join %s to %s: they have not found each other",
 		                 unjoined.items[0], target->name);
@@ -188,8 +248,10 @@ bool plan_unblock(struct planner *planner)
 		step->object =
 		    node_addresses_join_server(cluster_state_server_by_name(planner->state, unjoined.items[0]), target);
 	} else {
-		return false;
+		step = plan_lower_expect(planner);
 	}
+	if (!step)
+		return false;
 	step->has_no_vote = true;
 	return true;
 }

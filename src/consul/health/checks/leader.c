@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "consul/model/node_addresses.h"
+#include "consul/model/tls/encryption.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -342,6 +343,7 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
  */
 static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding *finding)
 {
+	const int64_t size = cluster_state_size(diagnosis->state);
 	int64_t expect = 0, other = 0, members = 0;
 
 	FOR_EACH_SERVER (info, diagnosis) {
@@ -374,7 +376,11 @@ static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding 
 		finding_guess_network(finding,
 		                      "not bootstrapped yet, or the servers cannot reach each other on port %d",
 		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
-	if (other == 0 && expect > cluster_state_size(diagnosis->state) && diagnosis->state->other_count == 0)
+	if (diagnosis->state->other_count > 0)
+		return true;
+	if (statefulset_is_ours(&diagnosis->state->set) && (expect > size || other > size))
+		remedy_plugin(diagnosis, "deploy", finding);
+	else if (other == 0 && expect > size)
 		remedy_edit_set(diagnosis, "bootstrap_expect to the number of servers", finding);
 	return true;
 }
