@@ -22,6 +22,18 @@ hostGRPC: {{ add $first 7 }}
 {name: {{ index . 0 }}, protocol: {{ index . 1 }}, containerPort: {{ index . 2 }}{{ if last . }}, hostPort: {{ index . 2 }}{{ end }}}
 {{- end }}
 
+{{- /*
+The servers bootstrap the ACLs with the token in their settings. HashiCorp's ACL job skips the bootstrap if the token's Secret
+exists, so the settings omit a token that an earlier installation has left in that Secret.
+*/}}
+{{- define "skipsBootstrap" -}}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace (print .Release.Name "-consul-bootstrap-acl-token") -}}
+{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-consul-server-config") -}}
+{{- if and (eq (dig "data" "token" "" $secret) (b64enc .Values.token)) (not (contains "master" (dig "data" "server.json" "" $config))) -}}
+true
+{{- end -}}
+{{- end }}
+
 {{- define "settings" -}}
 {{- $ports := include "ports" . | fromYaml -}}
 {{- $n := int .Values.server.replicas -}}
@@ -50,6 +62,7 @@ hostGRPC: {{ add $first 7 }}
 {{- if .Values.token -}}
 {{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny" "down_policy" "extend-cache"
     "enable_token_persistence" true "tokens" (dict "master" .Values.token)) -}}
+{{- if include "skipsBootstrap" . }}{{ $_ := unset $s.acl "tokens" }}{{ end -}}
 {{- end -}}
 {{- toJson $s -}}
 {{- end }}

@@ -31,7 +31,9 @@ spec:
 ---
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ .Release.Name }}-consul-bootstrap-acl-token}
+metadata:
+  name: {{ .Release.Name }}-consul-bootstrap-acl-token
+  annotations: {helm.sh/resource-policy: keep} # HashiCorp's ACL job creates it, so `helm uninstall` leaves it
 stringData: {token: {{ quote .Values.token }}}
 {{- end }}
 ---
