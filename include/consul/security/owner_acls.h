@@ -39,7 +39,11 @@ int saved_tokens_find_working(const struct acl_caller *caller, const struct save
 
 /*
  * Creates a management token in Consul that has the same secret as the caller's token. The request is authorized with a
- * management token from the snapshot. Use this function if an earlier restore removed the user's token from Consul.
+ * management token from the snapshot, which works after an interrupted restore.
+ *
+ * If no such token works, the function bootstraps the ACLs, but never resets the bootstrap. That works for a Helm
+ * release that was installed again on new volumes: `helm uninstall` leaves the token's Secret, and the chart's ACL job
+ * does not bootstrap while that Secret exists (consul-k8s, server-acl-init/servers.go).
  */
 int saved_tokens_revive(const struct acl_caller *caller, const struct saved_tokens *saved, struct err *err)
 	__attribute__((warn_unused_result));

@@ -117,16 +117,49 @@ int saved_tokens_find_working(const struct acl_caller *caller, const struct save
 	return 0;
 }
 
+/*
+ * Bootstraps ACLs, and returns the new management token and its API path. Fails with ERR_UNAVAILABLE if Consul refuses.
+ * If the reason is that ACLs are already bootstrapped, *ret_reset_index is set to a value above 0.
+ */
+static int try_bootstrap(const struct acl_caller *caller, char **ret_secret, char **ret_path, int64_t *ret_reset_index,
+                         struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/bootstrap", .token = "");
+
+	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
+		return -1;
+	if (call.http_status == 200)
+		return acl_decode_bootstrap(buf_text(&call.answer), call.answer.len, ret_secret, ret_path, err);
+	if (acl_read(call.http_status, buf_text(&call.answer), ret_reset_index) != ACL_RESPONSE_BOOTSTRAPPED)
+		*ret_reset_index = 0;
+	agent_refused(&call, caller->server, "bootstrap ACLs", "acl:write", err);
+	err->kind = ERR_UNAVAILABLE;
+	return -1;
+}
+
 int saved_tokens_revive(const struct acl_caller *caller, const struct saved_tokens *saved, struct err *err)
 {
-	_cleanup_secret_ char *body = acl_management_body(access_token(caller->access));
+	_cleanup_secret_ char *body = acl_management_body(access_token(caller->access)), *temporary = NULL;
+	_cleanup_free_ char *path = NULL;
 	struct access access = { .via = VIA_TUNNEL };
 	struct acl_caller manager = *caller;
+	int64_t reset_index = 0;
 
 	manager.access = &access;
 	if (saved_tokens_find_working(caller, saved, &access.given, err) < 0)
 		return -1;
-	return acl_put(&manager, "/v1/acl/token", cJSON_Parse(body), "create the management token", err);
+	if (!access.given && try_bootstrap(caller, &temporary, &path, &reset_index, err) < 0) {
+		if (reset_index > 0)
+			replace_string(&err->hint, xstrdup("pass a current management token with --token-file; if all "
+			                                   "are lost, see: kubectl consul explain acl-denied"));
+		return -1;
+	}
+	if (temporary)
+		access.given = temporary;
+	if (acl_put(&manager, "/v1/acl/token", cJSON_Parse(body), "create the management token", err) < 0)
+		return -1;
+	return path ? acl_token_delete(caller, strrchr(path, '/') + 1, err) : 0;
 }
 
 /* ---------------------------------------------------------------------------------- before the restore */
@@ -282,26 +315,19 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 /* ----------------------------------------------------------------------------------- after the restore */
 
 /*
- * Bootstraps ACLs, and returns the new management token and its API path. If ACLs are already bootstrapped, writes the
- * file acl-bootstrap-reset, which makes Consul accept another bootstrap. The function then fails with ERR_UNAVAILABLE,
- * so that the caller retries.
+ * Works like try_bootstrap. If ACLs are already bootstrapped, also writes the file acl-bootstrap-reset, which makes
+ * Consul accept the caller's next attempt.
  */
 static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **ret_path, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call =
-	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/bootstrap", .token = "");
+	_cleanup_err_ struct err refusal = ERR_INIT;
 	int64_t index = 0;
 
-	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
-		return -1;
-	if (call.http_status == 200)
-		return acl_decode_bootstrap(buf_text(&call.answer), call.answer.len, ret_secret, ret_path, err);
-	if (acl_read(call.http_status, buf_text(&call.answer), &index) == ACL_RESPONSE_BOOTSTRAPPED &&
-	    acl_write_reset_file(caller, index, err) < 0)
+	if (try_bootstrap(caller, ret_secret, ret_path, &index, &refusal) == 0)
+		return 0;
+	if (index > 0 && acl_write_reset_file(caller, index, err) < 0)
 		return err_wrap(err, "cannot reset the ACL bootstrap in pod %s", caller->server->name);
-	agent_refused(&call, caller->server, "bootstrap ACLs", "acl:write", err);
-	err->kind = ERR_UNAVAILABLE;
-	return -1;
+	return err_move(err, &refusal);
 }
 
 /* This struct holds the state that is kept between attempts. */

@@ -75,6 +75,12 @@ expect 'also for some keys' 0 '^Warning: the snapshot contains ACL tokens'
 plugin snapshot save -n "$namespace" "$scratch/open.snap"
 drop_namespace
 namespace=$again token=$owner
+set_secret() { kube patch secret m-consul-bootstrap-acl-token -p "{\"stringData\": {\"token\": \"$1\"}}" >/dev/null; } # TOKEN
+set_secret "$(</proc/sys/kernel/random/uuid)"
+restore open --yes
+expect 'without any working token, the bootstrap is not reset' 1 'bootstrap no longer allowed' 'explain acl-denied'
+check 'and the data stays' test "$(api 'kv/password?raw')" = secret
+set_secret "$token"
 restore open --yes
 expect 'a file without any token is restored into the release' 0 'contains no management token' 'ACL tokens? restored'
 check "the Secret's token still works" api acl/tokens
