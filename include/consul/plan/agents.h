@@ -29,6 +29,7 @@ struct agent_step {
 
 struct agents_plan {
 	int64_t created_before; /* only pods created before this time are restarted */
+	uint64_t term;          /* the leader's Raft term when the plan was made, or 0 if it is unknown */
 	struct strv nodes;      /* the nodes to restart (for `foreign` DaemonSets: pod names); empty for all nodes */
 	struct strv foreign;    /* the DaemonSets that may serve another cluster, as "namespace/daemonset/name" */
 	struct agent_step *steps;
@@ -69,7 +70,7 @@ enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set);
  *
  * Steps for broken agents come first, and do not wait for any other agent or service. *ret_is_broken is set to true for
  * such a step. An agent counts as broken if it has a fault now and the fault is not new: the agent already had a fault
- * when the plan was made, or it has been unready for several minutes.
+ * when the plan was made, or it has been unready for longer than an election can explain.
  */
 struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken);
 

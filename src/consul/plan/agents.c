@@ -9,9 +9,10 @@
 
 /*
  * An agent that has been unready for this long is considered broken. A leader election makes working agents unready for
- * a much shorter time.
+ * a much shorter time. If there was no election since the plan was made, UNREADY_S is enough.
  */
 #define LONG_UNREADY_S 180
+#define UNREADY_S      10
 
 bool agents_are_in(const struct inventory_workload *workload)
 {
@@ -254,6 +255,7 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 		printed_hint_command(err, cluster_state_target(state), "check the servers first", "health");
 		return err_label(err, "refused");
 	}
+	ret_plan->term = leader_view(state)->self.term;
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (agents_are_in(workload) && !is_proven(state, workload))
 			strv_take(&ret_plan->foreign, key_of(workload));
@@ -397,9 +399,13 @@ static const struct inventory_pod *pod_of(const struct cluster_state *state, con
 	return NULL;
 }
 
-static bool is_long_unready(const struct cluster_state *state, const struct inventory_pod *pod)
+static bool is_long_unready(const struct cluster_state *state, const struct agents_plan *plan,
+                            const struct inventory_pod *pod)
 {
-	return !pod->ready && pod->ready_since_at > 0 && state->taken_at - pod->ready_since_at >= LONG_UNREADY_S;
+	const bool has_same_leader = plan->term > 0 && leader_view(state)->self.term == plan->term;
+
+	return !pod->ready && pod->ready_since_at > 0 &&
+	       state->taken_at - pod->ready_since_at >= (has_same_leader ? UNREADY_S : LONG_UNREADY_S);
 }
 
 struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken)
@@ -416,7 +422,7 @@ struct agent_step *agents_next(const struct cluster_state *state, const struct a
 		 * An agent counts as broken only if the leader's member list is known. Without that list, no agent
 		 * would appear to be a member.
 		 */
-		if (leader_view(state) && fault_of(state, pod) && (step->fault || is_long_unready(state, pod))) {
+		if (leader_view(state) && fault_of(state, pod) && (step->fault || is_long_unready(state, plan, pod))) {
 			*ret_is_broken = true;
 			return step;
 		}

@@ -107,17 +107,30 @@ Test(agents_plan, a_resumed_run_skips_the_new_pod_but_waits_for_it)
 	expect_wait(agents_obstacle(&state, &plan), "agent-0 on worker-0 is not ready");
 }
 
-Test(agents_plan, an_agent_that_breaks_during_the_run_is_next_only_after_minutes)
+Test(agents_plan, an_agent_that_breaks_after_an_election_is_next_only_after_minutes)
 {
 	bool is_broken;
 
 	cr_assert_eq(make(), 0);
+	ARRAY_FOR_EACH (server, state.servers, state.server_count)
+		server->view.self.term++;
 	pod(2)->ready = false;
 	pod(2)->ready_since_at = state.taken_at - 20;
 	sample_see(&state, -1, "worker-1", MEMBER_FAILED);
 	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-0");
 	cr_expect_not(is_broken);
 	pod(2)->ready_since_at = state.taken_at - 200;
+	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-2");
+	cr_expect(is_broken);
+}
+
+Test(agents_plan, an_agent_that_breaks_without_an_election_is_not_awaited)
+{
+	bool is_broken;
+
+	cr_assert_eq(make(), 0);
+	pod(2)->ready = false;
+	pod(2)->ready_since_at = state.taken_at - 10;
 	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-2");
 	cr_expect(is_broken);
 }
