@@ -2,6 +2,7 @@
 
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/token_holders.h"
+#include "consul/plan/agents.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -190,11 +191,12 @@ static void name_workloads(const struct restore_clients *clients, restart_test *
 		strv_addf(lines, "%s: %s.", text, list);
 }
 
-static void add_restarts(const struct restore_clients *clients, const char *heading, struct strv *lines)
+static void add_restarts(const struct restore_clients *clients, restart_test *test, const char *heading,
+                         struct strv *lines)
 {
 	const struct cluster_state *state = clients->state;
 	_cleanup_restart_steps_ struct restart_steps steps =
-	    restart_steps_of(&state->inventory, needs_restart, clients, cluster_state_target(state));
+	    restart_steps_of(&state->inventory, test, clients, cluster_state_target(state));
 
 	if (steps.count == 0)
 		return;
@@ -284,7 +286,8 @@ void restore_clients_describe(const struct restore_clients *clients, struct strv
 	describe_mesh(clients, lines);
 	add_other_logins(clients, lines);
 	add_unchecked(clients, lines);
-	add_restarts(clients, "After the restore, you must restart these workloads in this order:", lines);
+	add_restarts(clients, needs_restart,
+	             "After the restore, you must restart these workloads in this order:", lines);
 }
 
 /* -------------------------------------------------------------------------------------- the last lines */
@@ -294,6 +297,63 @@ static void add_command(struct strv *lines, const struct cluster_state *state, c
 	_cleanup_free_ char *command = printed_command(cluster_state_target(state), words);
 
 	strv_addf(lines, RESTART_COMMAND_INDENT "%s", command);
+}
+
+/* Helm does not run a Job again that still exists. */
+static void conclude_acl_job(const struct restore_clients *clients, struct strv *lines)
+{
+	const struct cluster_state *state = clients->state;
+	const char *job = state->inventory.unfinished_job.name;
+	_cleanup_free_ char *word = job && str_ends_with(job, "-acl-init") ? shell_quote(job) : NULL;
+	_cleanup_free_ char *upgrade = owner_advice_reapply(state);
+
+	if (!clients->needs_acl_job)
+		return;
+	strv_add(lines,
+	         "Run the chart's ACL job again, so that the servers and the chart's workloads get their tokens:");
+	if (word)
+		strv_take(lines, printed_text(cluster_state_target(state),
+		                              RESTART_COMMAND_INDENT "kubectl delete %s {namespace} --ignore-not-found",
+		                              word));
+	strv_addf(lines, RESTART_COMMAND_INDENT "%s", upgrade ? upgrade : "kubectl consul explain CON615");
+}
+
+/* Returns whether the agents must restart to load the restored mesh CA. */
+static bool agents_need_mesh_ca(const struct restore_clients *clients)
+{
+	const struct mesh_ca *mesh = &clients->mesh;
+
+	return inventory_first(&clients->state->inventory, COMPONENT_AGENT) &&
+	       (mesh->stale_servers.count > 0 || (mesh->is_replaced && !err_is_set(&mesh->failure)));
+}
+
+/*
+ * The agents restart before the servers. The servers trust only the restored CA, so an agent whose certificate is from
+ * the previous CA works only as long as its existing connections.
+ */
+static void conclude_agents(const struct restore_clients *clients, struct strv *lines)
+{
+	const struct inventory *inventory = &clients->state->inventory;
+	bool holds_certificate = false;
+
+	if (!agents_need_mesh_ca(clients))
+		return;
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		holds_certificate |=
+		    workload->component == COMPONENT_AGENT && holds_former_certificate(workload, clients);
+	if (holds_certificate)
+		strv_add(lines,
+		         "The servers accept no new connection from a client agent whose certificate is from the "
+		         "previous mesh CA. Restart the agents before any server restarts:");
+	else
+		strv_add(lines, "The client agents were not checked, and may use the previous mesh CA for about 11 "
+		                "minutes. To reload the CA now:");
+	add_command(lines, clients->state, "restart --agents");
+}
+
+static bool needs_later_restart(const struct inventory_workload *workload, const void *context)
+{
+	return needs_restart(workload, context) && !(agents_are_in(workload) && agents_need_mesh_ca(context));
 }
 
 static void conclude_mesh(const struct restore_clients *clients, struct strv *lines)
@@ -307,18 +367,12 @@ static void conclude_mesh(const struct restore_clients *clients, struct strv *li
 		          "Agents reload the CA within about 11 minutes. To reload it now, restart the servers:",
 		          servers);
 		add_command(lines, clients->state, "restart");
-		if (inventory_first(&clients->state->inventory, COMPONENT_AGENT))
-			add_command(lines, clients->state, "restart --agents");
 	} else if (err_is_set(&mesh->failure)) {
 		strv_addf(lines,
 		          "The mesh CA does not work: %s. The CA now uses the provider and settings from the snapshot. "
 		          "To see the servers' errors:",
 		          mesh->failure.message);
 		add_command(lines, clients->state, "logs --errors");
-	} else if (mesh->is_replaced && inventory_first(&clients->state->inventory, COMPONENT_AGENT)) {
-		strv_add(lines, "The client agents were not checked, and may use the previous mesh CA for about 11 "
-		                "minutes. To reload the CA now:");
-		add_command(lines, clients->state, "restart --agents");
 	}
 }
 
@@ -358,10 +412,12 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
-	conclude_mesh(clients, &steps);
+	conclude_acl_job(clients, &steps);
 	conclude_logins(clients, &steps);
 	conclude_tokens(clients, &steps);
-	add_restarts(clients, "Restart these workloads in this order:", &steps);
+	conclude_agents(clients, &steps);
+	conclude_mesh(clients, &steps);
+	add_restarts(clients, needs_later_restart, "Restart these workloads in this order:", &steps);
 	add_unchecked(clients, lines);
 	add_other_logins(clients, lines);
 	if (steps.count == 0)

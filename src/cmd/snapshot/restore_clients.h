@@ -21,6 +21,7 @@ struct restore_clients {
 	struct saved_tokens *saved_tokens;
 	bool reads_acls;   /* Whether ACLs are enabled and the caller's token works. */
 	bool keeps_logins; /* Whether another step recreates all tokens and auth methods (consul/security/owner_acls.h). */
+	bool needs_acl_job; /* Whether the tokens that the chart's ACL job creates may be missing. */
 
 	struct restore_access access;
 	struct client_tokens tokens;
