@@ -11,7 +11,8 @@
  *     from the snapshot.
  *   - The catalog: A redeployed server has a new node ID. Consul refuses to register it while
  *     the catalog has a healthy node with the same name ("Node name consul-0 is reserved by
- *     node ...", observed with 1.14.11).
+ *     node ...", observed with 1.14.11). A session needs its node with a passing check "serfHealth", which the
+ *     leader adds only once a minute, so the repair adds it at once (Consul's agent/consul/leader.go).
  *
  * This requires the RBAC permissions listed in consul/agent/http.h, and an ACL management token.
  */
@@ -68,5 +69,12 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
  */
 int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
 		       struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Returns a new array with one request for /v1/catalog/register for each live member that has no passing check
+ * "serfHealth" in `checks`, which is a response from /v1/health/state/passing.
+ */
+cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -1,6 +1,7 @@
 #include "consul/snapshot/restore.h"
 
 #include "consul/agent/http.h"
+#include "consul/model/node_addresses.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
 #include "util/format.h"
@@ -10,6 +11,9 @@
 #define SNAPSHOT_PATH   "/v1/snapshot"
 #define NODES_PATH      "/v1/catalog/nodes"
 #define DEREGISTER_PATH "/v1/catalog/deregister"
+#define REGISTER_PATH   "/v1/catalog/register"
+#define SERF_CHECK      "serfHealth"
+#define CHECKS_PATH     "/v1/health/state/passing?filter=CheckID%3D%3D" SERF_CHECK
 #define MANAGEMENT      "acl = \"write\""
 
 /* This is the interval between attempts to repair the ACLs while there is no leader. */
@@ -80,10 +84,7 @@ static int free_name(struct kube_client *client, const struct server *leader, co
 	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
 }
 
-/*
- * Removes outdated catalog nodes whose names are needed by live members. Those members register themselves again within
- * a minute.
- */
+/* Removes outdated catalog nodes whose names are needed by live members. */
 static int free_names(struct kube_client *client, const struct server *leader, const struct access *access,
                       const struct lease_check *lease, int64_t deadline_ms, struct strv *ret_names, struct err *err)
 {
@@ -96,6 +97,56 @@ static int free_names(struct kube_client *client, const struct server *leader, c
 		if (lease_check(lease, err) < 0 ||
 		    free_name(client, leader, access, ret_names->items[i], deadline_ms, err) < 0)
 			return -1;
+	return 0;
+}
+
+cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
+{
+	_cleanup_strv_ struct strv passing = STRV_INIT;
+	cJSON *requests = cJSON_CreateArray();
+
+	JSON_FOR_EACH (check, checks)
+		if (str_equal(json_string_at(check, "CheckID"), SERF_CHECK) && json_string_at(check, "Node"))
+			strv_add(&passing, json_string_at(check, "Node"));
+	strv_sort(&passing);
+	ARRAY_FOR_EACH (member, view->members, view->member_count) {
+		if (member->status != MEMBER_ALIVE || str_is_empty(member->id) || strv_search(&passing, member->name))
+			continue;
+		/* clang-format off */
+		cJSON_AddItemToArray(requests, json_object(
+			"Node", json_string(member->name),
+			"ID", json_string(member->id),
+			"Address", json_string(member->address),
+			"SkipNodeUpdate", cJSON_CreateTrue(),
+			"Service", member->is_server ? json_object("Service", json_string("consul"), "Port", json_int(rpc_port), NULL) : NULL,
+			"Check", json_object("CheckID", json_string(SERF_CHECK), "Name", json_string("Serf Health Status"),
+					     "Status", json_string("passing"), NULL),
+			NULL));
+		/* clang-format on */
+	}
+	return requests;
+}
+
+static int register_members(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+                            const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
+                            struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call list = AGENT_CALL(.method = KUBE_GET, .path = CHECKS_PATH);
+	_cleanup_json_ cJSON *checks = NULL, *requests = NULL;
+
+	if (agent_call(client, leader, access, &list, deadline_ms, err) < 0 ||
+	    agent_json(&list, "list the health checks", "node:read", &checks, err) < 0)
+		return -1;
+	requests = restore_registrations(checks, &leader->view, node_addresses_ports_of(state->agent.container).rpc);
+	JSON_FOR_EACH (request, requests) {
+		_cleanup_free_ char *body = json_text(request);
+		_cleanup_agent_call_ struct agent_call call =
+		    AGENT_CALL(.method = KUBE_PUT, .path = REGISTER_PATH, .body = body);
+
+		if (lease_check(lease, err) < 0 ||
+		    ask(client, leader, access, &call, "add a node to the catalog", "node:write", deadline_ms, err) < 0)
+			return -1;
+	}
 	return 0;
 }
 
@@ -142,10 +193,17 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
 		return -1;
 	if (free_names(client, leader, access, &progress->lease, deadline_ms, &names, err) < 0)
 		return -1;
-	if (names.count == 0)
-		return 0;
 	list = list_names(&names);
-	progress_notify(progress, "removed outdated catalog entries for %s, so that the current members can register",
-	                list);
-	return 0;
+	if (names.count > 0)
+		progress_notify(progress,
+		                "removed outdated catalog entries for %s, so that the current members can register",
+		                list);
+	if (register_members(client, state, leader, access, &progress->lease, deadline_ms, err) == 0)
+		return 0;
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	progress_notify(progress, "Warning: creating a session or a lock may fail for up to a minute: %s",
+	                err->message);
+	err_release(err);
+	return lease_check(&progress->lease, err);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consul/snapshot/restore.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 TestSuite(restore, .timeout = 300);
@@ -56,4 +57,20 @@ Test(restore, refuses_what_is_no_list)
 	_cleanup_free_ char *message = taken("<html>");
 
 	cr_expect(strstr(message, "the list of nodes in Consul's catalog"), "%s", message);
+}
+
+Test(restore, registers_the_live_members_without_a_passing_serf_check)
+{
+	struct agent_view view = { .members = members, .member_count = ARRAY_SIZE(members) };
+	_cleanup_json_ cJSON *checks = cJSON_Parse("[{\"Node\":\"consul-0\",\"CheckID\":\"serfHealth\"},"
+	                                           "{\"Node\":\"client\",\"CheckID\":\"disk\"},{}]");
+	_cleanup_json_ cJSON *requests = restore_registrations(checks, &view, 8300);
+	const cJSON *server = cJSON_GetArrayItem(requests, 0), *client = cJSON_GetArrayItem(requests, 1);
+
+	cr_assert_eq(cJSON_GetArraySize(requests), 2);
+	cr_expect_str_eq(json_string_at(server, "ID"), "bbbb");
+	cr_expect_eq(json_int_at(server, "Service.Port", 0), 8300);
+	cr_expect_str_eq(json_string_at(client, "Node"), "client");
+	cr_expect_str_eq(json_string_at(client, "Check.CheckID"), "serfHealth");
+	cr_expect_null(json_get(client, "Service"));
 }
