@@ -227,6 +227,7 @@ struct diagnostics {
 	struct investigation investigation;
 	/* The Kubernetes cluster has one node. Read only if the servers share a node, or a single server needs its own. */
 	bool has_one_node;
+	int64_t restored_at; /* When a server's recent log last reported the restore of a snapshot, or 0. */
 	bool is_deep; /* The containers' resource usage was queried, for OBSERVE_DEEP or by cluster_investigate. */
 };
 

@@ -59,12 +59,12 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 
 /*
  * Returns the time at which the most recently started server had been running for SETTLE_S. Log errors before that time
- * may be a normal effect of the start. Returns INT64_MAX if a server is down now, because the other servers are then
- * expected to log errors.
+ * may be a normal effect of the start. A restore counts as a start, because earlier errors were about other data.
+ * Returns INT64_MAX if a server is down now, because the other servers are then expected to log errors.
  */
 static int64_t settled_at(const struct cluster_state *state)
 {
-	int64_t latest = 0;
+	int64_t latest = state->diagnostics.restored_at;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!diagnostics_can_read(server) || server->pod.deleting)
@@ -99,8 +99,16 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT;
-	struct log_context context = { .settled_at = settled_at(state), .agents = &agents, .machines = &machines };
+	struct log_context context = { .agents = &agents, .machines = &machines };
 
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct kube_call *call = log_of(batch, server, state->taken_at);
+		const int64_t at = call && cJSON_IsString(call->json) ? log_restored_at(call->json->valuestring) : 0;
+
+		if (at > state->diagnostics.restored_at)
+			state->diagnostics.restored_at = at;
+	}
+	context.settled_at = settled_at(state);
 	list_agents(state, pods, &agents);
 	machines_add_names(&state->inventory.machines, &machines);
 	for (size_t i = 0; i < state->server_count; i++) {

@@ -134,6 +134,9 @@ struct log_context {
 void recent_log_read(const char *text, const struct log_context *context, struct recent_log *ret_log);
 void recent_log_release(struct recent_log *log);
 
+/* Returns when the log text last reports the restore of a snapshot, or 0. Only the leader logs that event. */
+int64_t log_restored_at(const char *text);
+
 /* Returns the joins and failures of a member, or NULL if the log shows none. */
 struct member_stay *recent_log_stay(const struct recent_log *log, const char *name);
 

@@ -391,6 +391,24 @@ void recent_log_read(const char *text, const struct log_context *context, struct
 	ret_log->known = true;
 }
 
+int64_t log_restored_at(const char *text)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	int64_t restored_at = 0;
+
+	strv_split(&lines, text, '\n');
+	ARRAY_FOR_EACH (line, lines.items, lines.count) {
+		struct log_entry entry;
+		const struct log_pattern *sign = log_entry_parse(*line, &entry) ? log_event_of(&entry) : NULL;
+		int64_t at;
+
+		(*line)[strcspn(*line, " ")] = '\0';
+		if (sign && sign->event == LOG_EVENT_RESTORED && clock_parse_rfc3339(*line, &at) == 0)
+			restored_at = at;
+	}
+	return restored_at;
+}
+
 void recent_log_release(struct recent_log *log)
 {
 	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)

@@ -383,3 +383,13 @@ Test(log_groups, a_refutation_is_a_fault_only_long_after_a_start)
 		cr_expect_eq(read_log(NOW - (is_late ? 200 : 60))->of[LOG_ERROR_GOSSIP].count, is_late);
 	}
 }
+
+Test(log_groups, finds_the_last_restore)
+{
+	add(60, "2023-11-14T22:12:20.000Z [ERROR] agent.http: Request error: url=\"/restored user snapshot\"");
+	cr_expect_eq(log_restored_at(buf_text(&text)), 0);
+	add(40, "2023-11-14T22:12:40.000Z [INFO]  agent.server.raft: restored user snapshot: index=31");
+	add(20, "2023-11-14T22:13:00.000Z [INFO]  agent.server.raft: restored user snapshot: index=47");
+	add(10, "2023-11-14T22:13:10.000Z [INFO]  agent: Synced node info");
+	cr_expect_eq(log_restored_at(buf_text(&text)), NOW - 20);
+}
