@@ -15,6 +15,8 @@
 /* At most this many Secrets get their own finding. The last finding lists the remaining Secrets. */
 #define SECRET_FINDINGS_MAX ((size_t)4)
 #define LOGIN_PAUSE_S       ((int64_t)30)
+/* The tokens are listed after an observation has begun, and by another clock, so a token can expire this much early. */
+#define EXPIRY_MARGIN_S ((int64_t)60)
 
 /* ----------------------------------------------------------------------------------------- lost tokens */
 
@@ -222,6 +224,9 @@ static void check_record(struct diagnosis *diagnosis)
 		_cleanup_(grants_release) struct grants missing = { 0 };
 		const enum token_difference difference = token_entry_difference(&record, entry, &missing);
 
+		if (difference == TOKEN_LOST && entry->expires_at > 0 &&
+		    entry->expires_at <= record.now_s + EXPIRY_MARGIN_S)
+			continue;
 		if (difference == TOKEN_REVIVED)
 			report_revived(diagnosis, entry);
 		else if (difference == TOKEN_OUTDATED ||

@@ -307,3 +307,14 @@ Test(credentials, reports_lost_access_but_no_expiry_and_no_detached_policy)
 	cr_assert_not_null(find("recorded-access-lost"));
 	cr_expect(str_ends_with(find("recorded-access-lost")->message, "--read-prefix shop/"));
 }
+
+Test(credentials, a_token_that_expires_during_the_observation_is_not_lost)
+{
+	_cleanup_free_ char *soon = xasprintf("\"state\":\"current\",\"expires\":%lld", (long long)SAMPLE_NOW + 2);
+	_cleanup_free_ char *later = xasprintf("\"state\":\"current\",\"expires\":%lld", (long long)SAMPLE_NOW + 3600);
+
+	record_token("id", soon, false);
+	cr_expect_null(find("recorded-access-lost"));
+	record_token("id", later, false);
+	cr_expect_not_null(find("recorded-access-lost"));
+}
