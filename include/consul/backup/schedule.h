@@ -80,6 +80,15 @@ int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, stru
 int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
 			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Tells the jobs if a snapshot of other servers was restored, so that they compare the restored data with those servers'
+ * snapshots instead of holding them all. `leader` is the view from before the restore. The annotation has the form
+ * "SAVED_IDS CURRENT_IDS INDEX_BEFORE_THE_RESTORE", and remembers only the last such restore. Fails only when
+ * interrupted, because a missing annotation only makes the jobs hold more snapshots.
+ */
+int schedule_note_restore(const struct consul_cluster *cluster, const struct snapshot_info *saved,
+			  const struct agent_view *leader, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
 /* Held snapshots up to RELEASED_UNTIL are no longer protected. RELEASED_AT is when the user released them. */
 enum release_time { RELEASED_UNTIL, RELEASED_AT };
 

@@ -138,6 +138,9 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
  */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
+/* This annotation on the same template records a restore into other servers. See schedule_note_restore. */
+#define SCHEDULE_ANNOTATION_RESTORED "kubectl-consul/restored"
+
 /*
  * Returns the name of a cluster's snapshot CronJob as a new string. The name is CLUSTER-snapshot. If that is too long
  * for a CronJob, the end of the cluster's name is replaced by a hash.

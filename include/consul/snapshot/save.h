@@ -50,6 +50,9 @@ const char *snapshot_kind_key(enum snapshot_kind kind);
 
 #define SNAPSHOT_DATACENTER_BYTES 64
 
+/* The name of a scheduled snapshot has this many digits of the node IDs of this many servers. */
+enum { SNAPSHOT_ID_DIGITS = 6, SNAPSHOT_SERVERS_MAX = 3 };
+
 /* Describes a snapshot, using the information in its archive. */
 struct snapshot_info {
 	uint64_t index;     /* The Raft index of the snapshot's last log entry. */
@@ -62,6 +65,7 @@ struct snapshot_info {
 	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
 	uint64_t counts[SNAPSHOT_KINDS];
 	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, not escaped for display. Empty if unknown. */
+	char servers[SNAPSHOT_SERVERS_MAX * SNAPSHOT_ID_DIGITS + 1]; /* The start of each Raft peer's node ID, concatenated. */
 };
 
 /* Holds the names of a snapshot's services. Neither list has duplicates, but a service may be in both lists. */

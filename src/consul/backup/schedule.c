@@ -154,20 +154,55 @@ int64_t schedule_release_time(const cJSON *template, enum release_time field)
  * The annotation is set with a patch instead of server-side apply, so that later applies by the plugin or by other
  * tools do not remove it.
  */
-int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
-                           int64_t deadline_ms, struct err *err)
+static int annotate_jobs(const struct consul_cluster *cluster, const char *key, const char *text, int64_t deadline_ms,
+                         struct err *err)
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS);
-	_cleanup_free_ char *text = release_text(time_s, present);
 	const struct kube_patch patch = { .path = path, .manager = MANIFEST_STATE_MANAGER, .deadline_ms = deadline_ms };
 
 	/* clang-format off */
 	return kube_patch(cluster->client, &patch, json_object(
 		"spec", json_object("jobTemplate", json_object("spec", json_object("template", json_object(
-			"metadata", json_object("annotations", json_object(SCHEDULE_ANNOTATION_RELEASED, json_string(text), NULL), NULL),
+			"metadata", json_object("annotations", json_object(key, json_string(text), NULL), NULL),
 			NULL), NULL), NULL), NULL),
 		NULL), NULL, err);
 	/* clang-format on */
+}
+
+int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
+                           int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *text = release_text(time_s, present);
+
+	return annotate_jobs(cluster, SCHEDULE_ANNOTATION_RELEASED, text, deadline_ms, err);
+}
+
+/* Returns the annotation as a new string, or NULL if the snapshot is not known to be of other servers. */
+static char *restore_text(const struct snapshot_info *saved, const struct agent_view *leader)
+{
+	_cleanup_buf_ struct buf current = BUF_TEXT;
+
+	ARRAY_FOR_EACH (peer, leader->peers, leader->peer_count) {
+		_cleanup_free_ char *id = xstrndup(peer->id ? peer->id : "", SNAPSHOT_ID_DIGITS);
+
+		if (strspn(id, "0123456789abcdef") < SNAPSHOT_ID_DIGITS || strstr(saved->servers, id))
+			return NULL;
+		buf_adds(&current, id);
+	}
+	if (!*saved->servers || current.len == 0 || leader->self.commit_index == 0)
+		return NULL;
+	return xasprintf("%s %s %" PRIu64, saved->servers, buf_text(&current), leader->self.commit_index);
+}
+
+int schedule_note_restore(const struct consul_cluster *cluster, const struct snapshot_info *saved,
+                          const struct agent_view *leader, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *text = restore_text(saved, leader);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!text || annotate_jobs(cluster, SCHEDULE_ANNOTATION_RESTORED, text, deadline_ms, &failure) == 0)
+		return 0;
+	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)

@@ -124,7 +124,8 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 				   pod_env("KEEP", json_stringf("%lld", (long long)settings->keep)),
 				   variable_of_holds(settings->max_holds),
 				   variable_from_field("JOB", "metadata.labels['controller-uid']"),
-				   variable_from_field("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"));
+				   variable_from_field("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"),
+				   variable_from_field("RESTORED", "metadata.annotations['" SCHEDULE_ANNOTATION_RESTORED "']"));
 
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		if (settings->periods[period] > 0)

@@ -23,11 +23,13 @@ int state_annotation_set(struct kube_client *client, const char *path, const cha
  */
 static cJSON *state_part(const cJSON *json)
 {
-	static const char *const annotations[] = {
-		MANIFEST_ANNOTATION_ROTATES_CERTS, MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY,
-		MANIFEST_ANNOTATION_MIGRATION,     OWNER_ANNOTATION_HELD,
-		SCHEDULE_ANNOTATION_RELEASED,      NULL
-	};
+	static const char *const annotations[] = { MANIFEST_ANNOTATION_ROTATES_CERTS,
+		                                   MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY,
+		                                   MANIFEST_ANNOTATION_MIGRATION,
+		                                   OWNER_ANNOTATION_HELD,
+		                                   SCHEDULE_ANNOTATION_RELEASED,
+		                                   SCHEDULE_ANNOTATION_RESTORED,
+		                                   NULL };
 	_cleanup_json_ cJSON *part = cJSON_CreateObject();
 
 	if (!cJSON_IsObject(json))

@@ -306,6 +306,20 @@ static void copy_content(const struct state_bin *state, struct snapshot_info *in
 	memcpy(info->counts, state->counts, sizeof(info->counts));
 }
 
+static void copy_servers(const cJSON *meta, struct snapshot_info *info)
+{
+	size_t length = 0;
+
+	JSON_FOR_EACH (server, json_at(meta, "Configuration.Servers")) {
+		const char *id = json_string_at(server, "ID");
+
+		if (!id || strspn(id, "0123456789abcdef") < SNAPSHOT_ID_DIGITS || length == sizeof(info->servers) - 1)
+			continue;
+		memcpy(info->servers + length, id, SNAPSHOT_ID_DIGITS);
+		length += SNAPSHOT_ID_DIGITS;
+	}
+}
+
 static int read_meta(const struct snapshot_check *check, const struct entry *state, struct snapshot_info *ret_info,
                      struct err *err)
 {
@@ -331,6 +345,7 @@ static int read_meta(const struct snapshot_check *check, const struct entry *sta
 		.version = json_int_at(json, "Version", 0),
 		.saved_at = saved_at(json),
 	};
+	copy_servers(json, ret_info);
 	copy_content(&check->state, ret_info);
 	return 0;
 }

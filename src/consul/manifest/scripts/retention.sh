@@ -11,13 +11,14 @@
 #   surplus  The snapshot is beyond all retention limits.
 # A REASON that starts with "over-limit" describes a loss that is not held because MAX_HOLDS other losses are held.
 # MAX_HOLDS is a number or "all". For RELEASED, see schedule_release_until in consul/backup/schedule.h.
+# For RESTORED, see schedule_note_restore there.
 #
 # NEW is the name of the job's own snapshot. PENDING means that NEW does not fit into the PVC. The output is then "PRICE
 # BYTES NAME VERDICT" for each file that may be removed to free space. Files with a lower price are removed first, and
 # the verdict is "held" for each file whose removal affects a hold.
 judge() { # [NEW [PENDING]]
 	sort -u -k 2 | awk -v new_name="${1:-}" -v pending="${2:-}" -v release="${RELEASED:-}" -v keeps_verified="${unproved:-}" \
-		-v held_file="${held_file:-/dev/null}" -v max_holds="${MAX_HOLDS:-4}" \
+		-v held_file="${held_file:-/dev/null}" -v max_holds="${MAX_HOLDS:-4}" -v restored="${RESTORED:-}" \
 		-v last="$KEEP" -v daily="${KEEP_DAILY:-0}" -v weekly="${KEEP_WEEKLY:-0}" -v monthly="${KEEP_MONTHLY:-0}" '
 	function root(id) {
 		while (id in joined)
@@ -118,9 +119,16 @@ judge() { # [NEW [PENDING]]
 
 	# Compares each snapshot with the highest count since the last loss. The counts that were measured in the
 	# cluster when holds were released are included, because possibly no snapshot recorded that the data was back.
-	function find_losses(kind,    file, peak, is_past_release) {
+	# New servers are compared with the lost ones only from the restore on.
+	function find_losses(kind,    file, peak, is_past_release, lost_peak) {
 		peak = 0
 		for (file = 1; file <= NR; file++) {
+			if (file == first_of_new) {
+				lost_peak = peak
+				peak = 0
+			}
+			if (file == first_restored && lost_peak > peak)
+				peak = lost_peak
 			if ((file in foreign) || !is_counted(file, kind) || is_released(file))
 				continue
 			if (measured_at != "" && time[file] >= measured_at && !is_past_release++ && measured[kind] > peak)
@@ -153,6 +161,24 @@ judge() { # [NEW [PENDING]]
 			loss_before[loss] = records_of(file)
 		if (records_of(file) >= loss_before[loss] * 0.9)
 			best_copy[loss] = file
+	}
+
+	# Once new servers have saved the data that was restored from other servers, both count as one cluster.
+	function follow_restore(    fields, file, first, source, target) {
+		if (split(restored, fields, " ") != 3)
+			return
+		source = join(fields[1])
+		target = join(fields[2])
+		for (file = 1; file <= NR && root(source) != root(target); file++) {
+			if (cluster[file] == "" || root(cluster[file]) != root(target))
+				continue
+			first = first ? first : file
+			if (is_counted(file, INDEX) && count[file, INDEX] > fields[3] + 0) {
+				first_of_new = first
+				first_restored = file
+				join(fields[1] fields[2])
+			}
+		}
 	}
 
 	# A snapshot whose name has no cluster ID is assigned to the cluster of the next snapshot.
@@ -337,6 +363,7 @@ judge() { # [NEW [PENDING]]
 			read_content(substr($2, RSTART + 1, RLENGTH - 2))
 	}
 	END {
+		follow_restore()
 		find_other_clusters()
 		link_history(0)
 		for (kind = KEYS; kind <= BYTES; kind++)

@@ -421,6 +421,39 @@ Test(schedule, a_release_ends_if_the_next_snapshot_lacks_the_restored_data)
 	expect_held("RELEASED=2026-01-10T03:00:00Z", "100 0 0 200", "\n");
 }
 
+/* Like held_days, but $1 has "KEYS,INDEX,SERVER" for each day. The servers aaaaaa were restored into bbbbbb. */
+static const char held_after_restore[] =
+    "eval \"$0\"; day=9; KEEP=1; RESTORED='aaaaaa bbbbbb 20'; for content in $1; do day=$((day + 1))\n"
+    "  echo \"9 c-2026-01-${day}T030000Z.k$content.verified.snap\" | sed 's/,/-s1-t0-i/; s/,/-c/'\n"
+    "done | judge | grep ' held ' | cut -c 13-14 | xargs";
+
+Test(schedule, a_restore_into_new_servers_is_no_loss_unless_data_is_missing)
+{
+	static const char *const cases[][2] = {
+		{ "100,90,aaaaaa 100,95,bbbbbb", "\n" },
+		{ "100,90,aaaaaa 0,15,bbbbbb 100,95,bbbbbb", "\n" },
+		{ "100,90,aaaaaa 0,15,bbbbbb", "10\n" },                    /* no snapshot of the result yet */
+		{ "100,90,aaaaaa 0,15,bbbbbb 10,95,bbbbbb", "10 11\n" },    /* the data is missing again */
+		{ "100,90,aaaaaa 100,200,aaaaaa 100,95,bbbbbb", "11\n" },   /* an older snapshot was restored */
+		{ "900,80,aaaaaa 100,90,aaaaaa 100,95,bbbbbb", "10\n" },    /* an earlier loss stays held */
+		{ "100,90,aaaaaa 900,15,bbbbbb 100,95,bbbbbb", "11\n" },    /* the new servers had more */
+		{ "100,80,cccccc 100,90,aaaaaa 100,95,bbbbbb", "10\n" },    /* a third cluster */
+		{ "100,90,aaaaaa 100,95,bbbbbb 100,99,cccccc", "10 11\n" }, /* another change of servers */
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct run_result result;
+
+		run_program(&(struct run_options){ .program = "/bin/sh",
+		                                   .argv = RUN_ARGV("-c", held_after_restore, snapshot_script_retention,
+		                                                    cases[i][0]) },
+		            &result);
+		cr_expect_str_eq(result.output, cases[i][1], "%s: %s%s", cases[i][0], result.output,
+		                 result.error_output);
+		run_result_release(&result);
+	}
+}
+
 static void expect_script(const char *script, const char *commands, const char *wanted)
 {
 	_cleanup_free_ char *all =
