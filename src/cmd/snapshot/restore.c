@@ -13,8 +13,11 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
+#include "consul/backup/schedule.h"
 #include "consul/health/assess.h"
 #include "consul/model/journal/leftover.h"
+#include "consul/plan/unblock.h"
+#include "consul/run/agents_rejoin.h"
 #include "consul/run/poller.h"
 #include "consul/security/owner_acls.h"
 #include "consul/snapshot/live_counts.h"
@@ -63,7 +66,8 @@ struct restore_run {
 	struct saved_tokens saved;
 	struct owner_acls owner_acls;
 	bool is_restored;
-	bool lacks_token; /* Consul does not recognize the token in the cluster's Secret. */
+	bool lacks_token;   /* Consul does not recognize the token in the cluster's Secret. */
+	bool needs_acl_job; /* That token was recreated for a chart, whose other tokens may be missing too. */
 	int64_t deadline_ms;
 };
 
@@ -74,6 +78,10 @@ static int check_leader(const struct restore_run *run, struct err *err)
 	if (run->leader->view.self.role == RAFT_LEADER)
 		return 0;
 	err_set(err, ERR_UNAVAILABLE, "the cluster has no leader, and only the leader can restore a snapshot");
+	if (unblock_expecting_more(&run->state))
+		return printed_hint_command(err, cluster_target(run->cluster),
+		                            "bootstrap_expect exceeds the number of servers; to lower it first",
+		                            "deploy");
 	return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
 }
 
@@ -122,7 +130,9 @@ static int read_present(struct restore_run *run, struct err *err)
 	if (access->given && knows_token_of_file(run))
 		return err_add_hint(err, "the cluster already has the ACLs from this snapshot",
 		                    "pass a management token that was valid when the snapshot was saved");
-	if (access->given || !access->found || !(access_is_secured(&run->state.set) || knows_token_of_file(run)))
+	if (access->given || !access->found)
+		return -1;
+	if (!access_is_secured(&run->state.set) && !run->state.owner.is_chart && !knows_token_of_file(run))
 		return -1;
 	run->lacks_token = true;
 	err_release(err);
@@ -264,9 +274,10 @@ static void add_lacking_token(const struct restore_run *run, struct buf *out)
 	    secret,
 	    access_is_secured(&run->state.set)
 	        ? "To recreate the token, the plugin will first reset the ACL bootstrap."
-	        : "The plugin will first recreate this token as a management token, using a token from the snapshot. "
-	          "It will not recreate agent tokens that were lost in the earlier restore. To recreate the agent "
-	          "tokens, upgrade the Helm release, which runs the chart's ACL job again.");
+	        : "The plugin will first recreate this token as a management token, using a token from the snapshot, "
+	          "or by bootstrapping the ACLs if they never were. If neither works, nothing is changed. To "
+	          "recreate the agent tokens afterward, upgrade the Helm release, which runs the chart's ACL job "
+	          "again.");
 }
 
 static int print_plan(struct restore_run *run, struct err *err)
@@ -364,19 +375,26 @@ static int repair(struct restore_run *run, const struct progress *progress, stru
 	_cleanup_err_ struct err second = ERR_INIT;
 	int status = owner_acls_write(&caller, &run->owner_acls, &run->saved, progress, err);
 
+	run->clients.needs_acl_job = run->needs_acl_job;
 	if (status == 0)
 		status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
 		                        run->deadline_ms, err);
 	if (err->kind == ERR_INTERRUPTED ||
 	    restore_clients_repair(&caller, &run->clients, progress, status < 0 ? &second : err) < 0)
 		return -1;
-	return status;
+	if (status < 0 ||
+	    schedule_note_restore(run->cluster, &run->file.info, &run->leader->view, run->deadline_ms, err) < 0)
+		return -1;
+	if (!inventory_first(&run->state.inventory, COMPONENT_AGENT))
+		return 0;
+	return agents_rejoin(run->cluster, true, progress, err);
 }
 
 static int revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	const struct acl_caller caller = caller_of(run);
 
+	run->needs_acl_job = run->state.owner.is_chart;
 	if (!access_is_secured(&run->state.set))
 		return saved_tokens_revive(&caller, &run->saved, err);
 	return restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err);
