@@ -114,8 +114,9 @@ static const cJSON *newest_of(const cJSON *list)
 	return newest;
 }
 
-static int read_in(struct kube_client *client, const char *namespace_name, struct cluster_state *state,
-                   int64_t deadline_ms, struct err *err)
+/* If no revision is deployed, reads a failed one, because a first installation that times out leaves its objects. */
+static int read_in(struct kube_client *client, const char *namespace_name, const char *status,
+                   struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
 	struct owner *owner = &state->owner;
 	_cleanup_buf_ struct buf query = BUF_TEXT;
@@ -125,11 +126,13 @@ static int read_in(struct kube_client *client, const char *namespace_name, struc
 
 	if (!owner->release || !namespace_name || owner->spec)
 		return 0;
-	buf_adds(&query, "labelSelector=owner=helm,status=deployed,name=");
+	buf_addf(&query, "labelSelector=owner=helm,status=%s,name=", status);
 	buf_add_url(&query, owner->release);
 	path = kube_list_path(KUBE_SECRETS, namespace_name, buf_text(&query));
 	if (kube_get_optional(client, path, deadline_ms, &list, err) < 0)
 		return -1;
+	if (list && !newest_of(list) && owner->is_chart && str_equal(status, "deployed"))
+		return read_in(client, namespace_name, "failed", state, deadline_ms, err);
 	if (helm_release_decode(newest_of(list), state->set.name, owner, &unusable) < 0)
 		err_release(&unusable);
 	return 0;
@@ -139,9 +142,9 @@ int helm_release_read(struct kube_client *client, struct cluster_state *state, i
 {
 	const struct owner *owner = &state->owner;
 
-	if (read_in(client, owner->release_namespace, state, deadline_ms, err) < 0)
+	if (read_in(client, owner->release_namespace, "deployed", state, deadline_ms, err) < 0)
 		return -1;
 	return str_equal(owner->flux_namespace, owner->release_namespace)
 	           ? 0
-	           : read_in(client, owner->flux_namespace, state, deadline_ms, err);
+	           : read_in(client, owner->flux_namespace, "deployed", state, deadline_ms, err);
 }
