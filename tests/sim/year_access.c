@@ -211,6 +211,7 @@ static void restore_without_plugin(struct year_access *access)
 {
 	trace(access->model, "access: a user restores a snapshot without the plugin");
 	replace_data(access, &access->snapshots[any(access, 0, 1)]);
+	access_rules_restored_by_hand(access);
 }
 
 static void restore_other_cluster(struct year_access *access)

@@ -35,6 +35,7 @@ struct token_truth {
 	bool is_known;     /* A completed run has printed it, or has restored it from another cluster. */
 	bool is_revoked;   /* A removal has completed. */
 	unsigned granted;  /* What it had when it was last printed. */
+	int64_t granted_index; /* Its ModifyIndex at that time. */
 
 	unsigned detached; /* What a user has detached since the last request for it, and since the last restore. */
 };
@@ -119,6 +120,7 @@ void access_rules_removal_begins(struct year_access *access, int client);
 void access_rules_delete(const struct access_run *run, int token);
 void access_rules_removed(struct year_access *access, int client, bool overlaps);
 void access_rules_data_replaced(struct year_access *access);
+void access_rules_restored_by_hand(struct year_access *access);
 void access_rules_restored(struct year_access *access);
 void access_rules_record_lost(struct year_access *access);
 

@@ -79,6 +79,7 @@ void access_rules_printed(const struct access_run *run, int token, int64_t lifet
 	truth->is_known = true;
 	truth->is_adopted = truth->is_foreign;
 	truth->granted = permissions;
+	truth->granted_index = access->consul.tokens[token].modify_index;
 	access->printed[run->client] = token;
 }
 
@@ -121,6 +122,20 @@ void access_rules_data_replaced(struct year_access *access)
 {
 	for (int token = 1; token <= access->token_count; token++)
 		access->truth[token].detached = 0;
+}
+
+/*
+ * Raft's indexes start over after a loss of data, so a token from before the loss can have a higher index than its last
+ * grant. Nothing then distinguishes it from a token whose policy a user has detached, which the plugin must not attach.
+ */
+void access_rules_restored_by_hand(struct year_access *access)
+{
+	for (int token = 1; access->has_lost_data && token <= access->token_count; token++) {
+		const struct acl_version *version = &access->consul.tokens[token];
+
+		if (version->exists && version->modify_index >= access->truth[token].granted_index)
+			access->truth[token].granted &= version->permissions;
+	}
 }
 
 void access_rules_restored(struct year_access *access)
