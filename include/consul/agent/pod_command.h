@@ -30,10 +30,12 @@ struct pod_command {
 	const struct server *server; /* Borrowed. Must have a pod and a container. If NULL, pod_run_all skips the command. */
 	struct strv words;           /* The command line. Callers may append arguments. */
 	struct buf input;            /* The data for stdin (secret). May be empty. */
+	int input_file;              /* A regular file that is sent instead of `input`, if input_file_size is not 0. */
+	uint64_t input_file_size;
 	const char *purpose;         /* Used by exec_error_set to explain a failure. If NULL, err is the raw exec error. */
 	kube_sink *sink;             /* Receives stdout instead of `output`, if set. Its errors are passed on unchanged. */
 	void *sink_context;
-	/* Each chunk of output for `sink` resets the deadline to this long from now. With 0, the deadline is fixed. */
+	/* Each chunk for `sink` or of input_file resets the deadline to this long from now. With 0, it is fixed. */
 	int64_t idle_ms;
 
 	/* These outputs are set even after a failure. */

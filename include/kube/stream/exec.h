@@ -43,9 +43,11 @@ struct kube_exec {
 	const char *const *argv; /* A NULL-terminated array with at least one element. */
 	const void *input;       /* The data for stdin, or NULL. */
 	size_t input_length;
+	int input_file;          /* A regular file that is sent instead of `input`, if input_file_size is not 0. */
+	uint64_t input_file_size;
 	kube_sink *sink;         /* Receives stdout without a size limit. If NULL, stdout is stored in `output`. */
 	void *sink_context;
-	int64_t idle_ms;         /* If not 0, each chunk that `sink` receives extends the deadline to now + idle_ms. */
+	int64_t idle_ms;         /* If not 0, each chunk for `sink` or of input_file extends the deadline to now + idle_ms. */
 
 	/* These fields receive the result. */
 	struct buf output;       /* Standard output, even if the command failed. */

@@ -71,6 +71,8 @@ static struct kube_exec exec_of(struct pod_command *command)
 
 	exec.input = command->input.data;
 	exec.input_length = command->input.len;
+	exec.input_file = command->input_file;
+	exec.input_file_size = command->input_file_size;
 	exec.sink = command->sink ? pass_on : NULL;
 	exec.sink_context = command;
 	exec.idle_ms = command->idle_ms;

@@ -1,8 +1,10 @@
 #include "kube/stream/exec.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "channel.h"
 #include "kube/rest/resource.h"
@@ -21,7 +23,7 @@ struct run {
 	struct loop_timer *deadline;
 	int64_t deadline_ms;
 	bool has_started;
-	size_t input_sent;
+	uint64_t input_sent;
 	kube_exec_done *done;
 	void *context;
 };
@@ -76,7 +78,7 @@ static int send_input(struct run *run)
 	struct kube_exec *exec = run->exec;
 
 	while (run->input_sent < exec->input_length && kube_websocket_queued(run->websocket) < INPUT_WAITING_MAX) {
-		size_t left = exec->input_length - run->input_sent;
+		size_t left = exec->input_length - (size_t)run->input_sent;
 		size_t count = left < INPUT_PIECE ? left : INPUT_PIECE;
 
 		if (kube_websocket_send(run->websocket, CHANNEL_STDIN, (const char *)exec->input + run->input_sent,
@@ -87,11 +89,39 @@ static int send_input(struct run *run)
 	return 0;
 }
 
+static void extend_deadline(struct run *run)
+{
+	run->deadline_ms = clock_later(run->deadline_ms, run->exec->idle_ms);
+	loop_timer_set(run->deadline, run->deadline_ms);
+}
+
+/* Works like send_input, for exec->input_file. */
+static int send_file(struct run *run)
+{
+	struct kube_exec *exec = run->exec;
+	char piece[INPUT_PIECE];
+
+	while (run->input_sent < exec->input_file_size && kube_websocket_queued(run->websocket) < INPUT_WAITING_MAX) {
+		const uint64_t left = exec->input_file_size - run->input_sent;
+		const ssize_t count = pread(exec->input_file, piece, left < INPUT_PIECE ? (size_t)left : INPUT_PIECE,
+		                            (off_t)run->input_sent);
+
+		if (count <= 0)
+			return err_set(&exec->err, ERR_FAILED, "cannot read the command's input: %s",
+			               count < 0 ? strerror(errno) : "the file is too short");
+		if (kube_websocket_send(run->websocket, CHANNEL_STDIN, piece, (size_t)count, &exec->err) < 0)
+			return -1;
+		run->input_sent += (uint64_t)count;
+		extend_deadline(run);
+	}
+	return 0;
+}
+
 static void on_drained(void *context)
 {
 	struct run *run = context;
 
-	if (send_input(run) < 0)
+	if (send_input(run) < 0 || send_file(run) < 0)
 		fail(run);
 }
 
@@ -100,6 +130,8 @@ static void on_open(void *context)
 	struct run *run = context;
 
 	run->has_started = true;
+	if (send_file(run) < 0)
+		fail(run);
 }
 
 static void take_output(struct run *run, struct buf *output, const char *name, const struct channel_event *event)
@@ -123,8 +155,7 @@ static void take_stdout(struct run *run, const struct channel_event *event)
 		return;
 	}
 	if (exec->sink(exec->sink_context, event->data, event->length, &exec->err) == 0) {
-		run->deadline_ms = clock_later(run->deadline_ms, exec->idle_ms);
-		loop_timer_set(run->deadline, run->deadline_ms);
+		extend_deadline(run);
 		return;
 	}
 	finish(run);
@@ -192,9 +223,10 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 		.on_open = on_open, .on_message = on_message, .on_drained = on_drained, .on_end = on_end
 	};
 	_cleanup_free_ char *pod = kube_object_path(KUBE_PODS, exec->namespace_name, exec->pod);
+	const bool has_input = exec->input || exec->input_file_size > 0;
 	_cleanup_free_ char *path =
 	    channel_path(pod, exec->container, exec->argv,
-	                 exec->input ? "stdin=true&stdout=true&stderr=true" : "stdout=true&stderr=true");
+	                 has_input ? "stdin=true&stdout=true&stderr=true" : "stdout=true&stderr=true");
 	struct run *run = xcalloc(1, sizeof(*run));
 	int status;
 
