@@ -3,7 +3,7 @@
 #define CONSUL_BACKUP_JOB_H
 
 #include "consul/backup/schedule.h"
-#include "consul/backup/stored.h"
+#include "consul/model/journal/stored.h"
 #include "consul/observe/cronjob.h"
 
 struct backup_job {

@@ -2,7 +2,7 @@
  * consul/manifest/cronjob.h - renders the Kubernetes objects that save scheduled snapshots of the cluster NAME. Pure.
  *
  *   Secret                 NAME-snapshot    with ACLs: a token that can read snapshots, which requires acl = "write"
- *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/backup/stored.h); optional with remote storage
+ *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/model/journal/stored.h); optional with remote storage
  *   CronJob                NAME-snapshot    see schedule_cron_job_name and consul/manifest/snapshot_pod.h
  *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (consul/backup/schedule.h)
  *

@@ -107,6 +107,7 @@ struct schedule_state {
 	 * pod. If no pod reports it, the time when the job succeeded is used.
 	 */
 	int64_t saved_at;
+	char *file;         /* "BYTES NAME" of that snapshot (consul/model/journal/stored.h), or NULL if no pod reports it. */
 	char *remote;       /* The remote storage to which the jobs copy snapshots, or NULL. */
 	bool jobs_known;    /* The Jobs could be listed. */
 	int64_t copied_at;  /* When the last job that copies to `remote` succeeded, or 0 if none was found. */

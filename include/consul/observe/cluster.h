@@ -186,6 +186,9 @@ int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder
 /* Opens the journal for a run that creates the cluster without the Lease. The run gets an entry if it sees a leader. */
 void cluster_open_journal(struct consul_cluster *cluster);
 
+/* Writes the run's entry now, instead of with the next renewal. The Lease must be held. */
+int cluster_write_journal(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
+
 /* Records that the data in the last observation replaces any lost data (lineage_accept). The Lease must be held. */
 int cluster_accept_data(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
 

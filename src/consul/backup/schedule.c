@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "consul/backup/hand_edits.h"
-#include "consul/backup/stored.h"
+#include "consul/model/journal/stored.h"
 #include "consul/manifest/snapshot_resources.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"

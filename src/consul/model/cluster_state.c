@@ -331,6 +331,7 @@ void cluster_state_release(struct cluster_state *state)
 	err_release(&state->claims_err);
 	err_release(&state->autopilot.err);
 	free(state->schedule.cron);
+	free(state->schedule.file);
 	free(state->schedule.remote);
 	free(state->schedule.held_because);
 	free(state->schedule.job);

@@ -265,6 +265,8 @@ static void follow_lineage(struct consul_cluster *cluster, unsigned wants, struc
 	if (cluster->journal.is_open) {
 		cluster->journal.has_observed |= lineage_follow(&cluster->journal.lineage, state);
 		lineage_copy(&state->lineage, &cluster->journal.lineage);
+		if (cluster->lease && (wants & OBSERVE_JOURNAL))
+			journal_read_runs(kube_lease_object(cluster->lease), &state->runs);
 	} else if (wants & OBSERVE_JOURNAL) {
 		lineage_follow(&state->lineage, state);
 	}

@@ -116,14 +116,20 @@ void cluster_open_journal(struct consul_cluster *cluster)
 	kube_lease_free(lease);
 }
 
+int cluster_write_journal(struct consul_cluster *cluster, struct err *err)
+{
+	if (cluster_check_lease(cluster, err) < 0)
+		return -1;
+	return kube_lease_annotate(cluster->lease, cluster_deadline(cluster, RENEW_MS), err);
+}
+
 int cluster_accept_data(struct consul_cluster *cluster, struct err *err)
 {
 	if (!cluster->journal.lineage.loss.evidence)
 		return 0;
 	lineage_accept(&cluster->journal.lineage);
 	cluster->journal.has_observed = true;
-	if (cluster_check_lease(cluster, err) < 0 ||
-	    kube_lease_annotate(cluster->lease, cluster_deadline(cluster, RENEW_MS), err) < 0)
+	if (cluster_write_journal(cluster, err) < 0)
 		return err_wrap(err, "cannot record in the journal that the data loss is resolved");
 	return 0;
 }

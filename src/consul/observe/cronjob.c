@@ -162,16 +162,28 @@ char *cronjob_job_hold(const cJSON *job, const cJSON *pods)
 	return NULL;
 }
 
+static char *pod_file(const cJSON *pod)
+{
+	const char *message = pod_message(pod), *file = message ? strstr(message, STORED) : NULL;
+
+	return file ? xstrndup(file + strlen(STORED), strcspn(file + strlen(STORED), ")\n")) : NULL;
+}
+
 char *cronjob_job_file(const cJSON *job, const cJSON *pods)
 {
-	JSON_FOR_EACH (pod, json_get(pods, "items")) {
-		const char *message = is_owned_by(pod, job) ? pod_message(pod) : NULL;
-		const char *file = message ? strstr(message, STORED) : NULL;
-
-		if (file)
-			return xstrndup(file + strlen(STORED), strcspn(file + strlen(STORED), ")\n"));
-	}
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
+		if (is_owned_by(pod, job) && pod_message(pod))
+			return pod_file(pod);
 	return NULL;
+}
+
+static void take_file(const cJSON *pod, struct schedule_state *schedule)
+{
+	int64_t saved_at;
+
+	free(pod_summary(pod, &saved_at));
+	if (saved_at > 0 && saved_at == schedule->saved_at)
+		replace_string(&schedule->file, pod_file(pod));
 }
 
 /*
@@ -234,8 +246,10 @@ static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods,
 	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = json_time_at(job, "status.completionTime");
 	JSON_FOR_EACH (pod, json_get(pods, "items"))
-		if (is_owned_by(pod, job))
+		if (is_owned_by(pod, job)) {
+			take_file(pod, schedule);
 			take_held(cron_job, pod, schedule);
+		}
 	if ((!is_complete && !words) || job_at < schedule->job_at)
 		return;
 	schedule->job_at = job_at;

@@ -18,6 +18,14 @@
 #define JOURNAL_BYTES_MAX ((size_t)16 * 1024)
 #define JOURNAL_PAST_BYTES_MAX (JOURNAL_BYTES_MAX / 2)
 
+/* What a run records before it replaces all data with a snapshot. The members are zero in other runs. */
+struct journal_restore {
+	char *snapshot;   /* Identifies the snapshot by its contents. NULL in the entries of earlier releases. */
+	char *copy;       /* The file name of the undo copy from before this restore or its first attempt, or NULL. */
+	int64_t index;    /* The restored data has a higher Raft index than this. */
+	bool is_finished; /* The data was replaced and repaired. */
+};
+
 /* One run of the plugin. The struct owns its strings, which never contain secrets. */
 struct journal_run {
 	char *id;
@@ -28,6 +36,8 @@ struct journal_run {
 	int64_t began_at, ended_at;
 	int64_t values; /* The values that the run applied (last_run_checksum), or 0 if it changed none. */
 	int64_t term;   /* Raft's term at the run's last observation, or 0. Set only in a run that was read. */
+	struct strv voters; /* The starts of the voters' node IDs at that time. Set only in a run that was read. */
+	struct journal_restore restore;
 };
 
 struct journal_runs {

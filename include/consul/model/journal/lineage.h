@@ -4,7 +4,8 @@
  *
  * Raft has no cluster ID. Servers that lose their volumes start a new log that reuses the terms and indexes of the
  * lost log, so Consul cannot tell the two apart. The lineage therefore follows the voters' node IDs from one
- * observation to the next. The journal (consul/model/journal/journal.h) keeps it between runs.
+ * observation to the next. The journal (consul/model/journal/journal.h) keeps it between runs. Lost data has returned if
+ * its servers lead again, whatever their PVCs are, because a volume that is attached again or copied gets a new PVC.
  */
 #ifndef CONSUL_MODEL_JOURNAL_LINEAGE_H
 #define CONSUL_MODEL_JOURNAL_LINEAGE_H
@@ -42,11 +43,17 @@ struct data_loss {
 	char *evidence; /* What was observed, or NULL if no loss is known. */
 	bool is_proven;
 	bool is_reinstalled; /* The data is certainly gone, but the user may have deleted it on purpose. */
+	bool is_partial;     /* The same servers run on older copies of their volumes. */
 	bool is_provisional; /* No leader could be read, so the next observation judges again. */
 	int64_t after;       /* The former data still existed at this time. */
 	int64_t before;      /* The former data was gone at this time. */
 	bool has_new_claims; /* `before` is the creation time of the servers' PVCs, and not the time of the observation. */
+	/* The servers that had the data, by node ID or its start. Empty if they are unknown, or have kept their IDs. */
+	struct strv voters;
+	int64_t index; /* The Raft index that the data had reached, or 0. */
 };
+
+void data_loss_release(struct data_loss *loss);
 
 /* Returns a clause such as "the servers lost their data between TIME and TIME". The caller frees the string. */
 char *data_loss_describe(const struct data_loss *loss) __attribute__((warn_unused_result));

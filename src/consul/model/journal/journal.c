@@ -16,12 +16,17 @@ static const struct json_field run_fields[] = {
 	JSON_FIELD(struct journal_run, ended_at, JSON_INT, "ended", false),
 	JSON_FIELD(struct journal_run, values, JSON_INT, "values", false),
 	JSON_FIELD(struct journal_run, term, JSON_INT, "term", false),
+	JSON_FIELD(struct journal_run, restore.snapshot, JSON_STRING, "restore.snapshot", false),
+	JSON_FIELD(struct journal_run, restore.copy, JSON_STRING, "restore.copy", false),
+	JSON_FIELD(struct journal_run, restore.index, JSON_INT, "restore.index", false),
+	JSON_FIELD(struct journal_run, restore.is_finished, JSON_BOOL, "restore.finished", false),
 	{ 0 },
 };
 
 void journal_run_release(struct journal_run *run)
 {
 	json_release(run_fields, run);
+	strv_release(&run->voters);
 	*run = (struct journal_run){ 0 };
 }
 
@@ -56,6 +61,13 @@ static int64_t number_at(const cJSON *json, const char *path)
 	return number > 0 ? number : 0;
 }
 
+static void decode_voters(const cJSON *list, struct strv *ret)
+{
+	JSON_FOR_EACH (voter, list)
+		if (cJSON_IsString(voter) && *voter->valuestring && ret->count < LINEAGE_ITEMS_MAX)
+			strv_take(ret, copy_text(voter, ID_MAX));
+}
+
 static void decode_volume(const cJSON *json, struct lineage *lineage)
 {
 	struct lineage_volume *volume;
@@ -76,9 +88,7 @@ static void decode_lineage(const cJSON *data, struct lineage *ret)
 	ret->at = number_at(data, "at");
 	if (ret->at == 0)
 		return;
-	JSON_FOR_EACH (voter, json_get(data, "voters"))
-		if (cJSON_IsString(voter) && ret->voters.count < LINEAGE_ITEMS_MAX)
-			strv_take(&ret->voters, copy_text(voter, ID_MAX));
+	decode_voters(json_get(data, "voters"), &ret->voters);
 	/* The Raft position proves nothing without the voters that had reached it. */
 	if (ret->voters.count > 0) {
 		ret->index = number_at(data, "index");
@@ -88,12 +98,23 @@ static void decode_lineage(const cJSON *data, struct lineage *ret)
 	ret->generation = number_at(data, "generation");
 	JSON_FOR_EACH (volume, json_get(data, "volumes"))
 		decode_volume(volume, ret);
-	if (json_string_at(data, "loss.evidence"))
-		ret->loss = (struct data_loss){ .evidence = copy_text(json_at(data, "loss.evidence"), TEXT_MAX),
-			                        .is_proven = json_bool_at(data, "loss.proven", false),
-			                        .after = number_at(data, "loss.after"),
-			                        .before = number_at(data, "loss.before"),
-			                        .has_new_claims = json_bool_at(data, "loss.newClaims", false) };
+	if (!json_string_at(data, "loss.evidence"))
+		return;
+	ret->loss = (struct data_loss){ .evidence = copy_text(json_at(data, "loss.evidence"), TEXT_MAX),
+		                        .is_proven = json_bool_at(data, "loss.proven", false),
+		                        .is_partial = json_bool_at(data, "loss.partial", false),
+		                        .after = number_at(data, "loss.after"),
+		                        .before = number_at(data, "loss.before"),
+		                        .has_new_claims = json_bool_at(data, "loss.newClaims", false),
+		                        .index = number_at(data, "loss.index") };
+	decode_voters(json_at(data, "loss.voters"), &ret->loss.voters);
+}
+
+/* Earlier releases recorded only the command line. A line that was cut may have lost its --key-prefix. */
+static bool is_untyped_restore(const struct journal_run *run)
+{
+	return !run->restore.snapshot && str_equal(run->result, "done") && !str_ends_with(run->command, "...") &&
+	       str_starts_with(run->command, "snapshot restore ") && !strstr(run->command, " --key-prefix");
 }
 
 void journal_read_lineage(const cJSON *lease, struct lineage *ret)
@@ -119,6 +140,11 @@ void journal_read_runs(const cJSON *lease, struct journal_runs *ret)
 		replace_string(&run.user, copy_text(json_get(entry, "user"), TEXT_MAX));
 		replace_string(&run.command, copy_text(json_get(entry, "command"), TEXT_MAX));
 		replace_string(&run.result, copy_text(json_get(entry, "result"), ID_MAX));
+		decode_voters(json_get(entry, "voters"), &run.voters);
+		if (is_untyped_restore(&run)) {
+			run.restore.index = number_at(entry, "index");
+			run.restore.is_finished = true;
+		}
 		*ARRAY_PUSH(ret->items, ret->count) = run;
 	}
 }
@@ -175,6 +201,15 @@ static cJSON *bounded_string(const char *text, size_t max_bytes)
 	return json_string(shown);
 }
 
+static cJSON *encode_voters(const struct strv *voters)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (voter, voters->items, voters->count)
+		cJSON_AddItemToArray(list, bounded_string(*voter, ID_MAX));
+	return list;
+}
+
 /* clang-format off */
 static cJSON *encode_loss(const struct data_loss *loss)
 {
@@ -182,31 +217,43 @@ static cJSON *encode_loss(const struct data_loss *loss)
 		return NULL;
 	return json_object("evidence", json_string(loss->evidence),
 			   "proven", json_bool(loss->is_proven),
+			   "partial", loss->is_partial ? json_bool(true) : NULL,
 			   "after", json_int(loss->after),
 			   "before", json_int(loss->before),
 			   "newClaims", json_bool(loss->has_new_claims),
+			   "voters", encode_voters(&loss->voters),
+			   "index", optional_int(loss->index),
 			   NULL);
 }
 
 static cJSON *encode_lineage(const struct lineage *lineage)
 {
-	cJSON *voters = cJSON_CreateArray(), *volumes = cJSON_CreateArray();
+	cJSON *volumes = cJSON_CreateArray();
 
-	ARRAY_FOR_EACH (voter, lineage->voters.items, lineage->voters.count)
-		cJSON_AddItemToArray(voters, bounded_string(*voter, ID_MAX));
 	ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count)
 		cJSON_AddItemToArray(volumes, json_object("uid", bounded_string(volume->uid, ID_MAX),
 							  "node", bounded_string(volume->node_id, ID_MAX),
 							  "origin", json_string(origins[volume->origin]),
 							  NULL));
 	return json_object("at", json_int(lineage->at),
-			   "voters", voters,
+			   "voters", encode_voters(&lineage->voters),
 			   "index", json_int(lineage->index),
 			   "term", json_int(lineage->term),
 			   "size", json_int(lineage->size),
 			   "generation", json_int(lineage->generation),
 			   "volumes", volumes,
 			   "loss", encode_loss(&lineage->loss),
+			   NULL);
+}
+
+static cJSON *encode_restore(const struct journal_restore *restore)
+{
+	if (!restore->snapshot)
+		return NULL;
+	return json_object("snapshot", json_string(restore->snapshot),
+			   "copy", json_string(restore->copy),
+			   "index", json_int(restore->index),
+			   "finished", json_bool(restore->is_finished),
 			   NULL);
 }
 
@@ -219,6 +266,7 @@ static cJSON *encode_run(const struct journal_run *run)
 			   "ended", optional_int(run->ended_at),
 			   "result", json_string(run->result),
 			   "values", optional_int(run->values),
+			   "restore", encode_restore(&run->restore),
 			   NULL);
 }
 /* clang-format on */

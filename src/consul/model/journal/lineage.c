@@ -6,15 +6,6 @@
 /* The PVCs of a new StatefulSet can be created in any order within this time. */
 #define CREATION_ORDER_S ((int64_t)2)
 
-/* The term of the first leader of a new cluster, unless the first election fails. */
-#define FIRST_TERM 2
-
-static void clear_loss(struct lineage *lineage)
-{
-	free(lineage->loss.evidence);
-	lineage->loss = (struct data_loss){ 0 };
-}
-
 static void clear_volumes(struct lineage *lineage)
 {
 	ARRAY_FOR_EACH (volume, lineage->volumes, lineage->volume_count) {
@@ -36,7 +27,7 @@ void lineage_release(struct lineage *lineage)
 {
 	strv_release(&lineage->voters);
 	clear_volumes(lineage);
-	clear_loss(lineage);
+	data_loss_release(&lineage->loss);
 	*lineage = (struct lineage){ 0 };
 }
 
@@ -50,6 +41,8 @@ void lineage_copy(struct lineage *to, const struct lineage *from)
 		                .generation = from->generation,
 		                .loss = from->loss };
 	to->loss.evidence = xstrdup_null(from->loss.evidence);
+	to->loss.voters = (struct strv)STRV_INIT;
+	strv_add_all(&to->loss.voters, &from->loss.voters);
 	strv_add_all(&to->voters, &from->voters);
 	ARRAY_FOR_EACH (volume, from->volumes, from->volume_count)
 		add_volume(to, volume->uid, volume->node_id, volume->origin);
@@ -65,21 +58,13 @@ static const struct lineage_volume *find_volume(const struct lineage *lineage, c
 	return NULL;
 }
 
-/* `consul info` omits the node ID, but the server's own member list has it. */
-static const char *node_id_of(const struct server *server)
-{
-	const struct member *own = server->view.self.id ? NULL : server_member_in(&server->view, server);
-
-	return own ? own->id : server->view.self.id;
-}
-
 /* Returns what is known about the server's PVC. A different node ID shows that the volume has since been erased. */
 static const struct lineage_volume *volume_of(const struct lineage *lineage, const struct cluster_state *state,
                                               const struct server *server)
 {
 	const struct lineage_volume *volume =
 	    lineage->volume_count > 0 ? find_volume(lineage, data_volume_claim(state, server)) : NULL;
-	const char *id = volume ? node_id_of(server) : NULL;
+	const char *id = volume ? server_node_id(server) : NULL;
 
 	return id && volume->node_id && !str_equal(id, volume->node_id) ? NULL : volume;
 }
@@ -156,7 +141,7 @@ bool lineage_was_voter(const struct cluster_state *state, const struct server *s
 {
 	const struct lineage_volume *volume = volume_of(&state->lineage, state, server);
 
-	return volume && volume->origin == ORIGIN_OWN && volume->node_id && node_id_of(server);
+	return volume && volume->origin == ORIGIN_OWN && volume->node_id && server_node_id(server);
 }
 
 /*
@@ -186,11 +171,12 @@ static void follow_volumes(struct lineage *lineage, const struct cluster_state *
 		const struct kube_claim *claim = data_volume_claim(state, server);
 		const struct lineage_volume *known = volume_of(lineage, state, server);
 		const struct peer *peer = server_peer_in(&leader->view, server);
-		const char *id = node_id_of(server);
+		const char *id = server_node_id(server);
 
 		if (!claim || !id)
 			continue;
-		if (is_foreign(known) || is_stranger(server, leader, known))
+		if (is_foreign(known) || is_stranger(server, leader, known) ||
+		    (lineage->loss.is_proven && server_is_among(server, &lineage->loss.voters)))
 			add_volume(&next, claim->uid, id, ORIGIN_FOREIGN);
 		else if (peer && peer->voter)
 			add_volume(&next, claim->uid, id, ORIGIN_OWN);
@@ -221,10 +207,7 @@ static bool has_majority(const struct cluster_state *state, const struct server 
 
 static bool shares_voter(const struct lineage *lineage, const struct server *leader)
 {
-	ARRAY_FOR_EACH (peer, leader->view.peers, leader->view.peer_count)
-		if (peer->id && strv_contains(&lineage->voters, peer->id))
-			return true;
-	return false;
+	return view_has_peer_among(&leader->view, &lineage->voters);
 }
 
 /*
@@ -237,7 +220,7 @@ static const struct server *find_leader(const struct lineage *lineage, const str
 	bool has_known_voter = false;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		has_known_voter |= node_id_of(server) && strv_contains(&lineage->voters, node_id_of(server));
+		has_known_voter |= server_node_id(server) && strv_contains(&lineage->voters, server_node_id(server));
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct self *self = &server->view.self;
 
@@ -261,7 +244,7 @@ static bool continues(const struct lineage *lineage, const struct cluster_state 
 	/* A later election in the same log has a higher term. A recovery can lower the term, but not to FIRST_TERM. */
 	const bool repeats_term = self->term == FIRST_TERM && lineage->term >= FIRST_TERM && leader->container &&
 	                          leader->container->started_at >= lineage->at;
-	const char *id = node_id_of(leader);
+	const char *id = server_node_id(leader);
 
 	if (repeats_term && (has_fallen || (id && !strv_contains(&lineage->voters, id))))
 		return false;
@@ -273,7 +256,7 @@ static void add_successors(struct lineage *lineage, const struct cluster_state *
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct kube_claim *claim = data_volume_claim(state, server);
-		const char *id = node_id_of(server);
+		const char *id = server_node_id(server);
 
 		if (id && claim && claim->created_at >= lineage->at && shares_voter(lineage, server) &&
 		    lineage->voters.count < LINEAGE_ITEMS_MAX)
@@ -320,20 +303,40 @@ static void forget_origins(struct lineage *lineage)
 static void note_loss(struct lineage *lineage, struct data_loss loss)
 {
 	if (!loss.evidence || (lineage->loss.evidence && (lineage->loss.is_proven || !loss.is_proven))) {
-		free(loss.evidence);
+		data_loss_release(&loss);
 		return;
 	}
-	clear_loss(lineage);
+	data_loss_release(&lineage->loss);
 	lineage->loss = loss;
+}
+
+/* The servers from before the loss lead again. If their volumes are older copies, the newest data remains lost. */
+static void follow_return(struct lineage *lineage, const struct server *leader)
+{
+	struct data_loss *loss = &lineage->loss;
+
+	forget_origins(lineage);
+	if (leader->view.self.last_log_index >= (uint64_t)loss->index) {
+		data_loss_release(loss);
+		return;
+	}
+	replace_string(&loss->evidence, loss_describe_index(loss->index, &leader->view.self));
+	strv_release(&loss->voters);
+	loss->is_proven = loss->is_partial = true;
+	loss->has_new_claims = false;
 }
 
 static void follow_break(struct lineage *lineage, const struct cluster_state *state, const struct server *leader)
 {
 	struct data_loss loss;
 
+	if (view_has_peer_among(&leader->view, &lineage->loss.voters)) {
+		follow_return(lineage, leader);
+		return;
+	}
 	/* The user has rebuilt the cluster from a PVC that has the former data. */
 	if (is_foreign(volume_of(lineage, state, leader))) {
-		clear_loss(lineage);
+		data_loss_release(&lineage->loss);
 		forget_origins(lineage);
 		return;
 	}
@@ -356,7 +359,7 @@ bool lineage_follow(struct lineage *lineage, const struct cluster_state *state)
 	if (leader ? !is_continued && err_is_transient(&state->claims_err) : !loss_can_judge_without_leader(state))
 		return false;
 	if (lineage->loss.is_provisional)
-		clear_loss(lineage);
+		data_loss_release(&lineage->loss);
 	if (leader) {
 		if (!is_continued)
 			follow_break(lineage, state, leader);
@@ -370,7 +373,7 @@ bool lineage_follow(struct lineage *lineage, const struct cluster_state *state)
 		note_loss(lineage, loss);
 	}
 	if (!lineage->loss.is_proven && state->taken_at - lineage->loss.before > SUSPICION_S)
-		clear_loss(lineage);
+		data_loss_release(&lineage->loss);
 	return leader != NULL;
 }
 
@@ -383,5 +386,5 @@ void lineage_accept(struct lineage *lineage)
 		lineage->at = lineage->loss.before + 1;
 		lineage->index = lineage->term = 0;
 	}
-	clear_loss(lineage);
+	data_loss_release(&lineage->loss);
 }

@@ -5,8 +5,53 @@
 #include "consul/model/access.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/errors/permission_error.h"
+#include "consul/model/journal/stored.h"
 #include "consul/model/settings/data_volume.h"
+#include "consul/model/tls/encryption.h"
 #include "util/clock.h"
+
+/*
+ * A cluster that forms this long after its volumes were created has probably had an earlier life on them. The longer
+ * time applies if the StatefulSet was changed, because the user may have repaired a first installation that never ran.
+ */
+#define LATE_START_S         ((int64_t)3 * 60)
+#define LATE_START_CHANGED_S ((int64_t)3600)
+
+void data_loss_release(struct data_loss *loss)
+{
+	free(loss->evidence);
+	strv_release(&loss->voters);
+	*loss = (struct data_loss){ 0 };
+}
+
+/* `consul info` omits the node ID, but the server's own member list has it. */
+const char *server_node_id(const struct server *server)
+{
+	const struct member *own = server->view.self.id ? NULL : server_member_in(&server->view, server);
+
+	return own ? own->id : server->view.self.id;
+}
+
+static bool is_among(const char *id, const struct strv *ids)
+{
+	ARRAY_FOR_EACH (start, ids->items, ids->count)
+		if (id && **start && str_starts_with(id, *start))
+			return true;
+	return false;
+}
+
+bool server_is_among(const struct server *server, const struct strv *ids)
+{
+	return is_among(server_node_id(server), ids);
+}
+
+bool view_has_peer_among(const struct agent_view *view, const struct strv *ids)
+{
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count)
+		if (is_among(peer->id, ids))
+			return true;
+	return false;
+}
 
 static int64_t volume_created_at(const struct cluster_state *state, const struct server *server)
 {
@@ -97,31 +142,20 @@ static bool has_survivor(const struct lineage *lineage, const struct cluster_sta
 	return false;
 }
 
+char *loss_describe_index(int64_t former_index, const struct self *leader)
+{
+	return xasprintf("the Raft index fell from %" PRId64 " to %" PRIu64, former_index, leader->last_log_index);
+}
+
 /* In one Raft log, the index never falls, and every new leader has a higher term. */
 static char *find_raft_proof(const struct lineage *lineage, const struct self *leader)
 {
 	if (leader->last_log_index < (uint64_t)lineage->index)
-		return xasprintf("the Raft index fell from %" PRId64 " to %" PRIu64, lineage->index,
-		                 leader->last_log_index);
+		return loss_describe_index(lineage->index, leader);
 	if (leader->term > 0 && leader->term <= (uint64_t)lineage->term)
 		return xasprintf("the leader has started a new Raft log (term %" PRIu64 ", previously %" PRId64 ")",
 		                 leader->term, lineage->term);
 	return NULL;
-}
-
-/* Without a journal, only a backup or the StatefulSet's age shows that data existed before the servers' PVCs. */
-static struct data_loss judge_by_age(const struct cluster_state *state, int64_t created_at)
-{
-	const int64_t saved_at = state->schedule.saved_at;
-	const bool has_backup = saved_at > 0 && saved_at <= created_at;
-	struct data_loss loss = { .after = has_backup ? saved_at : state->set.created_at,
-		                  .before = created_at,
-		                  .has_new_claims = true };
-
-	if (has_backup || (loss.after > 0 && claim_age_is_newer(created_at, loss.after)))
-		loss.evidence = xasprintf("every server's volume is newer than the %s",
-		                          has_backup ? "last scheduled snapshot" : "StatefulSet");
-	return loss;
 }
 
 /*
@@ -192,6 +226,75 @@ static void judge_without_leader(const struct lineage *lineage, const struct clu
 	}
 }
 
+/* The last backup names its servers and its Raft index, so it can stand in for a journal. */
+static struct data_loss judge_by_backup(const struct cluster_state *state, const struct server *leader,
+                                        enum volume_ages ages, int64_t created_at)
+{
+	_cleanup_(stored_list_release) struct stored_list list = { 0 };
+	struct data_loss loss = { .after = state->schedule.saved_at, .before = created_at, .has_new_claims = true };
+	bool is_suspect = ages >= VOLUMES_HASTY;
+
+	if (state->schedule.file)
+		stored_list_add(&list, state->schedule.file, false);
+	if (list.count > 0 && list.items->servers.count > 0 && leader) {
+		const bool has_fallen = (int64_t)leader->view.self.last_log_index < list.items->numbers[STORED_INDEX];
+		const bool has_servers = view_has_peer_among(&leader->view, &list.items->servers);
+
+		is_suspect = has_fallen || (!has_servers && (is_suspect || cluster_state_size(state) == 1));
+		if (is_suspect && !has_servers) {
+			strv_add_all(&loss.voters, &list.items->servers);
+			loss.index = list.items->numbers[STORED_INDEX] > 0 ? list.items->numbers[STORED_INDEX] : 0;
+		}
+	}
+	if (is_suspect)
+		loss.evidence = xstrdup("every server's volume is newer than the last scheduled snapshot");
+	return loss;
+}
+
+/* The first leader has run since the Raft log began, because any later leader has a higher term. */
+static struct data_loss judge_by_term(const struct cluster_state *state, const struct server *leader,
+                                      struct claim_times claims)
+{
+	const struct kube_container *container = leader->container;
+	const bool may_be_repaired = state->set.generation > 1 || statefulset_is_ours(&state->set);
+	const int64_t late_s = may_be_repaired ? LATE_START_CHANGED_S : LATE_START_S;
+	struct data_loss loss = { .after = claims.last, .before = container->started_at };
+
+	/* A pod that has only waited to start, for example for its image, has not used its volume before. */
+	if (leader->pod.created_at - claims.last > late_s ||
+	    (container->last_started_at > 0 && container->last_finished_at - container->last_started_at > late_s))
+		loss.evidence =
+		    xstrdup("the data is younger than its volumes: the current leader is the cluster's first");
+	return loss;
+}
+
+static struct data_loss judge_without_journal(const struct cluster_state *state, const struct server *leader,
+                                              enum volume_ages ages, struct claim_times claims)
+{
+	const bool is_first_leader = leader && leader->container && leader->view.self.term == FIRST_TERM;
+	struct data_loss loss = { .after = state->set.created_at, .before = claims.first, .has_new_claims = true };
+
+	if (claims.count == 0)
+		return loss;
+	if (state->schedule.saved_at > 0 && state->schedule.saved_at <= claims.first)
+		return judge_by_backup(state, leader, ages, claims.first);
+	/* Data that has moved to new volumes has had more than one leader. */
+	if ((ages >= VOLUMES_HASTY || is_first_leader) && loss.after > 0 &&
+	    claim_age_is_newer(claims.first, loss.after))
+		loss.evidence = xstrdup("every server's volume is newer than the StatefulSet");
+	return !loss.evidence && is_first_leader ? judge_by_term(state, leader, claims) : loss;
+}
+
+/* Records which servers had the data, so that their return is recognized. */
+static void remember_servers(const struct lineage *lineage, const struct server *leader, struct data_loss *loss)
+{
+	loss->index = lineage->index;
+	if (!leader || !view_has_peer_among(&leader->view, &lineage->voters))
+		strv_add_all(&loss->voters, &lineage->voters);
+	else
+		loss->is_partial = leader->view.self.term > FIRST_TERM && loss->has_new_claims;
+}
+
 struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_state *state,
                             const struct server *leader)
 {
@@ -203,11 +306,13 @@ struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_
 		                  .has_new_claims = ages != VOLUMES_OLD };
 
 	if (lineage->at == 0)
-		return ages >= VOLUMES_HASTY ? judge_by_age(state, claims.first) : loss;
+		return judge_without_journal(state, leader, ages, claims);
 	if (leader)
 		judge_leader(lineage, state, leader, ages, &loss);
 	else
 		judge_without_leader(lineage, state, ages, &loss);
+	if (loss.evidence)
+		remember_servers(lineage, leader, &loss);
 	if (loss.evidence && may_be_reinstalled(lineage, state, claims)) {
 		replace_string(&loss.evidence, xasprintf("the StatefulSet was created again, and %s", loss.evidence));
 		loss.is_reinstalled = loss.is_proven;
@@ -219,9 +324,10 @@ struct data_loss loss_judge(const struct lineage *lineage, const struct cluster_
 char *data_loss_describe(const struct data_loss *loss)
 {
 	_cleanup_free_ char *after = clock_format_rfc3339(loss->after), *before = clock_format_rfc3339(loss->before);
-	const char *verb = loss->is_proven ? "lost" : "may have lost";
+	const char *verb = loss->is_proven ? "lost" : "may have lost",
+	           *data = loss->is_partial ? "newest data" : "data";
 
 	if (loss->has_new_claims)
-		return xasprintf("the servers %s their data, and got new volumes at %s", verb, before);
-	return xasprintf("the servers %s their data between %s and %s", verb, after, before);
+		return xasprintf("the servers %s their %s, and got new volumes at %s", verb, data, before);
+	return xasprintf("the servers %s their %s between %s and %s", verb, data, after, before);
 }

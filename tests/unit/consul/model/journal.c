@@ -263,6 +263,109 @@ Test(journal, copies_of_the_volumes_are_no_loss)
 	cr_assert_null(state.lineage.loss.evidence);
 }
 
+/* The first servers run again, on new PVCs. */
+static void attach_first_volumes(uint64_t index)
+{
+	const int64_t now = state.taken_at + HOUR_S;
+
+	cluster_state_release(&state);
+	create(3);
+	state.taken_at = now;
+	for (size_t i = 0; i < 3; i++) {
+		replace_string(&state.claims[i].uid, xasprintf("attached-%zu", i));
+		state.claims[i].created_at = now;
+	}
+	set_raft(9, index);
+	observe();
+}
+
+Test(journal, data_that_returns_on_new_claims_ends_the_loss)
+{
+	const uint64_t index = (uint64_t)state.lineage.index;
+
+	replace_all(0, false);
+	run_command();
+	attach_first_volumes(index);
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
+Test(journal, older_copies_of_the_volumes_lack_only_the_newest_data)
+{
+	const uint64_t index = (uint64_t)state.lineage.index;
+
+	attach_first_volumes(index - 1);
+	cr_assert(state.lineage.loss.is_proven && state.lineage.loss.is_partial);
+	replace_all(0, false);
+	run_command();
+	attach_first_volumes(index - 1);
+	run_command();
+	observe();
+	cr_assert(state.lineage.loss.is_proven && state.lineage.loss.is_partial);
+}
+
+/* Leaves one server without a journal, whose StatefulSet was changed twice, and whose PVC is newer than its backup. */
+static void back_up_one_server(const char *server_id)
+{
+	cluster_state_release(&state);
+	create(1);
+	set_journal(NULL);
+	replace_string(&state.servers[0].view.peers[0].id, xstrdup("aaaaaa00"));
+	state.set.generation = 3;
+	state.schedule.saved_at = state.taken_at - 60;
+	state.schedule.file = xasprintf("5000 consul-2026-01-01T000000Z.k50-s1-t0-i70-c%s.snap", server_id);
+	renew_claim(0);
+	set_raft(3, 500);
+	observe();
+}
+
+Test(journal, the_last_backup_stands_in_for_a_missing_journal)
+{
+	back_up_one_server("bbbbbb");
+	cr_assert(state.lineage.loss.evidence && !state.lineage.loss.is_proven);
+	back_up_one_server("aaaaaa");
+	cr_assert_null(state.lineage.loss.evidence);
+	set_raft(3, 69);
+	observe();
+	cr_assert_not_null(state.lineage.loss.evidence);
+}
+
+Test(journal, a_first_leader_on_volumes_that_were_used_before_is_suspect)
+{
+	set_journal(NULL);
+	set_raft(2, 20);
+	state.set.generation = 1;
+	state.servers[0].pod.containers[0].started_at = state.taken_at - 60;
+	/* The first pod has waited a day for its image. */
+	state.servers[0].pod.created_at = state.claims[0].created_at;
+	observe();
+	cr_assert_null(state.lineage.loss.evidence);
+	state.servers[0].pod.created_at = state.taken_at - 60;
+	observe();
+	cr_assert(state.lineage.loss.evidence && strstr(state.lineage.loss.evidence, "younger than its volumes"));
+	set_raft(3, 20);
+	observe();
+	cr_assert_null(state.lineage.loss.evidence);
+}
+
+Test(journal, restores_of_earlier_releases_are_recognized_unless_their_command_was_cut)
+{
+	static const char *const commands[] = { "snapshot restore latest --yes",
+		                                "snapshot restore latest --key-prefix a",
+		                                "snapshot restore a-very-long-name..." };
+
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		_cleanup_free_ char *text = xasprintf(
+		    "{\"runs\":[{\"id\":\"1\",\"user\":\"u\",\"command\":\"%s\",\"began\":1,\"result\":\"done\"}]}",
+		    commands[i]);
+		_cleanup_(journal_runs_release) struct journal_runs runs = { 0 };
+
+		set_journal(text);
+		journal_read_runs(lease, &runs);
+		cr_assert_eq(runs.count, 1);
+		cr_expect_eq(runs.items->restore.is_finished, i == 0, "%s", commands[i]);
+	}
+}
+
 Test(journal, a_reinstallation_is_only_a_warning)
 {
 	state.set.created_at = state.taken_at;

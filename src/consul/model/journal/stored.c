@@ -1,14 +1,17 @@
-#include "consul/backup/stored.h"
+#include "consul/model/journal/stored.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/buf.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define TIME_LENGTH (sizeof("2026-01-31T030000Z") - 1)
+
+enum { NAMED_SERVERS_MAX = 3 };
 
 static bool cut_suffix(char *text, const char *suffix)
 {
@@ -19,21 +22,25 @@ static bool cut_suffix(char *text, const char *suffix)
 }
 
 /*
- * Parses the counts and the Raft index (".k100-s12-...") at the end of `text`, and removes that part. Missing numbers
- * are set to -1.
+ * Parses the counts, the Raft index and the IDs (".k100-s12-...") at the end of `text`, and removes that part. Missing
+ * numbers are set to -1.
  */
-static void cut_numbers(char *text, int64_t *numbers)
+static void cut_content(char *text, struct stored_snapshot *ret)
 {
 	char *part = strrchr(text, '.');
 	_cleanup_strv_ struct strv fields = STRV_INIT;
+	const char *ids;
 
 	if (part && part[1] == 'k' && !strchr(part, 'T')) {
 		strv_split(&fields, part + 1, '-');
 		*part = '\0';
 	}
 	for (size_t i = 0; i < STORED_NUMBERS; i++)
-		if (i >= fields.count || !*fields.items[i] || str_to_int64(fields.items[i] + 1, &numbers[i]) < 0)
-			numbers[i] = -1;
+		if (i >= fields.count || !*fields.items[i] || str_to_int64(fields.items[i] + 1, &ret->numbers[i]) < 0)
+			ret->numbers[i] = -1;
+	ids = fields.count > STORED_NUMBERS ? fields.items[STORED_NUMBERS] : "";
+	for (size_t at = 1; at + STORED_ID_LENGTH <= strlen(ids); at += STORED_ID_LENGTH)
+		strv_take(&ret->servers, xstrndup(ids + at, STORED_ID_LENGTH));
 }
 
 /*
@@ -49,7 +56,8 @@ static bool read_name(const char *name, struct stored_snapshot *ret)
 	    !cut_suffix(rest, ".snap"))
 		return false;
 	ret->is_verified = cut_suffix(rest, ".verified");
-	cut_numbers(rest, ret->numbers);
+	ret->is_copy = cut_suffix(rest, ".undo");
+	cut_content(rest, ret);
 	part = strrchr(rest, '-');
 	if (part && strlen(part + 1) == STORED_SERIES_LENGTH) {
 		memcpy(ret->series, part + 1, sizeof(ret->series));
@@ -88,6 +96,16 @@ static void set_saved_time(struct stored_list *list, const char *name, const cha
 			list->items[i].saved_at = saved_at;
 }
 
+static void release_item(struct stored_snapshot *item)
+{
+	free(item->name);
+	free(item->cluster);
+	strv_release(&item->servers);
+	free(item->cluster_id);
+	free(item->held_because);
+	free(item->unheld_loss);
+}
+
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -102,31 +120,68 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 		if (words.count == 3 && str_equal(words.items[0], "saved"))
 			set_saved_time(list, words.items[1], words.items[2]);
 		if (words.count < 2 || str_to_uint64(words.items[0], &item.bytes) < 0 ||
-		    !read_name(words.items[1], &item))
+		    !read_name(words.items[1], &item)) {
+			release_item(&item);
 			continue;
+		}
 		if (words.count > 2 && !str_equal(words.items[2], "-"))
 			item.cluster_id = str_visible(words.items[2], 0);
 		if (held)
 			item.held_because = str_visible(held + strlen(" held "), 0);
 		if (unheld)
 			item.unheld_loss = str_visible(unheld + strlen(" over-limit "), 0);
-		*ARRAY_PUSH(list->items, list->count) = item;
+		if (item.is_copy)
+			*ARRAY_PUSH(list->copies, list->copy_count) = item;
+		else
+			*ARRAY_PUSH(list->items, list->count) = item;
 	}
 	if (list->count > 1)
 		qsort(list->items, list->count, sizeof(*list->items), compare);
+	if (list->copy_count > 1)
+		qsort(list->copies, list->copy_count, sizeof(*list->copies), compare);
 }
 
 void stored_list_release(struct stored_list *list)
 {
-	for (size_t i = 0; i < list->count; i++) {
-		free(list->items[i].name);
-		free(list->items[i].cluster);
-		free(list->items[i].cluster_id);
-		free(list->items[i].held_because);
-		free(list->items[i].unheld_loss);
-	}
+	ARRAY_FOR_EACH (item, list->items, list->count)
+		release_item(item);
+	ARRAY_FOR_EACH (copy, list->copies, list->copy_count)
+		release_item(copy);
 	free(list->items);
+	free(list->copies);
 	*list = (struct stored_list){ 0 };
+}
+
+char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at, const int64_t *numbers,
+                       const struct strv *servers)
+{
+	static const char *const prefixes[STORED_NUMBERS] = { ".k", "-s", "-t", "-i" };
+	_cleanup_free_ char *time = clock_format_rfc3339(saved_at);
+	struct buf name = BUF_TEXT;
+
+	buf_addf(&name, "%s-%.13s%.2s%s", cluster, time, time + 14, time + 17);
+	if (series)
+		buf_addf(&name, "-%s", series);
+	for (size_t i = 0; i < STORED_NUMBERS; i++) {
+		buf_adds(&name, prefixes[i]);
+		if (numbers[i] >= 0)
+			buf_addf(&name, "%lld", (long long)numbers[i]);
+	}
+	buf_adds(&name, "-c");
+	for (size_t i = 0; i < servers->count && i < NAMED_SERVERS_MAX; i++)
+		if (strspn(servers->items[i], "0123456789abcdef") >= STORED_ID_LENGTH)
+			buf_addf(&name, "%.*s", STORED_ID_LENGTH, servers->items[i]);
+	buf_adds(&name, ".undo.snap");
+	return buf_detach(&name);
+}
+
+bool stored_shares_server(const struct strv *servers, const struct strv *others)
+{
+	ARRAY_FOR_EACH (server, servers->items, servers->count)
+		ARRAY_FOR_EACH (other, others->items, others->count)
+			if (str_starts_with(*server, *other) || str_starts_with(*other, *server))
+				return true;
+	return false;
 }
 
 bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later)
@@ -155,12 +210,25 @@ bool stored_has_less_data(const struct stored_snapshot *later, const struct stor
 	return later->bytes <= earlier->bytes / 4 && earlier->bytes - later->bytes >= 65536;
 }
 
+bool stored_has_more_data(const struct stored_snapshot *item, const struct stored_snapshot *other)
+{
+	const int64_t keys = item->numbers[STORED_KEYS], other_keys = other->numbers[STORED_KEYS];
+
+	if (other_keys >= 0 && keys > other_keys)
+		return true;
+	if (keys > 0 && keys == other_keys && item->numbers[STORED_INDEX] > other->numbers[STORED_INDEX])
+		return true;
+	return stored_has_less_data(other, item);
+}
+
 char *stored_describe(const struct stored_snapshot *item)
 {
 	const long long keys = item->numbers[STORED_KEYS];
 	const char *result = item->is_verified ? "test restore passed" : "not verified by a test restore";
 	_cleanup_free_ char *size = size_text(item->bytes);
 
+	if (item->is_copy)
+		result = "saved before a restore";
 	if (keys < 0)
 		return xasprintf("%s, keys not counted, %s", size, result);
 	return xasprintf("%s, %lld key%s, %s", size, keys, PLURAL(keys), result);

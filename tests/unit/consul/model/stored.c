@@ -1,7 +1,7 @@
-/* The names of stored snapshots. include/consul/backup/stored.h. */
+/* The names of stored snapshots. include/consul/model/journal/stored.h. */
 #include <criterion/criterion.h>
 
-#include "consul/backup/stored.h"
+#include "consul/model/journal/stored.h"
 
 Test(stored, reads_the_names_of_all_releases_and_sorts_them_by_time)
 {

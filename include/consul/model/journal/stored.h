@@ -1,6 +1,5 @@
 /*
- * consul/backup/stored.h - parses the list of snapshots that a schedule's jobs have stored. This code sends no
- * requests.
+ * consul/model/journal/stored.h - parses the list of snapshots that a schedule's jobs have stored. Pure.
  *
  * All metadata of a snapshot is in its file name. A directory listing is therefore enough, and no file ever has to be
  * modified, which buckets with object locking forbid. For example:
@@ -12,7 +11,7 @@
  *   - the series, which identifies the schedule (only if the schedule has a remote)
  *   - the numbers of keys, service instances and ACL tokens, and the Raft index
  *   - the IDs of the cluster and of up to three servers, with six digits each
- *   - ".verified" if a test restore succeeded
+ *   - ".verified" if a test restore succeeded, or ".undo" for the copy that a restore saves of the data that it replaces
  * Each number is optional, and so is the whole part with the numbers and IDs.
  *
  * The time is the one that Raft recorded in the file. Earlier releases used the time at which the download finished,
@@ -25,7 +24,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "util/str.h"
+
 #define STORED_SERIES_LENGTH 8
+#define STORED_ID_LENGTH     6
 #define STORED_NAME_PATTERN  "*-*T*Z*.snap" /* Every name matches this pattern for fnmatch. */
 
 enum stored_number { STORED_KEYS, STORED_SERVICES, STORED_TOKENS, STORED_INDEX, STORED_NUMBERS };
@@ -38,6 +40,7 @@ struct stored_snapshot {
 	int64_t named_at; /* The time in the file name. */
 	uint64_t bytes;
 	int64_t numbers[STORED_NUMBERS]; /* Each is -1 if it is unknown. */
+	struct strv servers;             /* The IDs in the name, each of which is the start of a node ID. */
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *held_because;              /* The reason for the hold, such as "keys went from 100 to 0", or NULL. */
 	/*
@@ -46,6 +49,7 @@ struct stored_snapshot {
 	 */
 	char *unheld_loss;
 	bool is_verified;
+	bool is_copy;   /* The name has ".undo". */
 	bool is_remote; /* True if the file is in the remote, and false if it is in the PVC. */
 };
 
@@ -53,6 +57,9 @@ struct stored_list {
 	/* Oldest first. If a snapshot is in both places, the remote's copy is listed before the PVC's. */
 	struct stored_snapshot *items;
 	size_t count;
+	/* The undo copies, in the same order. They are not backups, so they are not among the items. */
+	struct stored_snapshot *copies;
+	size_t copy_count;
 };
 
 /*
@@ -62,6 +69,13 @@ struct stored_list {
  */
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote);
 void stored_list_release(struct stored_list *list);
+
+/* Returns the file name for an undo copy with these members. The caller frees the string. */
+char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at, const int64_t *numbers,
+		       const struct strv *servers) __attribute__((warn_unused_result));
+
+/* Returns true if both lists contain the same server. Each item is a node ID, or the start of a node ID. */
+bool stored_shares_server(const struct strv *servers, const struct strv *others);
 
 /*
  * Returns true if `later` appears to have been saved during or after the data loss that caused `earlier` to be held
@@ -75,6 +89,12 @@ bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct s
  * file that is 10% smaller is enough, because even an empty snapshot has a few KiB.
  */
 bool stored_has_less_data(const struct stored_snapshot *later, const struct stored_snapshot *earlier);
+
+/*
+ * Returns true if `item` has more keys than `other`, or much more other data. Equally many keys also count if `item` has
+ * the higher index, because it then probably contains a later state of the same keys.
+ */
+bool stored_has_more_data(const struct stored_snapshot *item, const struct stored_snapshot *other);
 
 /* Returns a text such as "4.3 KiB, 6 keys, test restore passed". The caller frees the string. */
 char *stored_describe(const struct stored_snapshot *item) __attribute__((warn_unused_result));
