@@ -92,3 +92,37 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 		cr_expect_str_empty(cluster_changes_holder(&changes));
 	}
 }
+
+/* The schedule's template is the least that places_find accepts. */
+#define CRON_JOB                                                                                                       \
+	"{\"metadata\":{\"name\":\"consul-snapshot\",\"labels\":{\"app.kubernetes.io/"                                 \
+	"managed-by\":\"kubectl-consul\"}},"                                                                           \
+	"\"spec\":{\"jobTemplate\":{\"spec\":{\"template\":{\"spec\":{\"volumes\":[{\"name\":\"snapshots\"}],"         \
+	"\"containers\":[{\"name\":\"snapshot\",\"image\":\"consul\"}]}}}}}}"
+
+Test(restore, a_script_still_restores_if_no_undo_copy_can_be_saved)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "*/cronjobs", .answer.body = "{\"items\":[" CRON_JOB "]}" },
+		{ .path = "*/cronjobs/consul-snapshot", .answer.body = CRON_JOB },
+		{ .method = "POST", .path = "*/jobs", .answer = { .status = 403, .body = "{\"message\":\"denied\"}" } },
+		{ .method = "POST", .path = "*/pods", .answer = { .status = 403, .body = "{\"message\":\"denied\"}" } },
+		{ .pod = "*",
+		  .method = "PUT",
+		  .path = "/v1/snapshot",
+		  .answer = { .status = 500, .body = "leadership lost" } },
+		{ 0 },
+	};
+	_cleanup_changes_ struct cluster_changes changes = { .cluster = cluster_start(
+		                                                 &(struct cluster_options){ .count = 3 }) };
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cluster_changes_begin(&changes);
+	apiserver_add(cluster_api(changes.cluster), routes, NULL, NULL);
+	cli_run_on(changes.cluster, RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes"), &result);
+	cli_assert_says(&result, "An undo copy of the current data will be saved");
+	cli_assert_says(&result, "no undo copy can be saved: cannot read persistentvolumeclaim/consul-snapshots");
+	cli_assert_says(&result, "add --snapshot FILE");
+	cr_expect_not(cli_says(&result, "To undo"));
+	cr_expect_eq(apiserver_count(cluster_api(changes.cluster), "PUT", "/v1/snapshot"), 1);
+}

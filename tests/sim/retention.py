@@ -2,8 +2,9 @@
 """Random histories against the scripts with which a job stores its snapshot: retention.py SEEDS [FIRST [SHELL...]].
 
 Each seed runs a general history, and one of three special ones: jobs that overlap, a cluster that shrinks regularly, or a loss
-that repeats after a release. The PVC and the remote are directories; dd, df, date and rclone are stand-ins. A history knows its
-own losses, so no rule here repeats how the script finds one. RETENTION_SCRIPTS names another directory with the scripts.
+that repeats after a release. The first seed also runs one with undo copies. The PVC and the remote are directories; dd, df, date
+and rclone are stand-ins. A history knows its own losses, so no rule here repeats how the script finds one. RETENTION_SCRIPTS
+names another directory with the scripts.
 """
 import collections
 import datetime
@@ -359,11 +360,32 @@ class LossAfterRelease(History):
         self.measured = f" {self.time.isoformat()}Z {' '.join(map(str, self.counts.values()))} {self.index} 175000"
 
 
+class UndoCopies(History):
+    """Restores have left undo copies in both places. The PVC has room for the backups only without them."""
+
+    def run(self, shell):
+        self.is_ordinary, self.capacity, self.limits, self.places = True, 900_000, {"KEEP": 3}, ["claim", "remote"]
+        names = [f"consul-2020-01-0{day}T000000Z-1a2b3c4d.k900-s5-t5-i9000-cffffff.undo.snap" for day in (1, 2)]
+        for name in names:
+            for place in self.places:
+                (self.root / place / name).write_bytes(bytes(300_000))
+        backups = []
+        for _ in range(4):
+            backup, message = self.store_next(shell, days=1)
+            backups.append(backup)
+            require(not message, f"a job takes an undo copy for a backup: {message}")
+            require(all(map(self.is_everywhere, backups[-3:])), "an undo copy has displaced a backup")
+            require(len(backups) > 1 or (self.root / "claim" / names[0]).exists(), "an undo copy was removed without need")
+        require(all((self.root / "remote" / name).exists() for name in names), "a job has removed an undo copy from the remote")
+        seen["undo copies"] += 1
+
+
 def main():
     seeds, first, shell = int(sys.argv[1]), int((sys.argv[2:] or [1])[0]), sys.argv[3:] or ["/bin/sh"]
     violated = 0
     for seed in range(first, first + seeds):
-        for history in (History, (OverlappingJobs, ShrinkingCluster, LossAfterRelease)[seed % 3]):
+        special = (OverlappingJobs, ShrinkingCluster, LossAfterRelease)[seed % 3]
+        for history in (History, special, UndoCopies)[:3 if seed == first else 2]:
             with tempfile.TemporaryDirectory() as root:
                 try:
                     history(seed, pathlib.Path(root)).run(shell)
@@ -372,7 +394,7 @@ def main():
                     violated += 1
                     files = (f"#   {path}" for path in sorted(pathlib.Path(root).glob("*/*")))
                     print(f"not ok seed {seed} {history.__name__}: {rule}", *files, sep="\n")
-    print(f"# {2 * seeds} histories, {violated} violated a rule;", ", ".join(f"{name}: {count}" for name, count in sorted(seen.items())))
+    print(f"# {2 * seeds + 1} histories, {violated} violated a rule;", ", ".join(f"{name}: {count}" for name, count in sorted(seen.items())))
     return violated > 0
 
 

@@ -15,7 +15,7 @@ struct choice_filter {
 	int64_t saved_at;
 };
 
-/* Returns the newest match, or NULL. */
+/* Returns the newest match, or NULL. An undo copy matches only its name or its time. */
 const struct stored_snapshot *choice_newest(const struct places *places, struct choice_filter filter);
 
 /* Returns true if the matches come from several schedules, so that the newest could belong to another cluster. */
@@ -30,14 +30,18 @@ char *choice_label(const struct places *places, const struct stored_snapshot *it
 struct choice {
 	const struct stored_snapshot *item;    /* What `latest` stands for, or NULL if the schedule has no snapshot. */
 	const struct stored_snapshot *earlier; /* The last snapshot from before a loss that `item` may show, or NULL. */
+	const struct stored_snapshot *larger;  /* A newer snapshot that has more data than `item`, or NULL. */
+	const struct stored_snapshot *own;     /* If `item` is of other servers, the newest snapshot of these, or NULL. */
 	const char *doubt; /* Why `item` must not be restored unless the user names it, or NULL. A static clause. */
 };
 
 /*
  * Resolves `latest`. Only a proven loss makes it skip newer snapshots, because other signs of a loss can also follow an
  * intended deletion. Those signs result in a doubt.
+ *
+ * Node IDs and Raft indexes show which data a snapshot has. Its time is compared with the time of a loss only if its
+ * name has neither, as in the names of early releases.
  */
-struct choice choice_latest(const struct places *places, const struct data_loss *loss,
-                            const struct journal_runs *runs);
+struct choice choice_latest(const struct places *places, const struct lineage *lineage, const struct journal_runs *runs);
 
 #endif

@@ -8,8 +8,9 @@
 #define CONSUL_BACKUP_PLACES_H
 
 #include "consul/backup/schedule.h"
-#include "consul/backup/stored.h"
+#include "consul/model/journal/stored.h"
 #include "consul/backup/temporary_pod.h"
+#include "consul/snapshot/reader.h"
 
 /*
  * Holds the locations and the snapshots found in them. Zero-initialize the struct, and set `cluster` and timeout_ms.
@@ -52,6 +53,12 @@ int places_read_times_near(struct places *places, int64_t saved_at, struct err *
 /* Copies and verifies a listed snapshot, as snapshot_copy does. */
 int places_copy(struct places *places, const struct stored_snapshot *item, const struct snapshot_target *target,
                 struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
+
+/* These functions add an undo copy to one location and to places->list, and remove a copy from the location. */
+int places_store_copy(struct places *places, bool is_remote, const char *name, const struct snapshot_file *file,
+                      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int places_remove_copy(struct places *places, bool is_remote, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Returns true if the snapshot belongs to this schedule. A remote can also contain snapshots of other schedules, which

@@ -52,6 +52,10 @@ struct pod_command temporary_pod_command(const struct temporary_pod *pod, const 
 int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Works like temporary_pod_run, and streams `size` bytes of the regular file `fd` to the line's standard input. */
+int temporary_pod_send(const struct temporary_pod *pod, const char *line, int fd, uint64_t size, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Closes the exec connection that keeps the pod running, and reads the pod's status. Returns the reason why the
  * container terminated, such as "OOMKilled". Returns NULL if the container is still running or the reason is unknown.

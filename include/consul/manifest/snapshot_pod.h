@@ -108,8 +108,8 @@ const cJSON *snapshot_pod_container(const cJSON *template, const char *name);
 enum snapshot_pod_use {
 	SNAPSHOT_POD_SERVERS,   /* provides try_servers */
 	SNAPSHOT_POD_REHEARSAL, /* provides start_server, last_words, peak_memory_kib and removed_nodes */
-	SNAPSHOT_POD_CLAIM,     /* provides list_claim and read_claim */
-	SNAPSHOT_POD_REMOTE,    /* provides try_remote, list_remote, read_remote and read_remote_time */
+	SNAPSHOT_POD_CLAIM,     /* provides list_claim, read_claim and the functions of undo.sh */
+	SNAPSHOT_POD_REMOTE,    /* provides try_remote, list_remote, read_remote, read_remote_time and undo.sh */
 	SNAPSHOT_POD_PLAIN,     /* provides no functions; the caller adds its own volumes and scripts */
 };
 
@@ -129,6 +129,7 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use) 
 
 /* These strings contain the scripts in src/consul/manifest/scripts, without their comments. */
 extern const char snapshot_script_common[], snapshot_script_rehearsal[], snapshot_script_save[], snapshot_script_remote[],
-    snapshot_script_content[], snapshot_script_retention[], snapshot_script_store[], snapshot_script_temporary[];
+    snapshot_script_content[], snapshot_script_retention[], snapshot_script_store[], snapshot_script_temporary[],
+    snapshot_script_undo[];
 
 #endif

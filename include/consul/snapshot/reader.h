@@ -17,6 +17,7 @@ struct snapshot_file {
 	bool is_read_twice; /* Set by the caller to allow snapshot_file_visit_again without `keep`. */
 	char *shown; /* The name to use in messages, such as "standard input". */
 	char *label; /* The time or name that selects a scheduled snapshot, or NULL for a local file. */
+	char *stored_name; /* The file name of that scheduled snapshot. */
 	struct snapshot_info info;
 	struct snapshot_services services; /* Filled only if snapshot_file_verify had `keep` set. */
 	struct snapshot_credentials credentials; /* Filled only if snapshot_file_verify had `keep` set. */

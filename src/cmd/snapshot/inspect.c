@@ -1,9 +1,9 @@
 /*
- * Implements `kubectl consul snapshot inspect`, which verifies a snapshot file and summarizes its contents. It needs no
- * cluster.
+ * Implements `kubectl consul snapshot inspect`, which verifies a snapshot file and summarizes its contents. A local
+ * file needs no cluster.
  */
 #include "cmd/cmd.h"
-#include "file.h"
+#include "source.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -47,7 +47,7 @@ static int run_inspect(const struct cmd_context *context, int *ret_exit_code, st
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
 	(void)ret_exit_code;
-	if (snapshot_file_read(context, context->words->operands.items[0], false, &file, err) < 0)
+	if (source_read(context, false, &file, err) < 0)
 		return -1;
 	if (options->output == INSPECT_JSON) {
 		print_json(context, &file.info);
@@ -61,10 +61,11 @@ static int run_inspect(const struct cmd_context *context, int *ret_exit_code, st
 const struct command cmd_snapshot_inspect = {
 	.name = "snapshot inspect",
 	.summary = "Check a snapshot file and summarize its contents",
-	.operands = "FILE|-",
+	.operands = SOURCE_OPERANDS,
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
+	.operand_choices = WORDS(SOURCE_LATEST),
 	.options = inspect_option_table,
 	.options_size = sizeof(struct inspect_options),
 	.run = run_inspect,

@@ -1,6 +1,7 @@
 /* Implements `kubectl consul snapshot list`, which lists the snapshots in the PVC and the remote of a schedule. */
 #include <inttypes.h>
 
+#include "consul/backup/choice.h"
 #include "listing.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -32,36 +33,43 @@ static cJSON *number_json(const struct stored_snapshot *item, enum stored_number
 	return item->numbers[which] < 0 ? NULL : json_int(item->numbers[which]);
 }
 
-static void print_json(const struct cmd_context *context, const struct places *places)
+static cJSON *items_json(const struct stored_snapshot *items, size_t count)
 {
-	cJSON *items = cJSON_CreateArray();
-	_cleanup_json_ cJSON *json =
-	    json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("SnapshotList"), "complete",
-	                json_bool(!places->is_partial), "items", items, NULL);
-	_cleanup_free_ char *text = NULL;
+	cJSON *list = cJSON_CreateArray();
 
-	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
+	ARRAY_FOR_EACH (item, items, count) {
 		_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at);
 
 		/* clang-format off */
-		cJSON_AddItemToArray(items, json_object("name", json_string(item->name),
-							"cluster", json_string(item->cluster),
-							"series", *item->series ? json_string(item->series) : NULL,
-							"savedAt", json_string(time),
-							"bytes", json_int((int64_t)item->bytes),
-							"place", json_string(item->is_remote ? "remote" : "claim"),
-							"verified", json_bool(item->is_verified),
-							"keys", number_json(item, STORED_KEYS),
-							"services", number_json(item, STORED_SERVICES),
-							"aclTokens", number_json(item, STORED_TOKENS),
-							"index", number_json(item, STORED_INDEX),
-							"clusterId", json_string(item->cluster_id),
-							"held", json_bool(item->held_because),
-							"heldBecause", json_string(item->held_because),
-							NULL));
+		cJSON_AddItemToArray(list, json_object("name", json_string(item->name),
+						       "cluster", json_string(item->cluster),
+						       "series", *item->series ? json_string(item->series) : NULL,
+						       "savedAt", json_string(time),
+						       "bytes", json_int((int64_t)item->bytes),
+						       "place", json_string(item->is_remote ? "remote" : "claim"),
+						       "verified", json_bool(item->is_verified),
+						       "keys", number_json(item, STORED_KEYS),
+						       "services", number_json(item, STORED_SERVICES),
+						       "aclTokens", number_json(item, STORED_TOKENS),
+						       "index", number_json(item, STORED_INDEX),
+						       "clusterId", json_string(item->cluster_id),
+						       "held", json_bool(item->held_because),
+						       "heldBecause", json_string(item->held_because),
+						       NULL));
 		/* clang-format on */
 	}
-	text = json_text_pretty(json);
+	return list;
+}
+
+static void print_json(const struct cmd_context *context, const struct places *places)
+{
+	const struct stored_list *list = &places->list;
+	_cleanup_json_ cJSON *json =
+	    json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("SnapshotList"), "complete",
+	                json_bool(!places->is_partial), "items", items_json(list->items, list->count), "undoCopies",
+	                items_json(list->copies, list->copy_count), NULL);
+	_cleanup_free_ char *text = json_text_pretty(json);
+
 	fputs(text, context->output);
 }
 
@@ -137,6 +145,18 @@ void listing_print(const struct cmd_context *context, const struct stored_list *
 	fputs(buf_text(&out), context->output);
 }
 
+/* The copies are not rows of the table, because scripts take its last row for the newest backup. */
+static void notify_copies(const struct cmd_context *context, const struct places *places)
+{
+	fflush(context->output);
+	ARRAY_FOR_EACH (copy, places->list.copies, places->list.copy_count) {
+		_cleanup_free_ char *label = choice_label(places, copy), *contents = stored_describe(copy);
+
+		if (places_is_own(places, copy))
+			cmd_notify(context, "Undo copy %s: %s.", label, contents);
+	}
+}
+
 static void notify_release(const struct cmd_context *context, const struct consul_cluster *cluster)
 {
 	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule --release");
@@ -179,12 +199,14 @@ static void notify_loss(const struct cmd_context *context, const struct places *
 	_cleanup_err_ struct err unread = ERR_INIT;
 	_cleanup_free_ char *text = NULL, *restore = NULL;
 	const struct data_loss *loss = &state.lineage.loss;
+	struct choice choice;
 
 	if (cluster_observe(places->cluster, OBSERVE_FOR_LOSS, LOSS_MS, &state, &unread) < 0 || !loss->evidence)
 		return;
 	text = data_loss_describe(loss);
 	cmd_notify(context, "Warning: %s.", text);
-	if (places->list.count == 0 || places->list.items[0].saved_at > loss->before)
+	choice = choice_latest(places, &state.lineage, &state.runs);
+	if (!choice.item || (choice.doubt && !choice.earlier && !choice.larger))
 		return;
 	restore = printed_text(cluster_target(places->cluster), "kubectl consul snapshot restore latest {set}");
 	cmd_notify(context, "To restore the newest snapshot from before the loss:");
@@ -205,8 +227,10 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	else
 		cmd_notify(context, "No snapshots found%s.",
 		           places.is_partial ? " in the readable location; the other location could not be read" : "");
-	if (options->output != LIST_JSON)
+	if (options->output != LIST_JSON) {
+		notify_copies(context, &places);
 		notify_held(context, &places);
+	}
 	if (options->output != LIST_JSON && !options->from.path) {
 		schedule_warn_if_off(context, places.cluster);
 		notify_loss(context, &places);

@@ -14,6 +14,8 @@
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/backup/schedule.h"
+#include "consul/backup/restore_plan.h"
+#include "consul/backup/undo.h"
 #include "consul/health/assess.h"
 #include "consul/model/journal/leftover.h"
 #include "consul/plan/unblock.h"
@@ -65,9 +67,13 @@ struct restore_run {
 	struct restore_clients clients;
 	struct saved_tokens saved;
 	struct owner_acls owner_acls;
-	bool is_restored;
 	bool lacks_token;   /* Consul does not recognize the token in the cluster's Secret. */
 	bool needs_acl_job; /* That token was recreated for a chart, whose other tokens may be missing too. */
+	struct restore_request request;
+	struct restore_plan plan;
+	struct undo_copy copy;
+	char *copy_failure; /* Why the undo copy could not be saved, or NULL. */
+	bool is_sent, is_restored;
 	int64_t deadline_ms;
 };
 
@@ -118,7 +124,8 @@ static int read_present(struct restore_run *run, struct err *err)
 
 	cluster_state_release(&run->state);
 	if (choose_server_observing(run->context,
-	                            OBSERVE_INVENTORY | OBSERVE_HOLDERS | OBSERVE_RELEASE | OBSERVE_JOURNAL,
+	                            OBSERVE_INVENTORY | OBSERVE_HOLDERS | OBSERVE_RELEASE | OBSERVE_JOURNAL |
+	                                OBSERVE_SCHEDULE,
 	                            &run->state, &run->leader, err) < 0 ||
 	    (run->leader->view.self_known && check_leader(run, err) < 0))
 		return -1;
@@ -137,6 +144,29 @@ static int read_present(struct restore_run *run, struct err *err)
 	run->lacks_token = true;
 	err_release(err);
 	return 0;
+}
+
+static int refuse_latest(const struct restore_run *run, struct err *err)
+{
+	const unsigned long long present = run->present.counts[SNAPSHOT_KEYS],
+	                         saved = run->file.info.counts[SNAPSHOT_KEYS];
+
+	err_set(err, ERR_REFUSED,
+	        "%s is not selected automatically, because it %s (keys: %llu in the cluster, %llu in the snapshot)",
+	        run->file.shown, run->plan.refusal, present, saved);
+	if (run->state.lineage.loss.evidence)
+		printed_hint_command(err, cluster_target(run->cluster), "to keep the cluster's data",
+		                     "recover --accept-data-loss --yes");
+	return source_hint(run->context, run->cluster, "to restore the snapshot anyway", run->file.label, NULL, err);
+}
+
+static int make_plan(struct restore_run *run, struct err *err)
+{
+	run->plan = (struct restore_plan){ 0 };
+	if (read_present(run, err) < 0)
+		return -1;
+	run->plan = restore_plan(&run->state, &run->present, &run->request);
+	return run->plan.refusal ? refuse_latest(run, err) : 0;
 }
 
 static int read_credentials(struct restore_run *run, struct err *err)
@@ -280,6 +310,32 @@ static void add_lacking_token(const struct restore_run *run, struct buf *out)
 	          "again.");
 }
 
+static void add_undo(const struct restore_run *run, struct buf *out)
+{
+	const struct term *term = &run->context->output_term;
+
+	buf_addc(out, '\n');
+	if (run->plan.undo == UNDO_FILE)
+		cmd_add_linef(out, term, "", "The current data will be saved to %s first.",
+		              run->options->snapshot_path);
+	else if (run->plan.undo == UNDO_NEEDLESS)
+		cmd_add_line(out, term,
+		             "The cluster has no keys, so no undo copy will be saved. To save a copy first, add "
+		             "--snapshot FILE.",
+		             "");
+	else if (run->plan.undo == UNDO_COPY && !run->copy_failure)
+		cmd_add_linef(
+		    out, term, "",
+		    "An undo copy of the current data will be saved beside the scheduled snapshots first. The "
+		    "newest %d copies are kept.",
+		    RESTORE_COPIES_MAX);
+	else
+		cmd_add_linef(out, term, "",
+		              "The current data will be lost, because no undo copy can be saved: %s. To save a copy "
+		              "first, add --snapshot FILE.",
+		              run->copy_failure ? run->copy_failure : "no snapshot schedule was found");
+}
+
 static int print_plan(struct restore_run *run, struct err *err)
 {
 	static const struct table_column columns[] = { { .title = "DATA" },
@@ -316,10 +372,7 @@ static int print_plan(struct restore_run *run, struct err *err)
 	add_other_cluster(run, &out);
 	if (run->lacks_token)
 		add_lacking_token(run, &out);
-	if (run->options->snapshot_path)
-		buf_addf(&out, "\nThe current data will be saved to %s first.\n", run->options->snapshot_path);
-	else
-		buf_adds(&out, "\nThe current data will be lost. To save a copy first, add --snapshot FILE.\n");
+	add_undo(run, &out);
 	fputs(buf_text(&out), run->context->output);
 	fflush(run->context->output);
 	return 0;
@@ -330,8 +383,8 @@ static int print_plan(struct restore_run *run, struct err *err)
 /* Adds the command that finishes the restore to err. A restore of the same snapshot can safely be repeated. */
 static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
-	return restore_hint(run->context, run->cluster, "to finish the restore", run->file.label, WORDS("snapshot"),
-	                    err);
+	return source_hint(run->context, run->cluster, "to finish the restore", run->file.label, WORDS("snapshot"),
+	                   err);
 }
 
 /*
@@ -351,15 +404,23 @@ static void renew_clock(struct restore_run *run)
 static int send_file(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
+	struct journal_restore *record = &cluster->journal.run.restore;
 	bool in_doubt;
 
+	restore_plan_record(&run->plan, &run->state, &run->file.info, run->copy.name, record);
+	if (cluster_write_journal(cluster, err) < 0)
+		return err_wrap(err, "nothing was restored: cannot record the restore in the journal");
+	run->is_sent = true;
 	cmd_notify(run->context, "Restoring %s. Consul verifies the data and replicates it to all servers.",
 	           run->file.shown);
 	if (restore_send(cluster->client, run->leader, &cluster->access, run->file.fd, run->file.info.bytes,
 	                 run->deadline_ms, idle_ms(run), &in_doubt, err) == 0)
 		return 0;
-	if (!in_doubt)
+	if (!in_doubt) {
+		run->is_sent = false;
+		replace_string(&record->snapshot, NULL);
 		return err_wrap(err, "cannot restore %s", run->file.shown);
+	}
 	err_wrap(err, "Consul did not confirm the restore of %s, but may already have replaced all data",
 	         run->file.shown);
 	return hint_to_go_on(run, err);
@@ -409,48 +470,87 @@ static int prepare_record(struct restore_run *run, const struct progress *progre
 	return restore_access_prepare(&caller, &run->state, &run->saved, progress, err);
 }
 
+/* A copy that cannot be saved must not prevent a restore, so it only sets run->copy_failure. */
+static int save_copy(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct undo_request request = { &run->state, run->leader, &run->plan, run->file.stored_name,
+		                              run->deadline_ms };
+
+	if (undo_save(run->cluster, &request, progress, &run->copy, err) == 0) {
+		fprintf(run->context->output, "undo copy saved: %s\n", run->copy.label);
+		fflush(run->context->output);
+		return 0;
+	}
+	if (err->kind == ERR_INTERRUPTED)
+		return err_wrap(err, "nothing was restored");
+	run->copy_failure = xstrdup(err->message);
+	err_release(err);
+	return 0;
+}
+
+/* Sets *ret_has_changed if the current data cannot be saved as the plan has promised. */
+static int save_present(struct restore_run *run, bool *ret_has_changed, struct err *err)
+{
+	const struct progress progress = plain_progress(run->context, run->cluster);
+	const enum restore_undo promised = run->plan.undo;
+
+	if (run->lacks_token && (revive_token(run, &progress, err) < 0 || make_plan(run, err) < 0))
+		return err_wrap(err, "cannot restore %s", run->file.shown);
+	run->lacks_token = false;
+	if (promised == UNDO_COPY && run->plan.undo == UNDO_NEEDLESS)
+		progress_notify(&progress, "no undo copy is needed, because the cluster has no keys");
+	if (run->plan.undo == UNDO_FILE)
+		return save_snapshot_of(run->leader, run->cluster, run->options->snapshot_path, run->deadline_ms,
+		                        run->context->output, err);
+	if (run->plan.undo != UNDO_COPY || run->copy_failure)
+		return 0;
+	if (save_copy(run, &progress, err) < 0)
+		return -1;
+	*ret_has_changed = run->copy_failure;
+	return 0;
+}
+
 static int restore(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
 	const struct progress progress = plain_progress(run->context, cluster);
 	FILE *output = run->context->output;
 
-	if (run->lacks_token && (revive_token(run, &progress, err) < 0 || read_present(run, err) < 0))
-		return err_wrap(err, "cannot restore %s", run->file.shown);
-	if (run->options->snapshot_path &&
-	    save_snapshot_of(run->leader, cluster, run->options->snapshot_path, run->deadline_ms, output, err) < 0)
-		return -1;
 	renew_clock(run);
-	run->lacks_token = false;
 	if (prepare_record(run, &progress, err) < 0)
 		return err_wrap(err, "cannot restore %s", run->file.shown);
-	if (read_credentials(run, err) < 0 || cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
+	if (read_credentials(run, err) < 0 || send_file(run, err) < 0)
 		return -1;
 	renew_clock(run);
 	run->is_restored = true;
 	fprintf(output, "snapshot restored: %s\n", run->file.label ? run->file.label : run->file.shown);
 	fflush(output);
-	if (repair(run, &progress, err) == 0 && cluster_accept_data(cluster, err) == 0)
+	if (repair(run, &progress, err) == 0 && cluster_accept_data(cluster, err) == 0) {
+		cluster->journal.run.restore.is_finished = true;
 		return 0;
+	}
 	err_wrap(err, "the data was restored, but the repairs after the restore did not finish");
 	return hint_to_go_on(run, err);
 }
 
 /*
- * Reads the cluster again after the confirmation. Since the plan was shown, the leader may have changed, or the cluster
- * may have been recreated.
+ * Reads the cluster again after the confirmation. Since the plan was shown, the leader may have changed, the cluster
+ * may have been recreated, or somebody else may have restored its data.
  */
 static int read_again(struct change_run *base, void *context, struct err *err)
 {
 	struct restore_run *run = context;
-	_cleanup_free_ char *uid = xstrdup_null(run->state.set.uid);
-	const bool lacked_token = run->lacks_token;
+	_cleanup_free_ char *uid = xstrdup_null(run->state.set.uid), *last_run = xstrdup_null(run->plan.last_run);
+	const bool lacked_token = run->lacks_token, had_loss = run->state.lineage.loss.evidence;
 
 	run->deadline_ms = base->deadline_ms;
 	run->lacks_token = false;
-	if (read_present(run, err) < 0)
+	run->request.followed_loss |= had_loss && run->options->yes;
+	if (make_plan(run, err) < 0)
 		return -1;
-	base->has_changed = !str_equal(uid, run->state.set.uid) || lacked_token != run->lacks_token;
+	base->has_changed = !str_equal(uid, run->state.set.uid) || lacked_token != run->lacks_token ||
+	                    (had_loss && !run->state.lineage.loss.evidence) ||
+	                    (run->plan.last_run && !str_equal(last_run, run->plan.last_run));
 	return 0;
 }
 
@@ -464,8 +564,14 @@ static int approve(struct restore_run *run, int64_t timeout_ms, struct err *err)
 	if (change_begin(&base, err) < 0)
 		return -1;
 	while (change_approve(&base, read_again, run, err) == 0) {
+		if (!base.has_changed && save_present(run, &base.has_changed, err) < 0)
+			break;
 		if (!base.has_changed)
 			return 0;
+		if (run->cluster->lease) {
+			cluster_unlock(run->cluster);
+			cmd_notify(run->context, "Warning: the undo copy could not be saved. This is the new plan:");
+		}
 		if (print_plan(run, err) < 0)
 			break;
 	}
@@ -508,6 +614,29 @@ static void print_remaining_steps(const struct restore_run *run)
 	fputs(buf_text(&out), run->context->output);
 }
 
+static void print_undo(const struct restore_run *run)
+{
+	const char *snapshot = run->plan.is_resumed ? run->copy.first_label : run->copy.label;
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	_cleanup_free_ char *quoted = NULL, *command = NULL;
+
+	if (run->plan.undo == UNDO_FILE && !run->plan.is_resumed)
+		snapshot = run->options->snapshot_path;
+	if (run->plan.is_resumed && run->copy.label)
+		strv_addf(&lines, "The undo copy %s has the data from after the interrupted attempt.", run->copy.label);
+	if (snapshot) {
+		quoted = shell_quote(snapshot);
+		command =
+		    printed_text(cluster_target(run->cluster), "kubectl consul snapshot restore %s {set}", quoted);
+		strv_addf(&lines,
+		          "To undo the restore%s:", run->plan.is_resumed ? ", including the interrupted attempt" : "");
+		strv_addf(&lines, RESTART_COMMAND_INDENT "%s", command);
+	}
+	add_lines(run, &lines, &out);
+	fputs(buf_text(&out), run->context->output);
+}
+
 /* ------------------------------------------------------------------------------------------------ running */
 
 static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *err)
@@ -523,10 +652,13 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		return restore_keys(context, err);
 	run->file.visitor =
 	    (struct snapshot_visitor){ .kind = SNAPSHOT_TOKENS, .visit = saved_tokens_collect, .context = &run->saved };
-	if (restore_read_source(context, &run->file, err) < 0)
-		return -1;
+	if (source_read(context, true, &run->file, err) < 0)
+		return err_wrap(err, "nothing was restored");
+	run->request = (struct restore_request){ .snapshot = &run->file.info,
+		                                 .is_latest = source_is_latest(context, &run->file),
+		                                 .has_own_copy = options->snapshot_path };
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (connect_open(context, &run->cluster, err) < 0 || read_present(run, err) < 0 || print_plan(run, err) < 0)
+	if (connect_open(context, &run->cluster, err) < 0 || make_plan(run, err) < 0 || print_plan(run, err) < 0)
 		return -1;
 	if (options->dry_run != CHANGE_DRY_RUN_NONE) {
 		fputs("dry run: nothing was changed\n", context->output);
@@ -540,6 +672,8 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		schedule_warn_if_off(context, run->cluster);
 	if (run->is_restored)
 		print_remaining_steps(run);
+	if (run->is_sent)
+		print_undo(run);
 	return status;
 }
 
@@ -554,6 +688,8 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 	int status = run_steps(&run, ret_exit_code, err);
 
 	cluster_state_release(&run.state);
+	undo_copy_release(&run.copy);
+	free(run.copy_failure);
 	restore_clients_release(&run.clients);
 	owner_acls_release(&run.owner_acls);
 	saved_tokens_release(&run.saved);
@@ -564,11 +700,11 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 const struct command cmd_snapshot_restore = {
 	.name = "snapshot restore",
 	.summary = "Restore all data or selected keys from a snapshot",
-	.operands = "latest|NAME|TIME|FILE|-",
+	.operands = SOURCE_OPERANDS,
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.operand_choices = WORDS(RESTORE_LATEST),
+	.operand_choices = WORDS(SOURCE_LATEST),
 	.is_disruptive = true,
 	.options = restore_option_table,
 	.options_size = sizeof(struct restore_options),

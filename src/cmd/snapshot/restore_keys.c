@@ -158,7 +158,7 @@ static int read_file(struct keys_run *run, struct err *err)
 {
 	run->file.visitor =
 	    (struct snapshot_visitor){ .kind = SNAPSHOT_KEYS, .visit = keys_collect, .context = &run->keys };
-	if (restore_read_source(run->context, &run->file, err) < 0)
+	if (source_read(run->context, true, &run->file, err) < 0)
 		return -1;
 	if (!run->file.info.counted) {
 		err_set(err, ERR_INVALID,
@@ -231,7 +231,7 @@ static int write_keys(struct keys_run *run, struct err *err)
 	print_rejected(run);
 	if (status < 0) {
 		err_wrap(err, "the restore stopped after Consul confirmed %zu of %zu keys", written, wanted);
-		return restore_hint(run->context, run->cluster, "to resume", run->file.label, WORDS("snapshot"), err);
+		return source_hint(run->context, run->cluster, "to resume", run->file.label, WORDS("snapshot"), err);
 	}
 	fprintf(run->context->output, "\n%zu key%s restored\n", written, PLURAL(written));
 	return check_rejected(keys, err);

@@ -376,7 +376,7 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 		      context->output);
 		return 0;
 	}
-	listing_print(context, &(struct stored_list){ held, count }, false);
+	listing_print(context, &(struct stored_list){ .items = held, .count = count }, false);
 	fputs("\nAfter the hold on these snapshots is released, the next job may delete them.\n", context->output);
 	if (read_present_data(context, &places, &present, &is_known, err) < 0)
 		return -1;

@@ -9,7 +9,7 @@
 #include "consul/run/reconcile.h"
 #include "consul/backup/places.h"
 #include "consul/backup/rehearsal.h"
-#include "file.h"
+#include "source.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -156,8 +156,7 @@ static int run_verify(const struct cmd_context *context, int *ret_exit_code, str
 	_cleanup_(rehearsal_release) struct rehearsal rehearsal = { 0 };
 
 	(void)ret_exit_code;
-	if (snapshot_file_read(context, context->words->operands.items[0], true, &file, err) < 0 ||
-	    rehearse(context, &file, &rehearsal, err) < 0)
+	if (source_read(context, true, &file, err) < 0 || rehearse(context, &file, &rehearsal, err) < 0)
 		return -1;
 	return report(context, &file, &rehearsal, err);
 }
@@ -165,10 +164,11 @@ static int run_verify(const struct cmd_context *context, int *ret_exit_code, str
 const struct command cmd_snapshot_verify = {
 	.name = "snapshot verify",
 	.summary = "Test a restore in a temporary server",
-	.operands = "FILE|-",
+	.operands = SOURCE_OPERANDS,
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
+	.operand_choices = WORDS(SOURCE_LATEST),
 	.options = verify_option_table,
 	.options_size = sizeof(struct verify_options),
 	.run = run_verify,

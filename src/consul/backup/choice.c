@@ -22,6 +22,11 @@ const struct stored_snapshot *choice_newest(const struct places *places, struct 
 	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
 		if (matches(places, filter, item))
 			newest = item;
+	if (newest || (!filter.name && filter.saved_at == 0))
+		return newest;
+	ARRAY_FOR_EACH (copy, places->list.copies, places->list.copy_count)
+		if (matches(places, filter, copy))
+			newest = copy;
 	return newest;
 }
 
@@ -61,6 +66,9 @@ char *choice_label(const struct places *places, const struct stored_snapshot *it
 	ARRAY_FOR_EACH (other, places->list.items, places->list.count)
 		if (matches(places, same_time, other) && !str_equal(other->name, item->name))
 			return xstrdup(item->name);
+	ARRAY_FOR_EACH (copy, places->list.copies, places->list.copy_count)
+		if (item->is_copy && matches(places, same_time, copy) && !str_equal(copy->name, item->name))
+			return xstrdup(item->name);
 	return clock_format_rfc3339(item->saved_at);
 }
 
@@ -73,11 +81,51 @@ static bool may_be_predecessor(const struct places *places, const struct stored_
 	       str_equal(item->cluster, cluster_name(places->cluster));
 }
 
-static bool was_restored(const struct journal_runs *runs, int64_t from, int64_t until)
+/* Returns the ID of the cluster in which one of these servers has been saved, or NULL. */
+static const char *cluster_of(const struct places *places, const struct strv *servers)
+{
+	for (size_t i = places->list.count; i-- > 0;) {
+		const struct stored_snapshot *item = &places->list.items[i];
+
+		if (item->cluster_id && places_is_own(places, item) && stored_shares_server(&item->servers, servers))
+			return item->cluster_id;
+	}
+	return NULL;
+}
+
+static const struct stored_snapshot *newest_of(const struct places *places, const char *cluster_id)
+{
+	const struct stored_snapshot *newest = NULL;
+
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
+		if (cluster_id && places_is_own(places, item) && str_equal(item->cluster_id, cluster_id))
+			newest = item;
+	return newest;
+}
+
+static bool follows_restore(const struct places *places, const struct stored_snapshot *item,
+                            const struct journal_run *run)
+{
+	return run->restore.is_finished && item->numbers[STORED_INDEX] > run->restore.index && item->cluster_id &&
+	       str_equal(item->cluster_id, cluster_of(places, &run->voters));
+}
+
+static bool has_restored_data(const struct places *places, const struct stored_snapshot *item,
+                              const struct journal_runs *runs)
 {
 	ARRAY_FOR_EACH (run, runs->items, runs->count)
-		if (run->began_at >= from && run->began_at < until && str_equal(run->result, "done") &&
-		    str_starts_with(run->command, "snapshot restore ") && !strstr(run->command, " --key-prefix"))
+		if (follows_restore(places, item, run))
+			return true;
+	return false;
+}
+
+/* Returns true if the current servers have been restored since `item` was saved. */
+static bool precedes_restore(const struct places *places, const struct stored_snapshot *item,
+                             const struct lineage *lineage, const struct journal_runs *runs)
+{
+	ARRAY_FOR_EACH (run, runs->items, runs->count)
+		if (run->restore.is_finished && stored_shares_server(&run->voters, &lineage->voters) &&
+		    !follows_restore(places, item, run))
 			return true;
 	return false;
 }
@@ -93,20 +141,22 @@ static const struct stored_snapshot *find_larger(const struct places *places, co
 	const bool follows_release = later->saved_at >= schedule_release_time(places->template, RELEASED_AT);
 	const int64_t released_until = follows_release ? schedule_release_time(places->template, RELEASED_UNTIL) : 0;
 	const struct stored_snapshot *found = later;
+	bool needs_restore = runs && !has_restored_data(places, found, runs);
 
 	/* After repeated losses, the first match can be of another empty cluster, so the search continues from it. */
 	for (size_t i = (size_t)(later - places->list.items); i-- > 0;) {
 		const struct stored_snapshot *item = &places->list.items[i];
-		const bool is_unrestored = runs && item->cluster_id && found->cluster_id &&
-		                           !str_equal(item->cluster_id, found->cluster_id) &&
-		                           !was_restored(runs, item->saved_at, later->saved_at);
+		const bool is_unrestored = needs_restore && item->cluster_id && found->cluster_id &&
+		                           !str_equal(item->cluster_id, found->cluster_id);
 		const bool shows_loss =
 		    is_unrestored || stored_has_less_data(found, item) ||
 		    (found->numbers[STORED_INDEX] >= 0 && found->numbers[STORED_INDEX] < item->numbers[STORED_INDEX]);
 
 		if ((item->held_because || item->named_at > released_until) && shows_loss &&
-		    (places_is_own(places, item) || may_be_predecessor(places, item)))
+		    (places_is_own(places, item) || may_be_predecessor(places, item))) {
 			found = item;
+			needs_restore = runs && !has_restored_data(places, found, runs);
+		}
 		if (stored_has_less_data(later, found))
 			break;
 	}
@@ -122,40 +172,106 @@ static struct choice compare_with_earlier(const struct places *places, const str
 		held = NULL;
 	if (larger && !places_is_own(places, larger))
 		return (struct choice){ item, larger,
-			                "may be missing data that an earlier schedule saved in the same remote" };
+			                .doubt =
+			                    "may be missing data that an earlier schedule saved in the same remote" };
 	/* A job may have run while the data was being deleted. */
 	if (larger && held && str_equal(larger->cluster_id, item->cluster_id) && stored_is_within_loss(held, larger))
 		larger = held;
 	if (!larger && held && held->numbers[STORED_KEYS] > item->numbers[STORED_KEYS])
 		larger = held;
 	if (larger)
-		return (struct choice){ item, larger, "may be missing data that an earlier snapshot has" };
-	return (struct choice){ item, held, NULL };
+		return (struct choice){ item, larger, .doubt = "may be missing data that an earlier snapshot has" };
+	return (struct choice){ .item = item, .earlier = held };
 }
 
-struct choice choice_latest(const struct places *places, const struct data_loss *loss, const struct journal_runs *runs)
+/*
+ * Returns the newest snapshot that the current data cannot descend from, or NULL. Within one Raft log, the index never
+ * falls. `present` is the ID of the current servers' cluster.
+ */
+static const struct stored_snapshot *last_before_loss(const struct places *places, const struct lineage *lineage,
+                                                      const char *present)
 {
-	const struct stored_snapshot *newest = choice_newest(places, OWN), *before = NULL;
-	bool lacks_remote = places->is_partial && !places->settings.spares_remote;
+	const char *lost = cluster_of(places, &lineage->loss.voters);
+	int64_t later_index = lineage->index;
+
+	if (lost && !str_equal(lost, present))
+		return newest_of(places, lost);
+	for (size_t i = places->list.count; i-- > 0;) {
+		const struct stored_snapshot *item = &places->list.items[i];
+
+		if (!places_is_own(places, item) || (!item->cluster_id && item->saved_at > lineage->loss.before))
+			continue;
+		if (!item->cluster_id || !str_equal(item->cluster_id, present) ||
+		    item->numbers[STORED_INDEX] > later_index)
+			return item;
+		later_index = item->numbers[STORED_INDEX];
+	}
+	return NULL;
+}
+
+/* Returns the newest of the later snapshots that have more data than `item`, or NULL. */
+static const struct stored_snapshot *find_skipped(const struct places *places, const struct stored_snapshot *item)
+{
+	for (const struct stored_snapshot *later = &places->list.items[places->list.count - 1]; later > item; later--)
+		if (places_is_own(places, later) && stored_has_more_data(later, item))
+			return later;
+	return NULL;
+}
+
+/* A loss explains why a snapshot is of other servers, unless the lost servers are known to be yet others. */
+static bool is_of_strangers(const struct places *places, const struct stored_snapshot *item,
+                            const struct data_loss *loss, const char *present)
+{
+	if (!present || !item->cluster_id || str_equal(item->cluster_id, present))
+		return false;
+	return !loss->evidence || (loss->voters.count > 0 && !cluster_of(places, &loss->voters));
+}
+
+static bool may_miss_remote(const struct places *places)
+{
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
+		if (item->is_remote)
+			return false;
+	return places->is_partial && !places->settings.spares_remote;
+}
+
+static const char *find_doubt(const struct places *places, const struct data_loss *loss, const struct choice *choice)
+{
+	if (choice->larger)
+		return "has less data than a newer snapshot";
+	if (choice->own)
+		return "is of other servers, although these servers have their own snapshots";
+	if (choice->doubt)
+		return choice->doubt;
+	if (loss->evidence && !choice->item->cluster_id && !loss->has_new_claims &&
+	    choice->item->saved_at > loss->after)
+		return "may have been saved after the loss";
+	return may_miss_remote(places) ? "could not be compared with the snapshots in the other location" : NULL;
+}
+
+struct choice choice_latest(const struct places *places, const struct lineage *lineage, const struct journal_runs *runs)
+{
+	const struct data_loss *loss = &lineage->loss;
+	/* Until a leader was read, the lineage still lists the servers from before the loss. */
+	const char *present = loss->is_provisional ? NULL : cluster_of(places, &lineage->voters);
+	const struct stored_snapshot *newest = choice_newest(places, OWN);
+	const struct stored_snapshot *before = loss->evidence ? last_before_loss(places, lineage, present) : newest;
 	struct choice choice;
 
 	if (!newest)
 		return (struct choice){ 0 };
-	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
-		lacks_remote &= !item->is_remote;
-		if (places_is_own(places, item) && (!loss->evidence || item->saved_at <= loss->before))
-			before = item;
-	}
+	if (!before && loss->is_partial)
+		return (struct choice){ newest, .doubt = "is not known to be newer than the cluster's data" };
 	if (!before || (before != newest && !loss->is_proven))
 		return (struct choice){ newest, before ? before : find_larger(places, newest, runs),
-			                "may have been saved after the loss" };
+			                .doubt = "may have been saved after the loss" };
 	/* Servers also change without a loss, so the change counts only if a loss or a restore followed. */
-	if (!loss->evidence && !was_restored(runs, before->saved_at, INT64_MAX))
+	if (!loss->evidence && !precedes_restore(places, before, lineage, runs))
 		runs = NULL;
 	choice = compare_with_earlier(places, before, runs);
-	if (!choice.doubt && loss->evidence && !loss->has_new_claims && before->saved_at > loss->after)
-		choice.doubt = "may have been saved after the loss";
-	if (!choice.doubt && lacks_remote)
-		choice.doubt = "could not be compared with the snapshots in the other location";
+	choice.larger = find_skipped(places, before);
+	if (is_of_strangers(places, before, loss, present))
+		choice.own = newest_of(places, present);
+	choice.doubt = find_doubt(places, loss, &choice);
 	return choice;
 }

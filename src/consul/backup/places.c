@@ -191,6 +191,30 @@ int places_copy(struct places *places, const struct stored_snapshot *item, const
 	return 0;
 }
 
+int places_store_copy(struct places *places, bool is_remote, const char *name, const struct snapshot_file *file,
+                      int64_t deadline_ms, struct err *err)
+{
+	const unsigned long long bytes = file->info.bytes;
+	_cleanup_free_ char *line = xasprintf("store_%s_copy %s %llu", is_remote ? "remote" : "claim", name, bytes);
+	_cleanup_free_ char *listed = xasprintf("%llu %s", bytes, name);
+
+	if (open_pod(places, is_remote, err) < 0)
+		return -1;
+	places->pod.deadline_ms = deadline_ms;
+	if (temporary_pod_send(&places->pod, line, file->fd, file->info.bytes, err) < 0)
+		return -1;
+	stored_list_add(&places->list, listed, is_remote);
+	return 0;
+}
+
+int places_remove_copy(struct places *places, bool is_remote, const char *name, struct err *err)
+{
+	_cleanup_free_ char *line = xasprintf("remove_%s_copy %s", is_remote ? "remote" : "claim", name);
+	_cleanup_free_ char *output = NULL;
+
+	return open_pod(places, is_remote, err) < 0 ? -1 : temporary_pod_run(&places->pod, line, &output, err);
+}
+
 bool places_is_own(const struct places *places, const struct stored_snapshot *item)
 {
 	return !item->is_remote || !places->settings.series || str_equal(item->series, places->settings.series);

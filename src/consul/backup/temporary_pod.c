@@ -211,6 +211,18 @@ int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **
 	return 0;
 }
 
+int temporary_pod_send(const struct temporary_pod *pod, const char *line, int fd, uint64_t size, struct err *err)
+{
+	_cleanup_pod_command_ struct pod_command command = temporary_pod_command(pod, "eval", line);
+
+	command.input_file = fd;
+	command.input_file_size = size;
+	command.idle_ms = pod->cluster->idle_ms;
+	if (pod_run(pod->cluster->client, &command, pod->deadline_ms, err) < 0)
+		return -1;
+	return command.exit_code == 0 ? 0 : fail_with_words(&command, err);
+}
+
 char *temporary_pod_end(struct temporary_pod *pod)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;

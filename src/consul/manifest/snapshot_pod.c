@@ -345,8 +345,10 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	};
 	const cJSON *like = snapshot_pod_container(template, uses[use].container);
 	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
-	cJSON *scripts = json_stringf("%s%s%s%s%s", snapshot_script_common, snapshot_script_temporary,
-	                              snapshot_script_content, uses[use].script, uses[use].second_script);
+	cJSON *scripts =
+	    json_stringf("%s%s%s%s%s%s", snapshot_script_common, snapshot_script_temporary, snapshot_script_content,
+	                 uses[use].script, uses[use].second_script,
+	                 use == SNAPSHOT_POD_CLAIM || use == SNAPSHOT_POD_REMOTE ? snapshot_script_undo : "");
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
 
 	/*

@@ -127,5 +127,6 @@ void snapshot_file_release(struct snapshot_file *file)
 	snapshot_credentials_release(&file->credentials);
 	free(file->shown);
 	free(file->label);
+	free(file->stored_name);
 	*file = (struct snapshot_file)SNAPSHOT_FILE_INIT;
 }

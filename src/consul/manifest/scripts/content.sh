@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# These functions summarize a snapshot's contents for its file name (consul/backup/stored.h), in the format
+# These functions summarize a snapshot's contents for its file name (consul/model/journal/stored.h), in the format
 # "kKEYS-sSERVICES-tTOKENS-iINDEX,SERVERS".
 
 # meta.json is the first file of the archive.

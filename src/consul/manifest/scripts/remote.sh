@@ -91,6 +91,7 @@ list_remote() {
 				judge
 			)
 		done
+	grep -xE '[0-9]+ [a-zTZ0-9.-]+\.undo\.snap' "$TMPDIR/listed" || true
 }
 
 # A failed listing is discarded completely, because it might be missing the snapshot that proves a loss.

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# This script decides which snapshots to keep, based only on their names and sizes (consul/backup/stored.h). Both the
+# This script decides which snapshots to keep, based only on their names and sizes (consul/model/journal/stored.h). Both the
 # jobs and `snapshot list` use it.
 
 # Reads lines of the form "BYTES NAME" for the snapshots of one schedule in one storage location. Prints "BYTES NAME

@@ -10,11 +10,15 @@ claim_files() {
 		grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}(-[0-9a-f]{8})?$name_end" || true
 }
 
+# Prints the undo copies of `snapshot restore` in the PVC, oldest first.
+claim_copies() { (cd "$CLAIM" && stat -c '%s %n' "$CLUSTER"-[0-9]*.undo.snap 2>/dev/null) || true; }
+
 # The additional lines "saved NAME SECONDS" show the time that is stored in each file, because earlier releases named a
 # file after the time when its download finished.
 list_claim() {
 	ls "$CLAIM" >/dev/null
 	claim_files | judge
+	claim_copies
 	claim_files | while read -r _ file; do
 		echo "saved $file $(read_meta "$CLAIM/$file" | time_in_id)"
 	done
@@ -91,8 +95,12 @@ copy_to_claim() {
 		*'o space left on device'* | *'uota exceeded'*) ;;
 		*) rm -f "$partial" && fail "cannot write to the PVC: $said" ;;
 		esac
+		copy=$(claim_copies | sed -n '1s/.* //p')
 		if [ -n "$(other_partials)" ]; then
 			wait_for_other_jobs
+		elif [ -n "$copy" ]; then
+			rm "$CLAIM/$copy"
+			echo "removed the undo copy $copy to make room"
 		else
 			make_room
 		fi
@@ -112,7 +120,7 @@ prune_claim() {
 	done
 	ls -l "$CLAIM" 2>/dev/null || true
 	size=$((bytes / 1024 + 1)) wanted=$((KEEP + ${KEEP_DAILY:-0} + ${KEEP_WEEKLY:-0} + ${KEEP_MONTHLY:-0}))
-	room=$(claim_files | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
+	room=$({ claim_files && claim_copies; } | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
 	[ $((room / size)) -ge $wanted ] || warn "the PVC has room for $((room / size)) snapshots of $size KiB, not for $wanted"
 }
 

@@ -1,4 +1,5 @@
-/* Reads the snapshot that the operand of `snapshot restore` names: a local file, or a scheduled snapshot. */
+#include "source.h"
+
 #include <fnmatch.h>
 #include <sys/stat.h>
 
@@ -6,11 +7,10 @@
 #include "cmd/common/resume.h"
 #include "consul/backup/choice.h"
 #include "listing.h"
-#include "restore.h"
 #include "util/clock.h"
 
-int restore_hint(const struct cmd_context *context, const struct consul_cluster *cluster, const char *label,
-                 const char *snapshot, const char *const *omitted, struct err *err)
+int source_hint(const struct cmd_context *context, const struct consul_cluster *cluster, const char *label,
+                const char *snapshot, const char *const *omitted, struct err *err)
 {
 	_cleanup_strv_ struct strv operands = STRV_INIT;
 	_cleanup_free_ char *arguments = NULL;
@@ -27,17 +27,21 @@ int restore_hint(const struct cmd_context *context, const struct consul_cluster 
 static void offer(const struct cmd_context *context, const struct places *places, const char *which,
                   const struct stored_snapshot *item, struct err *err)
 {
-	_cleanup_free_ char *contents = stored_describe(item), *snapshot = choice_label(places, item);
-	_cleanup_free_ char *label = xasprintf("to restore %s (%s)", which, contents);
+	_cleanup_free_ char *contents = NULL, *snapshot = NULL, *label = NULL;
 
-	restore_hint(context, places->cluster, label, snapshot, NULL, err);
+	if (!item)
+		return;
+	contents = stored_describe(item);
+	snapshot = choice_label(places, item);
+	label = xasprintf("to use %s (%s)", which, contents);
+	source_hint(context, places->cluster, label, snapshot, NULL, err);
 }
 
 static int find_latest(const struct cmd_context *context, const struct places *places,
                        const struct cluster_state *state, const struct stored_snapshot **ret_item, struct err *err)
 {
 	const struct data_loss *loss = &state->lineage.loss;
-	const struct choice choice = choice_latest(places, loss, &state->runs);
+	const struct choice choice = choice_latest(places, &state->lineage, &state->runs);
 	_cleanup_free_ char *label = NULL, *text = loss->evidence ? data_loss_describe(loss) : NULL;
 	_cleanup_free_ char *earlier = choice.earlier ? choice_label(places, choice.earlier) : NULL;
 
@@ -50,9 +54,10 @@ static int find_latest(const struct cmd_context *context, const struct places *p
 	if (choice.doubt) {
 		err_set(err, ERR_REFUSED, "snapshot %s is not selected automatically, because it %s", label,
 		        choice.doubt);
-		if (choice.earlier)
-			offer(context, places, "the last snapshot from before the possible loss", choice.earlier, err);
-		offer(context, places, choice.earlier ? "the newer snapshot" : "it anyway", choice.item, err);
+		offer(context, places, "the newest snapshot of these servers", choice.own, err);
+		offer(context, places, "the newer snapshot that has more data", choice.larger, err);
+		offer(context, places, "the last snapshot from before the possible loss", choice.earlier, err);
+		offer(context, places, "it anyway", choice.item, err);
 		return -1;
 	}
 	if (text)
@@ -83,6 +88,7 @@ static int download(const struct cmd_context *context, struct places *places, co
 	struct snapshot_target target;
 
 	file->label = choice_label(places, item);
+	file->stored_name = xstrdup(item->name);
 	file->shown = xasprintf("snapshot %s", file->label);
 	if (!places_is_own(places, item))
 		cmd_notify(context, "Warning: %s was saved by another schedule, for a cluster named %s.", file->shown,
@@ -91,7 +97,7 @@ static int download(const struct cmd_context *context, struct places *places, co
 	if (snapshot_file_receive(file, &target, err) < 0)
 		return -1;
 	target.idle_ms = places->cluster->idle_ms;
-	return places_copy(places, item, &target, &file->info, err) < 0 ? err_wrap(err, "nothing was restored") : 0;
+	return places_copy(places, item, &target, &file->info, err);
 }
 
 static int read_scheduled(const struct cmd_context *context, const char *operand, struct choice_filter filter,
@@ -100,18 +106,23 @@ static int read_scheduled(const struct cmd_context *context, const char *operand
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(places_release) struct places places = { 0 };
 	const struct stored_snapshot *item = NULL;
+	const bool is_latest = str_equal(operand, SOURCE_LATEST);
 	const struct server *server;
 	int status;
 
-	if (choose_server_observing(context, OBSERVE_FOR_LOSS, &state, &server, err) < 0)
-		return -1;
+	/* A snapshot that is named needs no servers. */
+	if (choose_server_observing(context, OBSERVE_FOR_LOSS, &state, &server, err) < 0) {
+		if (is_latest || (err->kind != ERR_NOT_FOUND && err->kind != ERR_UNAVAILABLE))
+			return -1;
+		err_release(err);
+	}
 	if (listing_read(context, &(struct snapshot_remote){ 0 }, &places, err) < 0) {
 		if (err->kind != ERR_NOT_FOUND || places.template)
-			return err_wrap(err, "nothing was restored");
+			return -1;
 		replace_string(&err->hint, xstrdup("to restore from a bucket, see: kubectl consul explain backup"));
 		return err_wrap(err, "%s is not a local file", operand);
 	}
-	if (str_equal(operand, RESTORE_LATEST))
+	if (is_latest)
 		status = find_latest(context, &places, &state, &item, err);
 	else
 		status = find_named(&places, filter, operand, &item, err);
@@ -123,10 +134,10 @@ static int read_scheduled(const struct cmd_context *context, const char *operand
 	return -1;
 }
 
-int restore_read_source(const struct cmd_context *context, struct snapshot_file *file, struct err *err)
+int source_read(const struct cmd_context *context, bool keep, struct snapshot_file *file, struct err *err)
 {
 	const char *operand = context->words->operands.items[0];
-	const bool is_latest = str_equal(operand, RESTORE_LATEST);
+	const bool is_latest = str_equal(operand, SOURCE_LATEST);
 	struct choice_filter filter = { .name =
 		                            fnmatch(STORED_NAME_PATTERN, operand, FNM_PATHNAME) == 0 ? operand : NULL };
 	const bool is_time = clock_parse_rfc3339(operand, &filter.saved_at) == 0 && filter.saved_at > 0;
@@ -137,9 +148,14 @@ int restore_read_source(const struct cmd_context *context, struct snapshot_file 
 		return read_scheduled(context, operand, filter, file, err);
 	if (is_latest)
 		cmd_notify(context, "Using the local file ./%s instead of a scheduled snapshot.", operand);
-	if (snapshot_file_read(context, operand, true, file, err) == 0)
+	if (snapshot_file_read(context, operand, keep, file, err) == 0)
 		return 0;
 	if (file->fd < 0 && !strpbrk(operand, "./"))
 		err_hint(err, "for a scheduled snapshot, pass latest or a SAVED time from `snapshot list`");
 	return -1;
+}
+
+bool source_is_latest(const struct cmd_context *context, const struct snapshot_file *file)
+{
+	return file->label && str_equal(context->words->operands.items[0], SOURCE_LATEST);
 }

@@ -1,0 +1,28 @@
+/* cmd/snapshot/source.h - reads the snapshot that the operand of `snapshot restore`, `verify` or `inspect` names. */
+#ifndef CMD_SNAPSHOT_SOURCE_H
+#define CMD_SNAPSHOT_SOURCE_H
+
+#include "consul/observe/cluster.h"
+#include "file.h"
+
+#define SOURCE_LATEST   "latest"
+#define SOURCE_OPERANDS "latest|NAME|TIME|FILE|-"
+
+/*
+ * Reads and verifies a local file, or a snapshot that is stored beside the schedule. Only the second case needs a
+ * cluster. For `keep`, see snapshot_file_verify.
+ */
+int source_read(const struct cmd_context *context, bool keep, struct snapshot_file *file, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Returns true if source_read has selected the snapshot itself. */
+bool source_is_latest(const struct cmd_context *context, const struct snapshot_file *file);
+
+/*
+ * Adds the current command to err as a hint, without the options in `omitted`, and returns -1. If `snapshot` is not
+ * NULL, it replaces the operand, because `latest` can stand for another snapshot in the next run.
+ */
+int source_hint(const struct cmd_context *context, const struct consul_cluster *cluster, const char *label,
+                const char *snapshot, const char *const *omitted, struct err *err);
+
+#endif

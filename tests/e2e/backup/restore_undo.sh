@@ -1,0 +1,132 @@
+#!/usr/bin/env bash
+# A restore can be undone, also after it was killed, and `latest` does not erase data that a user has rescued.
+# shellcheck source=tests/e2e/support/advice/lib.sh
+source "$(dirname "$0")/../support/advice/lib.sh"
+
+export_keys() { consul_in consul-0 kv export; }
+has_keys() { export_keys | cmp - "$scratch/$1"; } # EXPORT
+listed() { succeeds snapshot list -o json && jq -e "$1" <<<"$out"; } # FILTER
+follow_undo() { has_hint_after 'To undo the restore' 'consul snapshot restore' && follow; }
+
+write_keys() { # PREFIX COUNT
+	consul_in consul-0 kv import "$(jq -cn "[range($2) | {key: \"$1/\(.)\", value: (\"$1-\(.)\" | @base64)}]")"
+}
+
+# Leaves a backup of the export "saved", and a cluster that has the export "all".
+prepare() { # OPTION of the schedule…
+	given deploy_ours --replicas 1 --no-tls
+	given eventually write_keys saved 20
+	export_keys >"$scratch/saved"
+	given succeeds snapshot schedule --schedule '0 0 1 1 *' --verify=false "$@" --now
+	given write_keys newer 40
+	export_keys >"$scratch/all"
+}
+
+is_restore_finished() {
+	kube get lease consul-kubectl-consul -o json |
+		jq -e '.metadata.annotations["kubectl-consul/journal"] | fromjson | .runs[-1].restore.finished'
+}
+
+# Kills a restore when it prints TEXT. If the restore was faster than the signal, it is undone, and the function fails.
+kill_at() { # TEXT
+	local line pid
+	rm -f "$scratch/lines" && mkfifo "$scratch/lines"
+	"$KUBECTL_CONSUL" snapshot restore latest -n "$namespace" --yes >"$scratch/lines" 2>&1 &
+	pid=$!
+	out='' err=''
+	while read -r line; do
+		out+=$line$'\n'
+		[[ $line != *"$1"* ]] || kill -KILL "$pid"
+	done <"$scratch/lines"
+	wait "$pid" || { [ $? = 137 ] && ! is_restore_finished && return; }
+	succeeds snapshot list -o json && succeeds snapshot restore "$(jq -r '.undoCopies[0].name' <<<"$out")" --yes && false
+}
+
+undo_after_kills() { # PLACE
+	check "$1: a restore is killed before it has saved a copy" until_true 600 kill_at 'An undo copy of the current data'
+	check "$1: a restore is killed after the copy" until_true 600 kill_at 'undo copy saved'
+	check "$1: a restore is killed after the upload" until_true 600 kill_at 'snapshot restored'
+	given write_keys meanwhile 1
+	export_keys >"$scratch/meanwhile"
+	ours snapshot restore latest --yes
+	expect "$1: the resumed restore names both copies" 0 'The undo copy .*Z has the data' 'To undo the restore, including'
+	local newer_copy
+	newer_copy=$(sed -n 's/^undo copy saved: //p' <<<"$out")
+	check "$1: latest is the backup, and not a copy" has_keys saved
+	check "$1: the printed command undoes the restore" eval 'follow_undo && has_keys all'
+	check "$1: a write between the attempts can be restored" \
+		eval 'succeeds snapshot restore "$newer_copy" --yes && has_keys meanwhile'
+	check "$1: that restore can be undone as well" eval 'follow_undo && has_keys all'
+	given succeeds snapshot restore latest --yes
+	given succeeds snapshot schedule --now
+	check "$1: five copies and both backups remain" listed '(.undoCopies | length) == 5 and (.items | length) == 2'
+}
+
+in_volume() {
+	prepare --storage-size 100Mi
+	ours snapshot inspect latest
+	expect 'inspect accepts latest' 0 '^keys +20$'
+	undo_after_kills PVC
+	given listed .items
+	ours snapshot verify "$(jq -r '.undoCopies[-1].savedAt' <<<"$out")"
+	expect 'verify accepts the time of a copy' 0 '^keys +60 +60$'
+}
+
+in_remote() {
+	local own=$namespace
+	# shellcheck source=tests/e2e/support/backup/lib.sh
+	source "$(dirname "$0")/../support/backup/lib.sh"
+	namespace=$own
+	given write_secret right
+	prepare --to "$remote" --remote-secret backup
+	undo_after_kills remote
+}
+
+# Binds a new PVC to the retained volume.
+attach_volume() { # VOLUME
+	kube scale statefulset consul --replicas 0 && kube wait --for delete --timeout 5m pod/consul-0 &&
+		kube delete pvc data-consul-0 && kubectl patch pv "$1" -p '{"spec":{"claimRef":{"uid":null,"resourceVersion":null}}}' &&
+		kube create -f "$scratch/claim" && kube wait --for 'jsonpath={.status.phase}=Bound' --timeout 5m pvc/data-consul-0 &&
+		kubectl patch pv "$1" -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}' &&
+		kube scale statefulset consul --replicas 1
+}
+
+lose_volume() { destroy consul-0 && eventually reports CON124 latest && eventually exactly 1; }
+
+rescues() {
+	local volume asker
+	prepare --storage-size 100Mi
+	given succeeds snapshot save "$scratch/own.snap"
+	volume=$(kube get pvc data-consul-0 -o 'jsonpath={.spec.volumeName}')
+	kube get pvc data-consul-0 -o json | jq '{apiVersion, kind, spec, metadata: (.metadata | {name, labels})}' >"$scratch/claim"
+	given kubectl patch pv "$volume" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+	given lose_volume
+	ours deploy
+	given attach_volume "$volume"
+	check 'a volume that is attached again ends the finding' eval 'eventually is_healthy_without CON124 && lacks_finding CON125'
+	check 'it has all keys' has_keys all
+
+	given lose_volume
+	given eventually tests/e2e/support/forwarded "$namespace" consul-0 \
+		curl -fsS --noproxy '*' -X PUT --data-binary "@$scratch/own.snap" '{}/v1/snapshot'
+	ours snapshot restore latest --yes
+	expect 'latest refuses if the cluster has more data' 4 '60 in the cluster, 20 in the snapshot'
+	check 'the refusal ends the finding without a restore' \
+		eval 'has_hint "consul recover" && follow && is_healthy_without CON124 && has_keys all'
+
+	given lose_volume
+	mkfifo "$scratch/answer"
+	python3 tests/e2e/support/answer.py "$scratch/answer" "$KUBECTL_CONSUL" snapshot restore latest -n "$namespace" >"$scratch/asked" &
+	asker=$!
+	given eventually grep -F '(y/N)' "$scratch/asked"
+	given succeeds snapshot restore latest --yes
+	given write_keys newer 40
+	echo >"$scratch/answer"
+	wait "$asker"
+	out=$(tr -d '\r' <"$scratch/asked") err=''
+	check 'a restore asks again after another restore' test "$(grep -cF '(y/N)' <<<"$out")" = 2
+	check 'its copy has the writes after the other restore' eval 'follow_undo && has_keys all'
+}
+
+[ $# -gt 0 ] || set -- in_volume in_remote rescues
+run_parts "$@"
