@@ -7,7 +7,8 @@ void sim_journal_delete(struct sim_journal *journal)
 {
 	lineage_release(&journal->stored);
 	lineage_release(&journal->of_run);
-	*journal = (struct sim_journal){ 0 };
+	cJSON_Delete(journal->lease);
+	*journal = (struct sim_journal){ .schedule = journal->schedule };
 }
 
 void sim_journal_lock(struct sim_journal *journal)
@@ -54,6 +55,10 @@ static struct sim_entry entry_of(const struct model *model)
 
 void sim_journal_observe(struct sim_journal *journal, const struct model *model, struct cluster_state *state)
 {
+	if (journal && journal->schedule) {
+		state->schedule.saved_at = journal->schedule->saved_at;
+		replace_string(&state->schedule.file, xstrdup_null(journal->schedule->file));
+	}
 	if (journal && journal->is_locked) {
 		renew_if_due(journal, model->now);
 		if (lineage_follow(&journal->of_run, state))
@@ -64,6 +69,13 @@ void sim_journal_observe(struct sim_journal *journal, const struct model *model,
 	if (journal)
 		lineage_copy(&state->lineage, &journal->stored);
 	lineage_follow(&state->lineage, state);
+}
+
+void sim_journal_write_run(struct sim_journal *journal, const struct journal_run *run)
+{
+	if (!journal->lease)
+		journal->lease = json_object("metadata", cJSON_CreateObject(), NULL);
+	journal_write(journal->lease, run, &journal->of_run);
 }
 
 void sim_journal_accept(struct sim_journal *journal)

@@ -130,6 +130,9 @@ static void print_years(const struct totals *totals)
 	       totals->edits, totals->recovered, totals->total_losses, totals->unprovable_losses, totals->restores);
 	printf("sim: %" PRId64 " health checks after a loss, %" PRId64 " requests for a server with foreign data\n",
 	       totals->reported_losses, totals->foreign_requests);
+	printf("sim: %" PRId64 " refusals of latest, %" PRId64 " undo copies, %" PRId64 " manual restores, %" PRId64
+	       " attached volumes\n",
+	       totals->refused_restores, totals->undo_copies, totals->manual_restores, totals->attached_volumes);
 	printf("sim: %" PRId64 " grants, %" PRId64 " revocations, %" PRId64 " tokens revoked again, %" PRId64
 	       " permissions given back\n",
 	       totals->grants, totals->revocations, totals->revoked_again, totals->given_back);

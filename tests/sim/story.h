@@ -23,6 +23,7 @@ struct totals {
 	int64_t drills;      /* that came to their end */
 	int64_t rollbacks, pauses, uninstalls;
 	int64_t edits, total_losses, restores;
+	int64_t refused_restores, undo_copies, manual_restores, attached_volumes; /* see year_backups.h */
 	int64_t reported_losses;  /* runs of `health` that had to report a loss */
 	int64_t unprovable_losses; /* see year_rules_evidence */
 	int64_t foreign_requests; /* runs that were asked to add a server whose PVC has foreign data */

@@ -219,7 +219,7 @@ static void prepare(struct year *year, const struct row *row)
 void story_matrix(struct story *story)
 {
 	const struct row *row = row_of(story->model.seed);
-	struct year *year = year_new(story);
+	struct year *year = year_new(story, false);
 	enum cell result = CELL_PROGRESS;
 	bool has_fault = false;
 	int write = 0;

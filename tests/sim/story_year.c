@@ -1,6 +1,7 @@
 /* See year.h: chooses the events of a year, and the time between them. */
 #include "year.h"
 #include "year_access.h"
+#include "year_backups.h"
 
 enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32, CHART_EVENTS = 12 };
 
@@ -84,6 +85,7 @@ static void live(struct year *year)
 	for (int i = 0; i < calendar.count && rules->violations == 0; i++) {
 		pass_time(year);
 		year_access_pass_time(year->access);
+		backups_write(year);
 		calendar.events[i](year);
 		if (year_chance(year, 500))
 			year_health(year);
@@ -94,15 +96,17 @@ static void live(struct year *year)
 		rules_violation(rules, "year", "fewer than %d different commands have run", COMMANDS_MIN);
 }
 
-struct year *year_new(struct story *story)
+struct year *year_new(struct story *story, bool is_plain)
 {
 	struct year *year = xcalloc(1, sizeof(*year));
 
 	year->story = year->deploy.story = story;
 	year->model = year->deploy.api.model = &story->model;
 	year->access = year_access_new(year->model, &story->rules, story->totals);
+	year->backups = year_backups_new(year->model->seed, !is_plain);
+	year->journal.schedule = &year->backups->schedule;
 	year->may_fail = true;
-	year->model->traits.needs_tokens = true;
+	year->model->traits.needs_tokens = !is_plain;
 	choose_traits(year);
 	return year;
 }
@@ -111,6 +115,7 @@ void year_free(struct year *year)
 {
 	keys_release(&year->keys);
 	year_access_free(year->access);
+	year_backups_free(year->backups);
 	sim_journal_delete(&year->journal);
 	api_release(&year->deploy.api);
 	free(year->last.line);
@@ -143,9 +148,8 @@ static bool needs_repair(const struct year *year)
 
 static void tell_year(struct story *story, bool is_plain)
 {
-	struct year *year = year_new(story);
+	struct year *year = year_new(story, is_plain);
 
-	year->model->traits.needs_tokens = !is_plain;
 	year_deploy_first(year);
 	year_keys_begin(year, false, false);
 	live(year);
@@ -156,6 +160,8 @@ static void tell_year(struct story *story, bool is_plain)
 		model_advance(year->model, MINUTES(2));
 		if (!needs_repair(year))
 			year_finish_changes(year);
+		if (!needs_repair(year))
+			year_disasters(year);
 	}
 	year_free(year);
 }
@@ -172,7 +178,7 @@ void story_plain_year(struct story *story)
 
 void story_chart(struct story *story)
 {
-	struct year *year = year_new(story);
+	struct year *year = year_new(story, false);
 
 	year_deploy_with(year, false, YEAR_ACLS_OFF);
 	year_keys_begin(year, true, false);

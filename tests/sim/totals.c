@@ -21,6 +21,10 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->edits += from->edits;
 	to->total_losses += from->total_losses;
 	to->restores += from->restores;
+	to->refused_restores += from->refused_restores;
+	to->undo_copies += from->undo_copies;
+	to->manual_restores += from->manual_restores;
+	to->attached_volumes += from->attached_volumes;
 	to->reported_losses += from->reported_losses;
 	to->foreign_requests += from->foreign_requests;
 	to->unprovable_losses += from->unprovable_losses;

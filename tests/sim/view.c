@@ -10,8 +10,8 @@
 
 #define SET_NAME  "consul"
 #define NODE_NAME "srv-"
-#define WALL_S    ((int64_t)1700000000) /* the wall clock when the story begins */
-#define ID_FORMAT "5eed0000-0000-4000-8000-%012d"
+#define WALL_S    ((int64_t)1700000000)                /* the wall clock when the story begins */
+#define ID_FORMAT "%06d00-0000-4000-8000-000000000000" /* The names of snapshots have the first six digits. */
 
 enum { KEPT = 256 };
 

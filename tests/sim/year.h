@@ -12,8 +12,10 @@
  * Each year also rotates the gossip key and, with TLS, the certificate and the CA. keys.h has the rules for rotations.
  * The rule "loss" has one exception, which the totals count: see year_rules_evidence.
  *
- * The planners and executors are the plugin's own. The code in src/cmd does not run: prompts, the Lease, `snapshot save`
- * and `snapshot restore` are stand-ins. Certificates do not age, and ACLs hide nothing.
+ * year_access.h and year_backups.h have the rules for tokens and restores.
+ *
+ * The planners and executors are the plugin's own. The code in src/cmd does not run: prompts, the Lease and the transfer
+ * of snapshots are stand-ins. Certificates do not age, and ACLs hide nothing.
  */
 #ifndef SIM_YEAR_H
 #define SIM_YEAR_H
@@ -79,6 +81,7 @@ struct year {
 	struct model *model;
 	struct sim_journal journal;
 	struct year_access *access; /* year_access.h */
+	struct year_backups *backups; /* year_backups.h */
 	unsigned commands;          /* a bit for each enum year_command that has run */
 
 	struct keys keys;
@@ -97,8 +100,8 @@ struct year {
 	struct year_change changes[FIELDS];
 	bool is_unfinished;         /* the last deploy that changed something was interrupted or has paused */
 	int file_priority;          /* in the last values file that was applied */
-	uint64_t snapshot_index;    /* 0: no snapshot was saved */
-	bool is_lost;               /* all data was lost, and no restore or acceptance has followed */
+	bool advises_restore;       /* the last `health` has reported a loss */
+	bool is_lost;               /* data was lost, and no restore or acceptance has followed */
 	bool is_loss_recorded;      /* the journal has an entry from before that loss */
 	int64_t lost_at;
 };
@@ -108,7 +111,7 @@ struct year {
 
 /* ------------------------------------------------------------------------------------------ story_year.c */
 
-struct year *year_new(struct story *story);
+struct year *year_new(struct story *story, bool is_plain);
 void year_free(struct year *year);
 
 /* Waits until the faults have ended. No later run meets a fault. */
@@ -157,11 +160,13 @@ void year_reap(struct year *year);
 void year_recover(struct year *year);
 void year_failover(struct year *year);
 void year_health(struct year *year);
+void year_observe_with_lease(struct year *year); /* a changing command that has nothing to do */
 void year_save(struct year *year);
 void year_restore(struct year *year);         /* without a snapshot, accepts the loss instead */
 
 /* -------------------------------------------------------------------------------------- year_incidents.c */
 
+void year_lose_volume(struct model *model, int ordinal);
 void year_edit_template(struct year *year);
 void year_replace_by_hand(struct year *year); /* the volume of every server, one at a time */
 void year_lose_one(struct year *year);

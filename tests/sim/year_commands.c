@@ -2,6 +2,7 @@
 #include "view.h"
 #include "year.h"
 #include "year_access.h"
+#include "year_backups.h"
 
 static enum year_outcome pursue(struct year *year, const struct year_request *request, const struct goal *goal)
 {
@@ -161,7 +162,7 @@ void year_failover(struct year *year)
 
 /* Runs a command that observes the cluster once, and then acts. */
 static void observe_and(struct year *year, enum year_command command,
-                        void (*act)(struct year *, const struct cluster_state *))
+                        void (*act)(struct year *, struct cluster_state *))
 {
 	const struct year_request request = year_request(command);
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -179,13 +180,14 @@ static void observe_and(struct year *year, enum year_command command,
 	year_end_run(year, status, false, &err);
 }
 
-static void check_health(struct year *year, const struct cluster_state *state)
+static void check_health(struct year *year, struct cluster_state *state)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assess(state, &assessment);
 	trace(year->model, "GOAL health: %s", verdict_name(assessment.verdict));
 	year_rules_health(year, state, &assessment);
+	year->advises_restore = state->lineage.loss.evidence;
 }
 
 void year_health(struct year *year)
@@ -193,12 +195,23 @@ void year_health(struct year *year)
 	observe_and(year, YEAR_HEALTH, check_health);
 }
 
-/* This stands in for `snapshot save`. */
-static void save(struct year *year, const struct cluster_state *state)
+static void do_nothing(struct year *year, struct cluster_state *state)
+{
+	(void)state;
+	trace(year->model, "GOAL a command that changes nothing");
+}
+
+void year_observe_with_lease(struct year *year)
+{
+	observe_and(year, YEAR_REAP, do_nothing);
+}
+
+/* This stands in for `snapshot save`, and for a backup job. */
+static void save(struct year *year, struct cluster_state *state)
 {
 	(void)state;
 	trace(year->model, "GOAL snapshot save");
-	year->snapshot_index = year->model->acknowledged.last;
+	backups_save(year, false);
 	year_access_save(year->access);
 }
 
@@ -207,7 +220,7 @@ void year_save(struct year *year)
 	observe_and(year, YEAR_SAVE, save);
 }
 
-static void accept_data(struct year *year, const struct cluster_state *state)
+static void accept_data(struct year *year, struct cluster_state *state)
 {
 	(void)state;
 	trace(year->model, "GOAL accept the present data");
@@ -215,26 +228,15 @@ static void accept_data(struct year *year, const struct cluster_state *state)
 	year->is_lost = year->is_loss_recorded = false;
 }
 
-/* This stands in for `snapshot restore`. Raft keeps its peers and its term, and continues after the higher index. */
-static void restore(struct year *year, const struct cluster_state *state)
+static void restore(struct year *year, struct cluster_state *state)
 {
-	const int leader = raft_leader(year->model);
-	struct raft_log *log = &year->model->servers[leader].claim.data.log;
-
-	trace(year->model, "GOAL snapshot restore");
-	if (log->last < year->snapshot_index)
-		log->last = year->snapshot_index;
-	raft_append(year->model, leader);
-	year->story->totals->restores++;
-	if (year->model->lacks_probe_token && year->values.of[FIELD_ACLS] == YEAR_ACLS_DENY)
-		deploy_set_tokens(&year->deploy, true);
-	year_access_restore(year->access);
-	accept_data(year, state);
+	if (backups_restore(year, state))
+		accept_data(year, state);
 }
 
 void year_restore(struct year *year)
 {
-	if (year->snapshot_index > 0)
+	if (year->backups->source || backups_choose(year))
 		observe_and(year, YEAR_RESTORE, restore);
 	else if (year->is_lost)
 		observe_and(year, YEAR_RECOVER, accept_data);

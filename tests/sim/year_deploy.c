@@ -1,5 +1,6 @@
 /* See year.h: `deploy`, `upgrade --rollback` and `uninstall`, as a script runs them. */
 #include "year.h"
+#include "year_backups.h"
 
 enum { TRIES_MAX = 20, MINOR_FIRST = 14, MINOR_MAX = 20 };
 
@@ -292,6 +293,7 @@ void year_uninstall(struct year *year, bool deletes_data)
 	if (deletes_data) {
 		trace(year->model, "the data is deleted on request");
 		raft_start_over(year->model);
+		year->backups->writes = 0;
 		year->is_lost = false;
 		deploy_set_tokens(&year->deploy, false);
 		keys_release(&year->keys);

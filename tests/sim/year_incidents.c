@@ -1,6 +1,7 @@
 /* See year.h: what happens to the cluster without the plugin. */
 #include "year.h"
 #include "year_access.h"
+#include "year_backups.h"
 
 /* An interrupted `replace` can leave a PVC that is deleted together with its pod. */
 static bool survives_rolling_update(const struct model *model)
@@ -37,7 +38,7 @@ void year_lose_journal(struct year *year)
 
 /* ------------------------------------------------------------------------------------------------- volumes */
 
-static void lose_volume(struct model *model, int ordinal)
+void year_lose_volume(struct model *model, int ordinal)
 {
 	trace(model, "EVENT server %d loses its volume", ordinal);
 	model->servers[ordinal].hurt = true;
@@ -56,7 +57,7 @@ void year_lose_one(struct year *year)
 {
 	if (!tolerates_a_loss(year))
 		return;
-	lose_volume(year->model, year_int(year, 0, year->model->set.replicas - 1));
+	year_lose_volume(year->model, year_int(year, 0, year->model->set.replicas - 1));
 	year_settle(year);
 	if (year_chance(year, 700))
 		year_reap(year);
@@ -67,7 +68,7 @@ static void replace_volume(struct year *year, int ordinal)
 	struct model *model = year->model;
 	const int former_id = model->servers[ordinal].claim.data.id;
 
-	lose_volume(model, ordinal);
+	year_lose_volume(model, ordinal);
 	if (year_settle(year) && raft_can_change(model, raft_leader(model)))
 		raft_remove(model, raft_leader(model), former_id);
 	year_settle(year);
@@ -105,10 +106,11 @@ void year_lose_data(struct year *year)
 	struct model *model = year->model;
 
 	for (int i = 0; i < model->set.replicas; i++)
-		lose_volume(model, i);
+		year_lose_volume(model, i);
 	trace(model, "EVENT all data is lost");
 	raft_start_over(model);
 	year_access_lose_data(year->access);
+	year->backups->writes = 0;
 	year->is_lost = true;
 	year->is_loss_recorded = year->journal.entry.exists;
 	year->lost_at = model->now;
@@ -150,7 +152,7 @@ void year_lose_majority(struct year *year)
 	if (!tolerates_a_loss(year))
 		return;
 	for (int i = 0; i <= replicas / 2; i++)
-		lose_volume(model, (first + i) % replicas);
+		year_lose_volume(model, (first + i) % replicas);
 	model_advance(model, SECONDS(year_int(year, 20, 120)));
 	year_recover(year);
 	if (raft_leader(model) >= 0)

@@ -1,0 +1,186 @@
+/* See year_backups.h: the disasters and rescues at the end of a year. */
+#include "year_backups.h"
+
+enum { ROUNDS = 2, EVENTS_PER_ROUND = 4, ATTEMPTS_MAX = 8 };
+
+#define chance(year_, permille_) random_chance(&(year_)->backups->random, permille_)
+
+static bool works(const struct year *year)
+{
+	return year->story->rules.violations == 0 && raft_leader(year->model) >= 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- volumes */
+
+static void keep_volumes(struct year *year)
+{
+	const struct model *model = year->model;
+	struct kept_volumes *kept = &year->backups->kept;
+
+	trace(model, "EVENT the volumes are retained or copied");
+	*kept = (struct kept_volumes){ .exists = true,
+		                       .writes = year->backups->writes,
+		                       .committed = model->committed,
+		                       .committed_term = model->committed_term,
+		                       .acknowledged = model->acknowledged };
+	for (int i = 0; i < model->set.replicas; i++)
+		kept->claims[i] = model->servers[i].claim;
+}
+
+/* Each volume gets a new PVC. Leftover PVCs no longer match the data. */
+static void attach_volumes(struct year *year)
+{
+	struct model *model = year->model;
+	struct kept_volumes *kept = &year->backups->kept;
+
+	if (!kept->exists)
+		return;
+	trace(model, "EVENT a user attaches the kept volumes");
+	model->origin++;
+	for (int i = 0; i < model->set.replicas; i++) {
+		struct claim *claim = &model->servers[i].claim;
+
+		year_lose_volume(model, i);
+		kubernetes_create_claim(model, i);
+		claim->data = kept->claims[i].data;
+		claim->data.origin = model->origin;
+	}
+	model->committed = kept->committed;
+	model->committed_term = kept->committed_term;
+	model->acknowledged = kept->acknowledged;
+	year->backups->writes = kept->writes;
+	year->is_lost = !kept->ends_loss;
+	year->is_loss_recorded = false;
+	year->story->totals->attached_volumes++;
+	*kept = (struct kept_volumes){ 0 };
+	if (model->lacks_probe_token && year_present_values(year).of[FIELD_ACLS] == YEAR_ACLS_DENY)
+		deploy_set_tokens(&year->deploy, true);
+	year_settle(year);
+}
+
+static void lose_volumes(struct year *year)
+{
+	struct kept_volumes *kept = &year->backups->kept;
+
+	kept->ends_loss = false;
+	if (chance(year, 500)) {
+		/* A run lets the journal know the servers. */
+		year_observe_with_lease(year);
+		keep_volumes(year);
+		kept->ends_loss = !year->is_lost;
+	}
+	year_lose_data(year);
+}
+
+/* ----------------------------------------------------------------------------------------------- rescues */
+
+static void restore_without_plugin(struct year *year)
+{
+	const struct backup_file *file = backups_choose(year);
+
+	if (!file)
+		return;
+	trace(year->model, "EVENT a user restores without the plugin");
+	backups_load(year, file);
+	/* The index no longer shows the loss. */
+	year->is_loss_recorded = false;
+	year->story->totals->manual_restores++;
+	year_settle(year);
+}
+
+static void delete_lease(struct year *year)
+{
+	year->backups->kept.ends_loss = false;
+	year_lose_journal(year);
+}
+
+static void restore(struct year *year)
+{
+	struct year_backups *backups = year->backups;
+
+	backups->kept.ends_loss = false;
+	backups->kill_permille = chance(year, 100) ? 600 : 100;
+	year_restore(year);
+	for (int attempts = 1; backups->is_unfinished && works(year); attempts++) {
+		if (attempts == ATTEMPTS_MAX)
+			backups->kill_permille = 0;
+		if (chance(year, 600))
+			backups_write(year);
+		year_restore(year);
+	}
+}
+
+static void save_foreign_backup(struct year *year)
+{
+	if (!year->backups->schedule.exists)
+		return;
+	backups_save(year, true);
+	if (chance(year, 500))
+		restore(year);
+}
+
+static void undo(struct year *year)
+{
+	struct year_backups *backups = year->backups;
+
+	ARRAY_FOR_EACH (file, backups->files, backups->file_count)
+		if (file->is_copy && !file->is_removed && (!backups->source || chance(year, 700)))
+			backups->source = file;
+	if (backups->source)
+		restore(year);
+}
+
+static void follow_health(struct year *year)
+{
+	year_health(year);
+	if (year->advises_restore && works(year))
+		restore(year);
+}
+
+static void happen(struct year *year)
+{
+	static const struct {
+		void (*happen)(struct year *year);
+		int weight;
+	} events[] = {
+		{ backups_write, 5 },       { year_save, 5 },    { year_observe_with_lease, 4 },
+		{ attach_volumes, 4 },      { keep_volumes, 1 }, { restore_without_plugin, 3 },
+		{ backups_delete_keys, 1 }, { delete_lease, 1 }, { save_foreign_backup, 1 },
+		{ follow_health, 2 },       { restore, 1 },      { undo, 2 },
+	};
+	size_t chosen = 0;
+	int sum = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
+		sum += events[i].weight;
+		if (random_int(&year->backups->random, 1, sum) <= events[i].weight)
+			chosen = i;
+	}
+	events[chosen].happen(year);
+}
+
+void year_disasters(struct year *year)
+{
+	const struct model *model = year->model;
+
+	if (!year_is_settled(year) || model->set.replicas < model->set.expect)
+		return;
+	year->backups->is_hectic = true;
+	for (int round = 0; round < ROUNDS && works(year); round++) {
+		backups_write(year);
+		if (chance(year, 700))
+			year_save(year);
+		if (chance(year, 100))
+			save_foreign_backup(year);
+		if (chance(year, 200))
+			keep_volumes(year);
+		if (chance(year, 700))
+			backups_write(year);
+		if (chance(year, 850))
+			lose_volumes(year);
+		for (int i = 0; i < EVENTS_PER_ROUND && works(year); i++)
+			happen(year);
+		if (works(year) && (round == ROUNDS - 1 || chance(year, 500)))
+			follow_health(year);
+	}
+}
