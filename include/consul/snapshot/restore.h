@@ -24,6 +24,7 @@
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
+#include "consul/snapshot/save.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -76,5 +77,11 @@ int restore_find_taken(const char *nodes, size_t length, const struct agent_view
  */
 cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
 	__attribute__((warn_unused_result));
+
+/*
+ * Returns a warning if the snapshot comes from a cluster with ACLs and this server allows access without a token.
+ * Otherwise returns NULL.
+ */
+const char *restore_open_warning(const struct snapshot_info *info, const struct self *server);
 
 #endif

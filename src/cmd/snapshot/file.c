@@ -59,23 +59,6 @@ int snapshot_file_print_saved(const struct cmd_context *context, const char *pat
 
 /* ---------------------------------------------------------------------------------------------- text */
 
-/*
- * A snapshot does not record the default ACL policy of its cluster, so any snapshot that contains ACL tokens is assumed
- * to come from a protected cluster.
- */
-const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server)
-{
-	if (info->counts[SNAPSHOT_TOKENS] == 0)
-		return NULL;
-	if (server->acls_enabled == 0)
-		return "Warning: the snapshot contains ACL tokens, but ACLs are disabled in this cluster. Any program "
-		       "that can reach the servers can read and change the restored data.";
-	if (server->acls_allow > 0)
-		return "Warning: the snapshot contains ACL tokens, but this cluster's default ACL policy is \"allow\". "
-		       "Programs without a token can read and change the restored data, unless a rule denies access.";
-	return NULL;
-}
-
 char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 {
 	_cleanup_free_ char *time = NULL, *age = NULL;

@@ -11,12 +11,6 @@
 int snapshot_file_read(const struct cmd_context *context, const char *path, bool keep, struct snapshot_file *ret_file,
                        struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Returns a warning if the snapshot comes from a cluster with ACLs and this server allows access without a token.
- * Otherwise returns NULL.
- */
-const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server);
-
 /* Implements a kube_sink that writes to a FILE, such as standard output. */
 int snapshot_file_write(void *file, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));
 

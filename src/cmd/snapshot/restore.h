@@ -6,9 +6,8 @@
 #define CMD_SNAPSHOT_RESTORE_H
 
 #include "cmd/common/change.h"
+#include "consul/backup/restore_run.h"
 #include "source.h"
-
-#define RESTORE_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 
 struct restore_options {
 	bool yes;
@@ -16,6 +15,11 @@ struct restore_options {
 	struct strv key_prefixes;
 	enum change_dry_run dry_run;
 };
+
+/* These functions print the plan, the steps that remain for the user, and the command that undoes a full restore. */
+void restore_print_plan(const struct cmd_context *context, const struct restore_run *run, const struct strv *losses);
+void restore_print_steps(const struct cmd_context *context, const struct restore_run *run);
+void restore_print_undo(const struct cmd_context *context, const struct restore_run *run);
 
 /* Runs `snapshot restore --key-prefix`. Defined in restore_keys.c. */
 int restore_keys(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));

@@ -7,6 +7,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/snapshot/keys.h"
+#include "consul/snapshot/restore.h"
 #include "restore.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -104,7 +105,7 @@ static void print_plan(const struct keys_run *run)
 	const struct term *term = &run->context->output_term;
 	const size_t most = run->options->dry_run == CHANGE_DRY_RUN_NONE ? NAMES_SHOWN : SIZE_MAX,
 	             writes = count_to_write(keys);
-	const char *open = snapshot_file_open_warning(&run->file.info, &keys->caller.server->view.self);
+	const char *open = restore_open_warning(&run->file.info, &keys->caller.server->view.self);
 	_cleanup_free_ char *time = snapshot_file_time(&run->file.info, run->state.taken_at);
 	_cleanup_free_ char *prefixes = describe_prefixes(&keys->prefixes, " and ");
 	_cleanup_buf_ struct buf head = BUF_TEXT, tail = BUF_TEXT;

@@ -207,3 +207,20 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
 	err_release(err);
 	return lease_check(&progress->lease, err);
 }
+
+/*
+ * A snapshot does not record the default ACL policy of its cluster, so any snapshot that contains ACL tokens is assumed
+ * to come from a protected cluster.
+ */
+const char *restore_open_warning(const struct snapshot_info *info, const struct self *server)
+{
+	if (info->counts[SNAPSHOT_TOKENS] == 0)
+		return NULL;
+	if (server->acls_enabled == 0)
+		return "Warning: the snapshot contains ACL tokens, but ACLs are disabled in this cluster. Any program "
+		       "that can reach the servers can read and change the restored data.";
+	if (server->acls_allow > 0)
+		return "Warning: the snapshot contains ACL tokens, but this cluster's default ACL policy is \"allow\". "
+		       "Programs without a token can read and change the restored data, unless a rule denies access.";
+	return NULL;
+}

@@ -1,18 +1,18 @@
 /*
- * cmd/snapshot/restore_clients.h - reports and repairs the effects of a restore on running clients: their tokens,
+ * consul/backup/restore_clients.h - reports and repairs the effects of a restore on running clients: their tokens,
  * logins and mesh certificates.
  *
  * Functions with a `caller` parameter send requests and block. Output lines that start with RESTART_COMMAND_INDENT must
  * not be wrapped.
  */
-#ifndef CMD_SNAPSHOT_RESTORE_CLIENTS_H
-#define CMD_SNAPSHOT_RESTORE_CLIENTS_H
+#ifndef CONSUL_BACKUP_RESTORE_CLIENTS_H
+#define CONSUL_BACKUP_RESTORE_CLIENTS_H
 
 #include "consul/model/inventory/restarts.h"
 #include "consul/security/auth_methods.h"
 #include "consul/security/client_tokens.h"
 #include "consul/snapshot/mesh_ca.h"
-#include "restore_access.h"
+#include "consul/backup/restore_access.h"
 
 struct restore_clients {
 	/* The caller sets the following members. The pointers are borrowed. */

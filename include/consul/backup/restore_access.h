@@ -1,9 +1,9 @@
 /*
- * cmd/snapshot/restore_access.h - shows how a restore differs from the record of access, and has the differences
+ * consul/backup/restore_access.h - shows how a restore differs from the record of access, and has the differences
  * repaired (consul/model/tokens/plan.h). Functions with a `caller` parameter send requests and block.
  */
-#ifndef CMD_SNAPSHOT_RESTORE_ACCESS_H
-#define CMD_SNAPSHOT_RESTORE_ACCESS_H
+#ifndef CONSUL_BACKUP_RESTORE_ACCESS_H
+#define CONSUL_BACKUP_RESTORE_ACCESS_H
 
 #include "consul/model/tokens/record.h"
 #include "consul/security/owner_acls.h"

@@ -1,4 +1,4 @@
-#include "restore_access.h"
+#include "consul/backup/restore_access.h"
 
 #include "consul/clients/access.h"
 #include "consul/observe/token_holders.h"

@@ -1,4 +1,4 @@
-#include "restore_clients.h"
+#include "consul/backup/restore_clients.h"
 
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/token_holders.h"
