@@ -10,7 +10,7 @@
 
 #include "boltdb_meta.h"
 #include "consul/agent/pod_command.h"
-#include "consul/snapshot/tar.h"
+#include "util/tar.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/mem.h"

@@ -7,7 +7,7 @@
 
 #include <openssl/evp.h>
 
-#include "consul/snapshot/tar.h"
+#include "util/tar.h"
 #include "state_bin.h"
 #include "util/gzip_stream.h"
 #include "util/json.h"

@@ -1,9 +1,9 @@
 /*
- * tar.h - parses a tar archive that arrives in chunks, in the formats that Go's archive/tar writes. This code sends no
- * requests.
+ * util/tar.h - parses a tar archive that arrives in chunks, in the formats that Go's archive/tar writes. Performs no
+ * I/O.
  */
-#ifndef CONSUL_SNAPSHOT_TAR_H
-#define CONSUL_SNAPSHOT_TAR_H
+#ifndef UTIL_TAR_H
+#define UTIL_TAR_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -35,6 +35,7 @@ struct tar {
 	const struct tar_events *events;
 	void *context;
 	bool has_directories; /* If true, a directory is reported as an entry without data. Otherwise, it is an error. */
+	bool has_any_type;    /* If true, links and all other types of entries are also reported like files. */
 	enum tar_state state; /* TAR_END once the archive is complete. */
 	enum tar_kind kind;
 	bool had_zero_block;
