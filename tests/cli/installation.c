@@ -198,13 +198,17 @@ Test(installation, an_agent_may_leave_if_its_pod_is_deleted_during_the_check)
 		{ { .body = "{\"metadata\":{\"uid\":\"successor\"}}" }, true },
 		{ { .status = 404, .body = STATUS_FAILURE(404, "NotFound", "not found") }, true },
 	};
+	static const struct scripted_workload workloads[] = {
+		{ .name = "agents", .component = "client", .desired = 1, .is_outside = true },
+		{ 0 },
+	};
 	static const char *const leaving_and_left[] = {
 		"[{\"Name\":\"worker-0\",\"Addr\":\"10.9.0.1\",\"Status\":2,\"Tags\":{\"role\":\"node\"}}]",
 		"[{\"Name\":\"worker-0\",\"Addr\":\"10.9.0.1\",\"Status\":3,\"Tags\":{\"role\":\"node\"}}]",
 	};
 
 	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
-	script.workloads = WORKLOADS({ .name = "agents", .component = "client", .desired = 1, .is_outside = true });
+	script.workloads = workloads;
 	ARRAY_FOR_EACH (members, leaving_and_left, ARRAY_SIZE(leaving_and_left)) {
 		script.members = *members;
 		ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {

@@ -141,16 +141,24 @@ Test(options, the_name_it_is_called_by_is_the_name_it_has)
 	cli_assert_contains(result.error_output, "'kubectl consul health --help'");
 }
 
-Test(options, writing_to_a_full_disk_is_an_error)
+Test(options, output_that_cannot_be_written_is_an_error)
 {
-	_cleanup_result_ struct run_result result = { 0 };
+	static const char *const scripts[] = {
+		"exec \"$0\" --help 1</dev/null",
+#ifdef __linux__
+		"exec \"$0\" --help >/dev/full",
+#endif
+	};
 
-	run_program(
-	    &(struct run_options){ .program = "/bin/sh",
-	                           .argv = RUN_ARGV("-c", "exec \"$0\" --help >/dev/full", getenv("KUBECTL_CONSUL")) },
-	    &result);
-	cli_assert_exit(&result, 1);
-	cr_assert(str_starts_with(result.error_output, "error: "), "%s", result.error_output);
+	for (size_t i = 0; i < ARRAY_SIZE(scripts); i++) {
+		_cleanup_result_ struct run_result result = { 0 };
+
+		run_program(&(struct run_options){ .program = "/bin/sh",
+		                                   .argv = RUN_ARGV("-c", scripts[i], getenv("KUBECTL_CONSUL")) },
+		            &result);
+		cli_assert_exit(&result, 1);
+		cr_assert(str_starts_with(result.error_output, "error: "), "%s", result.error_output);
+	}
 }
 
 Test(options, a_cluster_name_as_an_operand_leads_to_the_name_option)

@@ -24,6 +24,15 @@
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 #define FTW_FILES  8
 
+/* The scripts that the tests run are written for Linux. On macOS, they get the GNU tools of `make deps-test`. */
+#ifdef __APPLE__
+#define GNU(formula) "/opt/homebrew/opt/" formula "/libexec/gnubin:/usr/local/opt/" formula "/libexec/gnubin:"
+#define GNU_TOOLS    GNU("coreutils") GNU("findutils") GNU("gawk") GNU("gnu-sed") GNU("gnu-tar") GNU("grep")
+#define SEARCH_PATH  GNU_TOOLS "/opt/homebrew/bin:/usr/local/bin:/usr/bin:/bin"
+#else
+#define SEARCH_PATH "/usr/local/bin:/usr/bin:/bin"
+#endif
+
 struct running {
 	pid_t pid;
 	int process_fd;
@@ -95,7 +104,7 @@ static void make_environment(const struct run_options *options, const char *home
 {
 	static const char *const kept[] = { "ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "TMPDIR" };
 
-	strv_add(environment, "PATH=/usr/local/bin:/usr/bin:/bin");
+	strv_add(environment, "PATH=" SEARCH_PATH);
 	strv_addf(environment, "HOME=%s", home);
 	strv_add(environment, "LC_ALL=C.UTF-8");
 	if (options->terminal)

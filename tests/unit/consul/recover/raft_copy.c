@@ -129,15 +129,17 @@ static void expect_listed(const char *expected)
 {
 	struct run_result result;
 
-	run_program(&(struct run_options){ .program = "/bin/tar", .argv = RUN_ARGV("-tf", path) }, &result);
+	run_program(&(struct run_options){ .program = "/bin/sh", .argv = RUN_ARGV("-c", "tar -tf \"$0\"", path) },
+	            &result);
 	cr_expect_str_eq(result.output, expected);
 	run_result_release(&result);
 }
 
-/* This script is the container's tar. */
+/* This script is the container's tar. Within the script, tar is the real program. */
 static void put_tar(const char *script)
 {
-	_cleanup_free_ char *text = xasprintf("#!/bin/sh\n%s", script), *tar = file_join(scene.directory, "bin/tar");
+	_cleanup_free_ char *text = xasprintf("#!/bin/sh\nPATH=${PATH#\"${0%%/tar}\":}\n%s", script);
+	_cleanup_free_ char *tar = file_join(scene.directory, "bin/tar");
 
 	shell_scene_mkdir(&scene, "bin");
 	shell_scene_write(&scene, "bin/tar", text);
@@ -186,7 +188,7 @@ Test(raft_copy, votes_during_the_copy_are_taken_back)
 	write_store("data/raft/wal/wal-meta.db", 10, LOG_PAGE);
 	write_store("before", 10, LOG_PAGE);
 	write_store("later", 15, LOG_PAGE);
-	put_tar("cp ../later raft/raft.db; cp ../later raft/wal/wal-meta.db; /bin/tar \"$@\"\n"
+	put_tar("cp ../later raft/raft.db; cp ../later raft/wal/wal-meta.db; tar \"$@\"\n"
 	        "echo 'tar: raft/raft.db: file changed as we read it' >&2; exit 1\n");
 	expect_saved();
 	expect_pages("raft/raft.db", "before", "0 1 2 4 6");
@@ -197,7 +199,7 @@ Test(raft_copy, begins_again_when_the_log_has_changed)
 {
 	shell_scene_run_scripts(&scene);
 	write_store("later", 15, LOG_PAGE + 1);
-	put_tar("/bin/tar \"$@\"; cp ../later raft/raft.db\n");
+	put_tar("tar \"$@\"; cp ../later raft/raft.db\n");
 	expect_saved();
 	expect_pages("raft/raft.db", "later", "0 1 3 5 7");
 }
@@ -206,7 +208,7 @@ Test(raft_copy, gives_up_on_a_log_that_keeps_changing)
 {
 	shell_scene_run_scripts(&scene);
 	write_store("other", 15, LOG_PAGE + 1);
-	put_tar("/bin/tar \"$@\"; mv raft/raft.db ../x; mv ../other raft/raft.db; mv ../x ../other\n");
+	put_tar("tar \"$@\"; mv raft/raft.db ../x; mv ../other raft/raft.db; mv ../x ../other\n");
 	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT,
 	               "/data/raft changed during each of 3 attempts to copy it");
 }
@@ -237,7 +239,7 @@ Test(raft_copy, reads_the_head_again_if_a_vote_comes_in_between)
 Test(raft_copy, an_archive_without_its_end_is_not_kept)
 {
 	shell_scene_run_scripts(&scene);
-	put_tar("/bin/tar \"$@\" | head -c 5120\n");
+	put_tar("tar \"$@\" | head -c 5120\n");
 	expect_failure(save_within(SCENE_LONG_MS), ERR_INVALID, "the tar archive is truncated");
 }
 

@@ -49,12 +49,12 @@ static void run_script(const char *temporary, struct run_result *result)
 {
 	const struct apiserver_request *request = apiserver_find(world.server, NULL, "*/exec", 0);
 	_cleanup_free_ char *text = apiserver_request_query(request, "command", 2);
-	_cleanup_free_ char *search = xasprintf("PATH=%s/bin:/usr/bin:/bin", directory);
+	_cleanup_free_ char *script = xasprintf("PATH=%s/bin:$PATH\n%s", directory, text);
 	_cleanup_free_ char *place = xasprintf("TMPDIR=%s/%s", directory, temporary);
-	const char *environment[] = { search, place, NULL };
+	const char *environment[] = { place, NULL };
 
 	run_program(
-	    &(struct run_options){ .program = "/bin/sh", .argv = RUN_ARGV("-c", text), .environment = environment },
+	    &(struct run_options){ .program = "/bin/sh", .argv = RUN_ARGV("-c", script), .environment = environment },
 	    result);
 }
 
