@@ -10,7 +10,8 @@ static:
 	$(Q)libraries=$$(src/packaging/static/libraries $(PLATFORM)) && \
 		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all $(ALSO)
 
-# The https address of the repository. While it is empty, packages name no homepage, and `make release` refuses to run.
+# The https address of the repository, which the release workflow passes. While it is empty, packages name no homepage, and
+# `make release` refuses to run.
 HOMEPAGE      ?=
 # Where the archives will be. krew requires this address even if it installs a local archive.
 # GitHub, Gitea and Forgejo all use this URL format.
@@ -43,7 +44,8 @@ deb: all
 	$(Q)src/packaging/deb/build $(VERSION) $(DEB)/root $(DEB)
 
 # build/vX.Y.Z: all that a release publishes, for the tag on this commit. See src/manual/release.md.
-INDEX_URL     ?= $(HOMEPAGE)-index.git
+# The release workflow has no secret, and updates the index itself: with an empty SIGNING_KEY, there is no signature and no index.
+INDEX_URL     ?= $(HOMEPAGE).git
 SIGNING_KEY   ?= $(HOME)/.ssh/id_ed25519
 
 release: export VERSION := $(VERSION)
