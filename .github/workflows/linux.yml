@@ -3,6 +3,7 @@ name: Linux
 
 on:
   push:
+    branches: ['**']
   pull_request:
   workflow_dispatch:
 
@@ -25,7 +26,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make deps-test
       - run: make -j5 -Otarget -k check
@@ -39,19 +40,18 @@ jobs:
     timeout-minutes: 90
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make deps-test
       - run: make -j5 dist PLATFORMS=linux-amd64
       - run: make -j5 build/release/suites/cli
-      - name: Test the static executable
-        run: |
-          tar -xzf build/dist/kubectl-consul-v*-linux-amd64.tar.gz -C build/dist kubectl-consul
-          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/tools/run suites build/release/suites/cli
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - run: src/packaging/release/start build/dist linux-amd64
+      - run: KUBECTL_CONSUL=$PWD/build/started/kubectl-consul tests/tools/run suites build/release/suites/cli
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: archive
-          path: build/dist/*.tar.gz
+          path: build/dist
+          overwrite: true
 
   # The main commands on kind, with that executable and the default version of Consul.
   static-on-kind:
@@ -59,18 +59,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-      - run: make deps-test
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           name: archive
           path: build/dist
-      - name: Run the tour
-        env:
-          E2E_IMAGE: docker.io/hashicorp/consul:2.1.0
-        run: |
-          tar -xzf build/dist/kubectl-consul-v*-linux-amd64.tar.gz -C build/dist kubectl-consul
-          KUBECTL_CONSUL=$PWD/build/dist/kubectl-consul tests/tools/run tour
+      - run: src/packaging/release/start build/dist linux-amd64
+      - run: KUBECTL_CONSUL=$PWD/build/started/kubectl-consul tests/tools/run tour
 
   # The runner has Docker, kind, kubectl and conda. Its user is not root, so make e2e takes kind.
   kind:
@@ -81,7 +76,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           fetch-depth: 0 # the tests build released commits
       - run: make deps-test

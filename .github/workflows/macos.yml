@@ -1,8 +1,9 @@
-# On hosted Macs: the tests of the program that is built there, and the cross-compiled program of a release.
+# On hosted Macs: the cross-compiled executables of a release, and the tests of the program that is built there.
 name: macOS
 
 on:
   push:
+    branches: ['**']
   pull_request:
   workflow_dispatch:
 
@@ -12,19 +13,23 @@ permissions:
 jobs:
   cross-compile:
     runs-on: ubuntu-24.04
-    container: debian:bookworm
-    timeout-minutes: 60
+    container:
+      image: debian:bookworm
+      options: --init
+    timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make npm
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-      - run: make static PLATFORM=darwin-arm64
-      - run: make static PLATFORM=darwin-amd64
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make deps-test
+      - run: make -j5 dist PLATFORMS='darwin-amd64 darwin-arm64'
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
-          name: programs
-          path: build/static-darwin-*/kubectl-consul
+          name: archives
+          path: build/dist
+          overwrite: true
 
-  test:
+  start:
     needs: cross-compile
     strategy:
       fail-fast: false
@@ -33,25 +38,32 @@ jobs:
           - { runner: macos-15, platform: darwin-arm64 }
           - { runner: macos-15-intel, platform: darwin-amd64 }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 15
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: archives
+          path: build/dist
+      - run: src/packaging/release/start build/dist ${{ matrix.platform }}
+
+  # Only on arm64, because Homebrew no longer builds its packages for Intel Macs.
+  test:
+    needs: cross-compile
+    runs-on: macos-15
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       - name: Install libraries and GNU tools
         run: |
           make deps-test
-          for package in make coreutils findutils gawk gnu-sed grep; do
+          for package in make coreutils findutils gawk gnu-sed gnu-tar grep; do
             echo "$(brew --prefix "$package")/libexec/gnubin" >>"$GITHUB_PATH"
           done
-      - run: make -j3 check
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+      - run: make -j3 -Otarget -k check
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          name: programs
-          path: programs
-      - name: Test the cross-compiled program
-        env:
-          PROGRAM: ${{ github.workspace }}/programs/static-${{ matrix.platform }}/kubectl-consul
-        run: |
-          chmod +x "$PROGRAM"
-          codesign --verify --strict --verbose "$PROGRAM"
-          "$PROGRAM" version
-          KUBECTL_CONSUL=$PROGRAM tests/tools/run suites build/release/suites/cli
+          name: archives
+          path: build/dist
+      - run: src/packaging/release/start build/dist darwin-arm64
+      - run: KUBECTL_CONSUL=$PWD/build/started/kubectl-consul tests/tools/run suites build/release/suites/cli
