@@ -43,7 +43,7 @@ Test
   make record       record fault states on a cluster again; STATES=dns-silent
   make bench        measure speed and memory; needs an idle machine
   make test-NAME    one group of long tests; see tests/tools/groups.txt
-  make test-all     every group, before a release; RESUME=1 after a failure
+  make test-all     every group, resumed; before a release, add FRESH=1
 Package
   make krew-install build an archive, and install it with your krew
   make deb          a Debian package, in build/deb

@@ -173,13 +173,15 @@ test: deps-test
 		$(STEPS) '$(MAKE) --no-print-directory VARIANT=$(TESTED)' 'cluster & program' 'check-quick & tour TOUR=members'
 
 # Before a release or the end of a large change: every group of tests/tools/groups.txt, on the compiled Kubernetes unless
-# LAB_COMPILE says otherwise. RESUME=1 skips the groups that have passed. `make test-NAME` runs one group.
+# LAB_COMPILE says otherwise. It reuses the results whose inputs are unchanged, unless FRESH=1. `make test-NAME` runs one group.
+RUN_GROUPS     = MAKE='$(MAKE)' GROUPS_PROGRAMS='$(BINARY) $(E2E_TOOLS)' tests/tools/groups
+
 test-all: export LAB_COMPILE := $(or $(LAB_COMPILE),all)
 test-all: e2e-programs
-	+$(Q)MAKE='$(MAKE)' tests/tools/groups $(if $(RESUME),--resume)
+	+$(Q)$(RUN_GROUPS) $(if $(FRESH),--fresh)
 
 test-%: e2e-programs
-	+$(Q)MAKE='$(MAKE)' tests/tools/groups $*
+	+$(Q)$(RUN_GROUPS) $*
 
 # Groups run beside each other, so what several of them need is built first.
 .PHONY: e2e-programs
@@ -349,6 +351,12 @@ release-refusals:
 
 release-check:
 	$(Q)tests/tools/run release --whole PLATFORMS=$(NATIVE)
+
+# The release workflow with a stand-in for GitHub, and the real krew. With ON_CLUSTER=1, the installed copy operates a cluster.
+.PHONY: rehearsal
+rehearsal: $(BINARY)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) LAST_LINE='^rehearsal: all was tried$$' \
+		tests/tools/run script rehearsal tests/packaging/release/rehearsal $(if $(ON_CLUSTER),--on-cluster)
 
 # -------------------------------------------------------------------------------------------- lint
 
