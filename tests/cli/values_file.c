@@ -89,7 +89,8 @@ Test(values_file, the_example_as_people_save_and_type_it)
 	};
 	_cleanup_free_ char *file = example(), *expected = objects_of(RUN_ARGV(PRINT), file);
 
-	cr_expect(strstr(expected, "\"CronJob\"") && strstr(expected, "\"20Gi\"") && strstr(expected, "LoadBalancer"));
+	cr_expect(strstr(expected, "\"CronJob\"") && strstr(expected, "\"20Gi\""));
+	cr_expect_null(strstr(expected, "LoadBalancer"), "the first example exposes the API");
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *typed = replaced(file, rows[i].old, rows[i].new), *objects = NULL;
 		_cleanup_result_ struct run_result result = { 0 };
