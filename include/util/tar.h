@@ -12,7 +12,8 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-#define TAR_BLOCK ((size_t)512)
+#define TAR_BLOCK    ((size_t)512)
+#define TAR_MAGIC_AT 257 /* Where each header has the word "ustar". */
 /* Limits the size of an extended header, which holds a name or a size that does not fit into a regular header. */
 #define TAR_EXTENDED_MAX ((size_t)16 * 1024)
 

@@ -1,16 +1,10 @@
 /* Implements `kubectl consul history`, which shows past incidents from a cluster or from exported logs. */
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <unistd.h>
-
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
 #include "cmd/screen/history.h"
 #include "consul/history/collect.h"
 #include "consul/history/file.h"
 #include "util/clock.h"
-#include "util/format.h"
 
 /* The history does not depend on the servers' responses, so a server that hangs is not worth a long wait. */
 #define OBSERVE_MS SECONDS(10)
@@ -43,35 +37,10 @@ static int parse_since(const char *text, int64_t *ret_ms, struct err *err)
 	return 0;
 }
 
-static int read_file(const struct cmd_context *context, const char *path, struct history *history, struct err *err)
-{
-	const bool is_input = str_equal(path, "-");
-	_cleanup_free_ char *name = str_visible(is_input ? "stdin" : path, 0);
-	const int fd = is_input ? dup(context->input_fd) : open(path, O_RDONLY | O_CLOEXEC);
-	int status;
-
-	if (fd < 0) {
-		err_set(err, ERR_CONFIG, "cannot read %s: %s", name, strerror(errno));
-		return err_hint(err, "the arguments must be log files; to select a cluster, use -n and --name");
-	}
-	status = history_read_file(history, fd, context->interrupt_fd, name, err);
-	close(fd);
-	return status;
-}
-
 static int read_files(const struct cmd_context *context, int64_t since_ms, struct history *history, struct err *err)
 {
-	const struct strv *paths = &context->words->operands;
-	_cleanup_free_ char *names = list_names(paths);
-
-	ARRAY_FOR_EACH (path, paths->items, paths->count)
-		if (read_file(context, *path, history, err) < 0)
-			return -1;
-	if (history->witness_count == 0) {
-		err_set(err, ERR_INVALID, "found no log line of Consul in %s (%" PRId64 " line%s)", names,
-		        history->lines, PLURAL(history->lines));
-		return err_hint(err, "use text or JSON logs of Consul 1.8 or newer, plain or compressed with gzip");
-	}
+	if (history_read_files(history, &context->words->operands, context->input_fd, context->interrupt_fd, err) < 0)
+		return -1;
 	history_derive(history, since_ms);
 	return 0;
 }

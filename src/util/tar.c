@@ -19,7 +19,6 @@
 #define CHECKSUM_AT   148
 #define CHECKSUM_SIZE 8
 #define TYPE_AT       156
-#define MAGIC_AT      257
 #define PREFIX_AT     345
 #define PREFIX_BYTES  155
 
@@ -94,7 +93,7 @@ static char *read_name(const unsigned char *block)
 {
 	_cleanup_free_ char *name = read_text(block + NAME_AT, NAME_BYTES);
 	_cleanup_free_ char *prefix = NULL;
-	bool is_ustar = memcmp(block + MAGIC_AT, "ustar", 6) == 0;
+	bool is_ustar = memcmp(block + TAR_MAGIC_AT, "ustar", 6) == 0;
 
 	if (!is_ustar || block[PREFIX_AT] == '\0')
 		return TAKE(name);
@@ -185,8 +184,8 @@ static int take_header(struct tar *tar, struct err *err)
 		tar->had_zero_block = true;
 		return 0;
 	}
-	if (tar->had_zero_block || memcmp(tar->block + MAGIC_AT, "ustar", 5) != 0 || !has_right_checksum(tar->block) ||
-	    read_size(tar->block, &size) < 0)
+	if (tar->had_zero_block || memcmp(tar->block + TAR_MAGIC_AT, "ustar", 5) != 0 ||
+	    !has_right_checksum(tar->block) || read_size(tar->block, &size) < 0)
 		return err_set(err, ERR_INVALID, "the data is not a valid tar archive");
 	if (tar->block[TYPE_AT] == 'x')
 		status = begin_extended(tar, TAR_PAX, size, err);

@@ -49,6 +49,7 @@ static const struct line {
 struct layout {
 	const char *record, *path;
 	const char *older_path; /* If set, the lines before the client agent's failure go there. */
+	const char *header;     /* If set, the first line of each file. */
 	bool is_json, is_newest_first, has_offsets;
 };
 
@@ -171,11 +172,8 @@ static cJSON *history_of(const char *const *paths, const char *input)
 	return cJSON_Parse(result.output);
 }
 
-static cJSON *history_of_layout(const struct layout *layout)
+static void write_layout(const struct layout *layout, struct strv *paths)
 {
-	_cleanup_strv_ struct strv paths = STRV_INIT;
-	const char *words[8] = { 0 };
-
 	for (size_t i = 0; i < ARRAY_SIZE(story); i++) {
 		const struct line *line = &story[layout->is_newest_first ? ARRAY_SIZE(story) - 1 - i : i];
 		const char *form = layout->older_path && *line->time == '0' ? layout->older_path : layout->path;
@@ -185,11 +183,23 @@ static cJSON *history_of_layout(const struct layout *layout)
 			_cleanup_free_ char *record = expand(layout->record, layout, line, server);
 			_cleanup_free_ char *path = expand(form, layout, line, server);
 
+			if (layout->header && !strv_contains(paths, path)) {
+				append(path, layout->header);
+				append(path, "\n");
+			}
 			append(path, record);
 			append(path, "\n");
-			strv_add_once(&paths, path);
+			strv_add_once(paths, path);
 		}
 	}
+}
+
+static cJSON *history_of_layout(const struct layout *layout)
+{
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+	const char *words[8] = { 0 };
+
+	write_layout(layout, &paths);
 	for (size_t i = 0; i < paths.count; i++)
 		words[i] = paths.items[i];
 	return history_of(words, NULL);
@@ -427,19 +437,19 @@ Test(history_files, explains_why_it_cannot_use_a_file)
 {
 	static const char *const cases[][2] = {
 		{ "missing", "cannot read missing: No such file" },
-		{ ".", "cannot read .: Is a directory" },
+		{ ".", "found no log line of Consul in . " },
 		{ "empty", "found no log line of Consul in empty" },
 		{ "binary", "found no log line of Consul in binary" },
-		{ "array.gz", "jq -c" },
-		{ "indented", "jq -c" },
+		{ "empty.zip", "unzip empty.zip -d unzipped" },
+		{ "log.xz", "gzip -dcf log.xz | xz -d | kubectl consul history -" },
+		{ "log.yaml", "gzip -dcf log.yaml | yq -r @json | kubectl consul history -" },
 	};
 
 	append("empty", "");
 	append_bytes("binary", "\177ELF\0\1\033[2J\xff\n", 12);
-	append("array.gz",
-	       "[{\"line\":\"" AT "[INFO]  agent: Synced\"},{\"line\":\"" AT "[INFO]  agent: Exit code\"}]");
-	append("indented",
-	       "{\n \"events\": [{\n  \"pod\": \"a\",\n  \"message\": \"" AT "[INFO]  agent: Synced\"\n }]\n}");
+	append("empty.zip", "PK\3\4");
+	append("log.xz", "\3757zXZ");
+	append("log.yaml", "---\ntextPayload: '" AT "[INFO]  agent: Synced\n  node info'\n");
 	ARRAY_FOR_EACH (item, cases, ARRAY_SIZE(cases)) {
 		_cleanup_result_ struct run_result result;
 
@@ -471,4 +481,200 @@ Test(history_files, prints_no_escape_sequence_or_token)
 		cr_assert(output == outputs || cli_says(&result, "failed to commit logs"));
 		cr_assert(!strstr(result.output, "5ec2e7") && !strstr(result.output, "\\u001b"), "%s", result.output);
 	}
+}
+
+/* Runs a shell script in the test's folder, in which `kubectl consul` is the plugin with the output format. */
+static void run_script(const char *script, const char *output, struct run_result *result)
+{
+	_cleanup_free_ char *path = xasprintf("PATH=%s", getenv("PATH"));
+	_cleanup_free_ char *text = xasprintf("kubectl() { shift; \"$0\" \"$@\" --output=%s; }\n%s", output, script);
+
+	run_program(&(struct run_options){ .program = "/bin/sh",
+	                                   .argv = RUN_ARGV("-c", text, getenv("KUBECTL_CONSUL")),
+	                                   .environment = WORDS(path) },
+	            result);
+}
+
+/* Writes the story to "all" with kubectl's prefixes, to "POD.log" without them, and to "records" as JSON. */
+static void write_story(void)
+{
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+
+	write_layout(&(struct layout){ .record = KUBECTL, .path = "all" }, &paths);
+	write_layout(&(struct layout){ .record = "$L", .path = "$P.log" }, &paths);
+	write_layout(&(struct layout){ .record = "{\"pod\":\"$P\",\"message\":\"$J\"}", .path = "records" }, &paths);
+}
+
+/* Expects that the script ends with a complete history that has the incidents of `expected`. */
+static void expect_incidents(const char *script, const cJSON *expected)
+{
+	_cleanup_result_ struct run_result result;
+	_cleanup_json_ cJSON *found = NULL;
+
+	run_script(script, "json", &result);
+	found = cJSON_Parse(result.output);
+	cr_expect(has_same(found, expected, "incidents") && cJSON_IsFalse(json_get(found, "incomplete")), "%s\n%s%s",
+	          script, result.output, result.error_output);
+}
+
+static void expect_scripts(const char *const *scripts)
+{
+	_cleanup_json_ cJSON *expected = plain_history(false);
+
+	write_story();
+	for (; *scripts; scripts++)
+		expect_incidents(*scripts, expected);
+}
+
+/* Expects that the script's screen starts with a warning, and does not claim that nothing happened. */
+static void expect_warning(const char *script, const char *warning)
+{
+	_cleanup_result_ struct run_result result;
+
+	run_script(script, "", &result);
+	cr_expect(str_starts_with(result.output, "warning ") && cli_says(&result, warning) &&
+	              !cli_says(&result, "No incidents"),
+	          "%s\n%s%s", script, result.output, result.error_output);
+}
+
+Test(history_files, takes_the_pod_from_the_column_that_the_header_names)
+{
+	static const char *const tables[][2] = {
+		{ "time,image,revision,kubernetes.pod.name,message", "$T,hashicorp/consul:1.21,consul-7,$P,\"$C\"" },
+		{ "\xef\xbb\xbfPodNamespace,Computer,PodName,LogMessage", "consul-1,node-1,$P,\"$C\"" },
+		{ "Incident;;\nMessage;Node;Pod", "\"$C\";consul-node-1;$P" },
+		{ "Line\tHost", "\"$C\"\t$P" },
+		{ "Time,Line,labels", "$T,\"$C\",\"{\"\"app\"\":\"\"consul-1\"\",\"\"pod\"\":\"\"$P\"\"}\"" },
+		{ "_raw,host,index", "\"$C\",$P,consul-1" },
+	};
+
+	ARRAY_FOR_EACH (table, tables, ARRAY_SIZE(tables))
+		expect_layout((struct layout){ .header = (*table)[0], .record = (*table)[1], .path = "all" });
+}
+
+Test(history_files, prefers_a_pod_to_a_namespace_or_an_image)
+{
+	expect_records(WORDS("consul-dc1 $P consul $L", "$T hashicorp/consul:1.21 $P $L"));
+}
+
+Test(history_files, ignores_colors_line_endings_repetitions_and_the_order_of_lines)
+{
+	expect_scripts(WORDS("tr '\\n' '\\r' <all | kubectl consul history -",
+	                     "sed 's/WARN/\033[01;31m\033[K&\033[m\033[K/' all | kubectl consul history -",
+	                     "sed p all | kubectl consul history -",
+	                     "head -n 26 all >a; tail -n 26 all >b; kubectl consul history a b",
+	                     "sort -k 6 all | kubectl consul history -"));
+}
+
+Test(history_files, reads_folders_and_archives)
+{
+	expect_scripts(WORDS("mkdir logs; cp consul-?.log logs; seq 100 >logs/README; ln -s README logs/link; kubectl "
+	                     "consul history logs",
+	                     "tar -cf logs.tar logs/*; kubectl consul history logs.tar",
+	                     "gzip logs/*.log; tar -czf - logs/* | kubectl consul history -"));
+}
+
+Test(history_files, reads_only_the_logs_of_a_report)
+{
+	expect_scripts(
+	    WORDS("for pod in consul-0 consul-1 consul-2; do\n"
+	          "  mkdir -p consul-report-1/servers/$pod; cp $pod.log consul-report-1/servers/$pod/consul.log\n"
+	          "done\n"
+	          "echo '" AT "[INFO]  " RAFT ": restored user snapshot' >consul-report-1/health.txt\n"
+	          "tar -czf report.tar.gz */health.txt */servers/*; kubectl consul history report.tar.gz"));
+}
+
+/* The documents have the shapes that the log stores describe in their manuals. */
+Test(history_files, prints_a_command_that_converts_a_document)
+{
+	_cleanup_json_ cJSON *expected = plain_history(false);
+
+	write_story();
+	for (const char *const *script = WORDS(
+	         "jq -s . records", "jq -sc . records | gzip", "jq --tab . records", "jq -s '{events: .}' records",
+	         "jq -sc '{hits: {hits: map({_source: .})}}' records",
+	         "jq -sc '{data: {resultType: 1, result: map({stream: {pod}, values: [[1, .message]]})}}' records",
+	         "jq -s '{results: map(to_entries | map({field: .key, value}))}' records",
+	         "jq -s '{tables: [{columns: [{name: \"PodName\"}, {name: \"Log\"}], rows: map([.[]])}]}' records",
+	         "paste -s records", "jq -Rs '{logs: .}' all");
+	     *script; script++) {
+		_cleanup_free_ char *text = xasprintf("%s >export; kubectl consul history export", *script);
+		_cleanup_result_ struct run_result result;
+
+		run_script(text, "", &result);
+		cli_assert_exit(&result, 1);
+		cli_assert_contains(result.error_output, "gzip -dcf export |");
+		expect_incidents(strstr(result.error_output, "gzip -dcf"), expected);
+	}
+}
+
+Test(history_files, prints_a_command_that_converts_the_syslog_format)
+{
+	_cleanup_result_ struct run_result refused, converted;
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+
+	write_layout(&(struct layout){ .record = "$T $P consul[812]: $L", .path = "all" }, &paths);
+	run_script("sed 's/]: [^]]*] */]: /' all >syslog; kubectl consul history syslog", "", &refused);
+	cli_assert_says(&refused, "-syslog format");
+	run_script(strstr(refused.error_output, "gzip -dcf"), "", &converted);
+	cli_assert_says(&converted, "until consul-1 was elected");
+	cli_assert_says(&converted, "consul-0 restarted");
+}
+
+Test(history_files, blames_no_server_if_a_log_mixes_servers_without_names)
+{
+	static const struct layout layouts[] = {
+		{ .record = "$L", .path = "all" },
+		{ .record = "1714557600000\t$T\t$L", .path = "all", .is_newest_first = true },
+		{ .record = "consul-dc1 $L", .path = "all", .is_json = true },
+	};
+
+	ARRAY_FOR_EACH (layout, layouts, ARRAY_SIZE(layouts)) {
+		_cleanup_json_ cJSON *found = history_of_layout(layout);
+		const cJSON *incidents = json_get(found, "incidents"), *outage = cJSON_GetArrayItem(incidents, 0);
+
+		cli_assert_contains(cJSON_GetStringValue(json_first(json_get(found, "notes"))),
+		                    "mixes several servers");
+		cr_assert(cJSON_IsTrue(json_get(found, "incomplete")));
+		cr_assert_eq(cJSON_GetArraySize(incidents), 1);
+		cr_assert_str_eq(json_string_at(outage, "end"), "2024-05-01T10:05:15.300Z");
+		cr_assert_eq(cJSON_GetArraySize(json_get(outage, "related")), 0);
+	}
+}
+
+Test(history_files, finds_a_mixed_log_by_an_event_that_two_servers_report)
+{
+	append("log", AT "[INFO]  " SERF ": serf: EventMemberFailed: consul-0 10.0.0.10\n");
+	append("log", "2024-05-01T10:00:00.150Z [INFO]  " SERF ": serf: EventMemberFailed: consul-0 10.0.0.10\n");
+	expect_warning("kubectl consul history log", "mixes several servers");
+}
+
+Test(history_files, warns_first_if_much_of_the_input_was_not_read)
+{
+	write_story();
+	expect_warning("(head -n 3 all; seq 20) | kubectl consul history -", "20 of 23 lines were not understood");
+	expect_warning("tr '\\n' ' ' <all | kubectl consul history -", "some entries were not read");
+	expect_warning("tar -cf - all | head -c 900 | kubectl consul history -", "all is damaged or incomplete");
+	expect_warning("mkdir logs; head -n 3 all >logs/a; jq -s . records >logs/b.json; kubectl consul history logs",
+	               "cannot read logs/b.json, because it is a JSON array");
+}
+
+Test(history_files, reads_the_servers_after_too_many_agents)
+{
+	const char *script = "(seq 600 | sed 's|.*|[pod/agent-&/consul] " AT
+	                     "[INFO]  agent: Synced|'; cat all) | kubectl consul history -";
+	_cleanup_result_ struct run_result result;
+
+	write_story();
+	expect_warning(script, "too many agents");
+	run_script(script, "", &result);
+	cli_assert_says(&result, "until consul-1 was elected");
+}
+
+Test(history_files, does_not_warn_about_a_stack_trace)
+{
+	expect_scripts(
+	    WORDS("for i in 1 2 3 4 5 6; do\n"
+	          "  printf 'goroutine 1 [select]:\\nraft.(*Raft).run(0x1, 0x2)\\ncreated by raft.NewRaft\\n'\n"
+	          "done | cat all - | kubectl consul history -"));
 }

@@ -1,6 +1,12 @@
-/* A log, and after a form feed the journal's summary. Both are read as files and as the sources of a cluster. */
+/*
+ * A log, and after a form feed the journal's summary. Both are read as files and as the sources of a cluster. The
+ * whole input is also read as an export, which can be an archive.
+ */
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "consul/history/file.h"
 #include "consul/history/scan.h"
 #include "consul/model/journal/journal.h"
 #include "util/clock.h"
@@ -50,6 +56,22 @@ static char *read_as_file(const uint8_t *data, size_t size, size_t chunk)
 	return derive(&history, 0);
 }
 
+static void read_as_export(const uint8_t *data, size_t size)
+{
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct history history = { 0 };
+	FILE *file = tmpfile();
+
+	if (!file || write(fileno(file), data, size) != (ssize_t)size || lseek(fileno(file), 0, SEEK_SET) != 0)
+		abort();
+	strv_add(&paths, "-");
+	if (history_read_files(&history, &paths, fileno(file), -1, &err) < 0 && err.kind != ERR_INVALID)
+		abort();
+	fclose(file);
+	free(derive(&history, 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const uint8_t *mark = size > 0 ? memchr(data, '\f', size) : NULL;
@@ -59,6 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (!str_equal(whole, in_chunks))
 		abort();
+	read_as_export(data, size);
 	live.created_at = live.from;
 	live.saved = mark ? cJSON_ParseWithLength((const char *)mark + 1, size - length - 1) : NULL;
 	scan_log(&live, "consul-0", data, length / 2, length);

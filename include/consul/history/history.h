@@ -80,6 +80,7 @@ struct history {
 	struct strv servers;  /* The names of current and former servers. */
 	struct strv down;     /* The members that are down now. */
 	struct strv notes;    /* What could not be read, and other limits. Safe to print. */
+	struct strv caveats;  /* Like `notes`, but so serious that the result must not be read without them. */
 	int64_t lines, lines_not_understood;
 	int64_t size;         /* The number of servers, or 0 if it is unknown. */
 	int64_t heartbeat_ms; /* Raft's heartbeat timeout, or 0 if it is unknown. */
@@ -87,6 +88,7 @@ struct history {
 	int64_t horizon;      /* Everything before this time was dropped to limit the memory. */
 	int64_t agents_horizon; /* Like `horizon`, but only for what happened to client agents. */
 	bool is_live;         /* The history is of a cluster, not of files. */
+	bool is_mixed;        /* A file has the lines of several servers, and does not say who wrote which. */
 	int64_t no_leader_at; /* When the servers were queried, if they had no leader then. */
 	cJSON *saved;         /* The summary from the journal, or NULL. */
 

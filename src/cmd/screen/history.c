@@ -92,8 +92,12 @@ static void add_headline(const struct screen *screen, const struct spans *unknow
 		longest_ms = longest_ms < 0 || limit_ms < 0 ? -1 : longest_ms + limit_ms;
 	}
 	outage = duration_range_text(shortest_ms, longest_ms);
+	ARRAY_FOR_EACH (caveat, history->caveats.items, history->caveats.count)
+		add_line(screen, "warning", TERM_YELLOW, "%s", *caveat);
 	if (count > 0)
 		buf_addf(&line, "%zu incident%s in %s", count, PLURAL(count), period);
+	else if (history->caveats.count > 0)
+		buf_addf(&line, "Incomplete result for %s", period);
 	else
 		buf_addf(&line, "No incidents %sin %s", unknown->count > 0 ? "found " : "", period);
 	if (shortest_ms >= SECONDS(1))

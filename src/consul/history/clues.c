@@ -80,6 +80,7 @@ static void drop_oldest(struct history *history)
 	bool spares_servers;
 
 	sort_clues(history);
+	authors_learn(history);
 	ARRAY_FOR_EACH (clue, history->clues, CLUES_MAX)
 		of_agents += is_about_agent(history, clue);
 	spares_servers = of_agents >= left;
@@ -157,6 +158,26 @@ static void merge_witnesses(struct history *history)
 	}
 }
 
+/* Exports can overlap, and a log shipper can deliver a line twice. The clues must be sorted. */
+static void drop_repeated(struct history *history)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (clue, history->clues, history->clue_count) {
+		bool is_repeated = false;
+
+		for (size_t i = count; i-- > 0 && count - i <= LOOKBACK_MAX && history->clues[i].at == clue->at;)
+			is_repeated |= history->clues[i].witness == clue->witness &&
+			               history->clues[i].last_at >= clue->last_at &&
+			               str_equal(history->clues[i].text, clue->text);
+		if (is_repeated)
+			clue_release(clue);
+		else
+			history->clues[count++] = *clue;
+	}
+	history->clue_count = count;
+}
+
 static void correct_clock(struct history *history, struct witness *witness)
 {
 	ARRAY_FOR_EACH (clue, history->clues, history->clue_count) {
@@ -202,7 +223,7 @@ static void name_subjects(struct history *history)
 	ARRAY_FOR_EACH (clue, history->clues, history->clue_count)
 		if (clue->event == LOG_EVENT_STARTED || clue->event == LOG_EVENT_START_FAILED ||
 		    clue->event == LOG_EVENT_STOPPING || clue->event == LOG_EVENT_EXITED)
-			replace_string(&clue->subject, xstrdup(clue->witness->name));
+			replace_string(&clue->subject, history->is_mixed ? NULL : xstrdup(clue->witness->name));
 		else if (clue->subject && (clue->event == LOG_EVENT_TIMED_OUT || clue->event == LOG_EVENT_FOLLOWS))
 			name_leader(clue, with_address, count);
 }
@@ -239,15 +260,21 @@ static int compare_witnesses(const void *left, const void *right)
 
 void clues_prepare(struct history *history)
 {
+	sort_clues(history);
+	authors_learn(history);
 	merge_witnesses(history);
+	if (!history->is_live) {
+		drop_repeated(history);
+		authors_check(history);
+		merge_witnesses(history);
+	}
 	if (history->witness_count > 0)
 		qsort(history->witnesses, history->witness_count, sizeof(struct witness *), compare_witnesses);
-	sort_clues(history);
 	clocks_compare(history);
 	ARRAY_FOR_EACH (witness, history->witnesses, history->witness_count) {
 		if ((*witness)->clock_ms != 0)
 			correct_clock(history, *witness);
-		if ((*witness)->is_server)
+		if ((*witness)->is_server && !history->is_mixed)
 			strv_add_once(&history->servers, (*witness)->name);
 		spans_remove(&(*witness)->covered, 0, history->horizon);
 	}

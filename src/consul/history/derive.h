@@ -5,6 +5,7 @@
 #include "consul/history/history.h"
 
 #define INCIDENTS_MAX 1000 /* Limits the time and the memory. */
+#define LOOKBACK_MAX  256  /* How many earlier clues are searched for a repetition of a clue. */
 #define FIRST_TERM    2    /* Raft's term after the first election of a cluster. */
 
 /* Corrects the witnesses' clocks, sorts the clues by time, and replaces the addresses of leaders with their names. */
@@ -21,6 +22,12 @@ size_t clues_find(const struct history *history, int64_t at);
 
 /* Quotes the clue, which may be NULL, as evidence for the incident. */
 void clue_quote(const struct clue *clue, struct incident *incident);
+
+/* Gives each witness of a file the node name that follows its start or its victory. The clues must be sorted. */
+void authors_learn(struct history *history);
+
+/* If one witness stands for several servers, sets is_mixed, and gives all witnesses the same name. */
+void authors_check(struct history *history);
 
 /* Sets clock_ms of each witness whose log shows the same events as the other logs, but at other times. */
 void clocks_compare(struct history *history);

@@ -80,7 +80,7 @@ static void choose_period(struct history *history, int64_t since_ms)
 		history->horizon = later(history->horizon, list->items[list->count - INCIDENTS_MAX].from);
 	if (history->horizon > history->from) {
 		history->from = history->horizon;
-		strv_add(&history->notes, "the logs have too many events, so only the newest are shown");
+		strv_add(&history->caveats, "the logs have too many events, so only the newest are shown");
 	}
 	if (history->agents_horizon > history->from)
 		strv_add(&history->notes, "the client agents have too many events, so only their newest are shown");
@@ -149,6 +149,7 @@ void history_release(struct history *history)
 	strv_release(&history->servers);
 	strv_release(&history->down);
 	strv_release(&history->notes);
+	strv_release(&history->caveats);
 	cJSON_Delete(history->saved);
 	*history = (struct history){ 0 };
 }

@@ -89,7 +89,10 @@ cJSON *history_json(const struct history *history)
 	_cleanup_(spans_release) struct spans unknown = history_unknown(history);
 	cJSON *incidents = cJSON_CreateArray(), *changes = cJSON_CreateArray();
 	cJSON *leaders = cJSON_CreateArray(), *sources = cJSON_CreateArray();
+	_cleanup_strv_ struct strv notes = STRV_INIT;
 
+	strv_add_all(&notes, &history->caveats);
+	strv_add_all(&notes, &history->notes);
 	ARRAY_FOR_EACH (incident, history->incidents.items, history->incidents.count)
 		if (!incident->is_cited || incident_class(incident) == CLASS_CHANGE)
 			cJSON_AddItemToArray(incident_counts(incident) ? incidents : changes, entry_json(incident));
@@ -115,7 +118,8 @@ cJSON *history_json(const struct history *history)
 			   "sources", sources,
 			   "lines", json_int(history->lines),
 			   "linesNotUnderstood", json_int(history->lines_not_understood),
-			   "notes", json_strings(&history->notes),
+			   "incomplete", json_bool(history->caveats.count > 0),
+			   "notes", json_strings(&notes),
 			   NULL);
 	/* clang-format on */
 }

@@ -404,7 +404,7 @@ static void add_lost_contact(const struct outage *outage)
 		    (outage->quorum || strv_contains(&incident->subjects, outage->old)))
 			incident->from = earlier(incident->from, at);
 	}
-	if (!is_known)
+	if (!is_known && !outage->history->is_mixed)
 		incidents_add(list, INCIDENT_LOST_CONTACT, at, outage->old);
 }
 

@@ -3,10 +3,11 @@
 #include "consul/model/logs/log_origin.h"
 #include "util/clock.h"
 
-#define LINE_BYTES_MAX  ((size_t)16 * 1024) /* The rest of a longer line is ignored. */
-#define QUOTE_BYTES_MAX 200
-#define RUNS_MAX        4096
-#define NAMES_MAX       512 /* The limit for the agents in one log, and for the servers that they name. */
+#define LINE_BYTES_MAX   ((size_t)16 * 1024) /* The rest of a longer line is ignored. */
+#define USUAL_LINE_BYTES 1024                /* A longer line is searched for further entries. */
+#define QUOTE_BYTES_MAX  200
+#define RUNS_MAX         4096
+#define NAMES_MAX        512 /* The limit for the agents in one log, and for the servers that they name. */
 /* After this many lines that only repeat an error, further repetitions extend an earlier clue. */
 #define REPEATS_KEPT 32
 
@@ -21,7 +22,6 @@ struct stream {
 	size_t repeats;
 	bool has_information; /* The log has other lines than warnings and errors. */
 	bool is_newest_first;
-	bool is_named;
 	bool has_ended; /* Another log without prefixes has followed in the same file. */
 };
 
@@ -30,6 +30,8 @@ struct log_scan {
 	char *name;
 	struct stream *streams, *current;
 	size_t stream_count;
+	struct log_column column;
+	int64_t lines_before, not_understood_before; /* The history's counts before this log. */
 	size_t length;
 	char line[LINE_BYTES_MAX + 1];
 };
@@ -42,7 +44,6 @@ static struct stream *add_stream(struct log_scan *scan, const char *origin, size
 
 	stream->origin = xstrndup(origin, length);
 	stream->witness = history_add_witness(scan->history, length > 0 ? stream->origin : part);
-	stream->is_named = scan->history->is_live;
 	return stream;
 }
 
@@ -52,6 +53,8 @@ struct log_scan *log_scan_new(struct history *history, const char *name)
 
 	scan->history = history;
 	scan->name = xstrdup(name);
+	scan->lines_before = history->lines;
+	scan->not_understood_before = history->lines_not_understood;
 	if (history->is_live)
 		scan->current = add_stream(scan, "", 0);
 	return scan;
@@ -71,13 +74,17 @@ static struct stream *stream_of(struct log_scan *scan, const struct log_entry *e
 		scan->current = NULL;
 	}
 	/* The search is slow, so it is skipped while the lines have no prefix and name no agent. */
-	if (scan->current && !*scan->current->origin && (scan->history->is_live || entry->start <= scan->line + 2))
+	if (scan->current && !*scan->current->origin && !scan->column.delimiter &&
+	    (scan->history->is_live || entry->start <= scan->line + 2))
 		return scan->current;
-	origin = log_origin(scan->line, entry, &length);
+	origin = log_origin(scan->line, entry, scan->column, &length);
 	ARRAY_FOR_EACH (stream, scan->streams, scan->stream_count)
 		if (strncmp(stream->origin, origin, length) == 0 && !stream->origin[length] && !stream->has_ended)
 			return stream;
-	return scan->stream_count < NAMES_MAX ? add_stream(scan, origin, length) : NULL;
+	if (scan->stream_count < (str_starts_with(entry->module, "agent.server") ? 2 * NAMES_MAX : NAMES_MAX))
+		return add_stream(scan, origin, length);
+	strv_add_once(&scan->history->caveats, "the log has too many agents to read them all; export only the servers");
+	return NULL;
 }
 
 /* ---------------------------------------------------------------------------------------------- clues */
@@ -157,24 +164,6 @@ static bool extend_earlier_clue(struct history *history, const struct clue *clue
 	return false;
 }
 
-/* Other agents know the agent by its node name, which can differ from the name of its file, pod or host. */
-static void learn_name(const struct history *history, struct stream *stream, const struct clue *clue)
-{
-	for (size_t back = 1; !stream->is_named && back <= history->clue_count && back <= REPEATS_KEPT; back++) {
-		const struct clue *known = &history->clues[history->clue_count - back];
-		const struct clue *first = stream->is_newest_first ? clue : known, *next = first == clue ? known : clue;
-		const bool is_own_join = first->event == LOG_EVENT_STARTED && next->event == LOG_EVENT_JOINED;
-		const bool is_own_victory = first->event == LOG_EVENT_WON && next->event == LOG_EVENT_ANNOUNCED;
-
-		if (known->witness != clue->witness || known->event == LOG_EVENT_FOLLOWS || repeats(known->event))
-			continue;
-		stream->is_named = next->subject && (is_own_join || (is_own_victory && next->at - first->at < 500));
-		if (stream->is_named)
-			replace_string(&stream->witness->name, xstrdup(next->subject));
-		return;
-	}
-}
-
 /* A killed agent logs nothing, so the pause before a start is not covered. */
 static void cover(struct stream *stream, int64_t at, bool is_start)
 {
@@ -225,10 +214,13 @@ static void read_event(struct log_scan *scan, const struct log_pattern *sign, co
 
 		clue.place = space ? printable(log_copy_word(space + 1)) : NULL;
 	}
-	learn_name(history, stream, &clue);
 	clue.number = number_of(clue.event, entry);
 	clue.text = quote_of(entry, clue.subject);
 	clue.order = stream->is_newest_first ? SIZE_MAX - (size_t)history->lines : (size_t)history->lines;
+	/* In an unsorted log, only the events show the order within a millisecond. */
+	if (clue.event == LOG_EVENT_TIMED_OUT || clue.event == LOG_EVENT_LOST_CONTACT ||
+	    clue.event == LOG_EVENT_LOST_QUORUM || clue.event == LOG_EVENT_STARTED)
+		clue.order = clue.event == LOG_EVENT_LOST_QUORUM ? 1 : 0;
 	history_add_clue(history, clue);
 }
 
@@ -242,10 +234,13 @@ static void read_line(struct log_scan *scan)
 	struct stream *stream;
 
 	scan->line[scan->length] = '\0';
+	if (scan->length > USUAL_LINE_BYTES && !history->is_live && log_has_several_entries(scan->line))
+		strv_add_once(&history->caveats, "some entries were not read; export each entry on its own line");
 	scan->length = 0;
 	history->lines++;
 	if (!log_entry_parse(scan->line, &entry) || (entry.at_ms == 0 && !clock_scan_ms(scan->line, &entry.at_ms))) {
-		history->lines_not_understood += !log_is_continuation(scan->line);
+		if (scan->stream_count > 0 || !log_read_header(scan->line, &scan->column))
+			history->lines_not_understood += !log_is_continuation(scan->line);
 		return;
 	}
 	stream = scan->current = entry.at_ms > 0 ? stream_of(scan, &entry) : NULL;
@@ -286,11 +281,6 @@ int log_scan_feed(void *context, const void *data, size_t length, struct err *er
 	return 0;
 }
 
-void log_scan_drop_rest(struct log_scan *scan)
-{
-	scan->length = 0;
-}
-
 void log_scan_finish(struct log_scan *scan, struct span complete)
 {
 	struct history *history = scan->history;
@@ -310,4 +300,20 @@ void log_scan_finish(struct log_scan *scan, struct span complete)
 	free(scan->streams);
 	free(scan->name);
 	free(scan);
+}
+
+bool log_scan_finish_file(struct log_scan *scan, bool is_cut_off, bool is_optional)
+{
+	bool has_entry;
+
+	if (scan->length > 0 && !is_cut_off)
+		read_line(scan);
+	scan->length = 0;
+	has_entry = scan->stream_count > 0;
+	if (!has_entry && is_optional) {
+		scan->history->lines = scan->lines_before;
+		scan->history->lines_not_understood = scan->not_understood_before;
+	}
+	log_scan_finish(scan, (struct span){ 0 });
+	return has_entry;
 }

@@ -24,6 +24,9 @@ struct log_entry {
 /* Returns false if the line contains no entry of Consul. */
 bool log_entry_parse(const char *line, struct log_entry *ret);
 
+/* Returns true if the line contains entries of different times. A record can have one entry in several fields. */
+bool log_has_several_entries(const char *line);
+
 /* Returns true if the entry is about the WAN gossip pool, which includes the servers of other datacenters. */
 bool log_entry_is_of_wan(const struct log_entry *entry);
 

@@ -30,8 +30,8 @@ const char *log_find_value(const char *text, const char *key)
 
 		if (!end)
 			continue;
-		if (*end == '=')
-			return skip_quotes(end + 1);
+		if (*end == '=' || skip_word(end, "\\u003d")) /* Some JSON encoders escape the equals sign. */
+			return skip_quotes(end + (*end == '=' ? 1 : strlen("\\u003d")));
 		sign = skip_quotes(end);
 		sign += sign > end && *sign == ' ';
 		if (sign > end && (*sign == ':' || *sign == '='))
@@ -42,7 +42,7 @@ const char *log_find_value(const char *text, const char *key)
 
 char *log_copy_word(const char *text)
 {
-	const size_t length = strcspn(text, " \t\r\"'\\,(){}");
+	const size_t length = strcspn(text, " \t\r\"'\\,;|<(){}");
 
 	return length > 0 && length <= WORD_BYTES_MAX ? xstrndup(text, length) : NULL;
 }
@@ -111,6 +111,18 @@ bool log_entry_parse(const char *line, struct log_entry *ret)
 	if (memchr(line, '@', (size_t)(ret->start - line)) && parse_json(line, &json))
 		*ret = json;
 	return true;
+}
+
+bool log_has_several_entries(const char *line)
+{
+	struct log_entry first, next;
+
+	if (!log_entry_parse(line, &first))
+		return false;
+	for (const char *rest = first.message; log_entry_parse(rest, &next); rest = next.message)
+		if (next.at_ms != first.at_ms && next.at_ms != 0)
+			return true;
+	return false;
 }
 
 bool log_entry_is_of_wan(const struct log_entry *entry)
