@@ -126,6 +126,7 @@ struct manifest_settings {
 	bool reloads; /* servers reload a renewed certificate automatically; requires MANIFEST_NAMES_1_12 or later */
 	const char *cluster_domain; /* used in the Certificate's DNS names; NULL for the default domain */
 	bool metrics; /* enables Prometheus metrics */
+	bool joins_own_namespace; /* see manifest_join_host */
 	bool spreads; /* pods have topologySpreadConstraints; false for clusters created by earlier releases */
 	bool platform_ids; /* the platform assigns the pods' user and group IDs, as OpenShift does */
 	const cJSON *values; /* the values file (consul/manifest/values.h), or NULL; the caller sets `extra` separately */
@@ -186,6 +187,13 @@ void manifest_set_image(cJSON *set, const char *image);
 
 /* Returns true if pods of a live StatefulSet might still use an older pod template. */
 bool manifest_is_rolling(const cJSON *set);
+
+/*
+ * Returns the DNS name with which the servers find each other, as a new string. With joins_own_namespace, the name has
+ * no namespace, and the pod's DNS search list supplies the pod's own. A copy of the objects in another namespace then
+ * does not join the original. Earlier releases wrote the namespace into the name.
+ */
+char *manifest_join_host(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 /* Returns whether a Consul configuration, which may be NULL, enables the service mesh. */
 bool manifest_mesh_of(const cJSON *config);

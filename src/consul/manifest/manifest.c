@@ -182,13 +182,13 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 static void add_former_joins(const struct manifest_settings *settings, cJSON *config)
 {
 	_cleanup_(former_ports_release) struct former_ports former = { 0 };
+	_cleanup_free_ char *host = manifest_join_host(settings);
 
 	former_ports_read(settings->former_ports, &former);
 	if (former.join.count > 0 && !json_get(config, "retry_join"))
 		json_set(config, "retry_join", cJSON_CreateArray());
 	for (size_t i = 0; i < former.join.count; i++)
-		cJSON_AddItemToArray(json_member(config, "retry_join"),
-				     json_stringf("%s.%s.svc:%s", settings->name, settings->namespace_name, former.join.items[i]));
+		cJSON_AddItemToArray(json_member(config, "retry_join"), json_stringf("%s:%s", host, former.join.items[i]));
 }
 
 /* `scale` changes bootstrap_expect in this ConfigMap (see consul/model/settings/bootstrap_expect.h). */

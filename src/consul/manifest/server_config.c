@@ -32,6 +32,13 @@ bool manifest_has_grpc_tls(const struct manifest_settings *settings)
 	return settings->mesh && settings->tls != MANIFEST_TLS_OFF && settings->names >= MANIFEST_NAMES_1_14;
 }
 
+char *manifest_join_host(const struct manifest_settings *settings)
+{
+	if (settings->joins_own_namespace)
+		return xstrdup(settings->name);
+	return xasprintf("%s.%s.svc", settings->name, settings->namespace_name);
+}
+
 /* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
@@ -92,10 +99,11 @@ static cJSON *acls(enum manifest_acls mode)
 cJSON *manifest_server_config(const struct manifest_settings *settings)
 {
 	const struct host_ports ports = host_ports_of(settings->values);
+	_cleanup_free_ char *host = manifest_join_host(settings);
 	cJSON *config = json_object(
 		"datacenter", json_string(settings->datacenter),
 		"data_dir", json_string("/consul/data"),
-		"retry_join", json_array(json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
+		"retry_join", json_array(json_string(host)),
 		"retry_interval", json_string("3s"),
 		"leave_on_terminate", json_bool(true),
 		"skip_leave_on_interrupt", json_bool(true),

@@ -114,6 +114,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 	const enum manifest_tls tls = definition.tls == TRISTATE_YES ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
 	const bool is_new = !existing->set && existing->data.servers == 0 && !request->is_for_git;
 	const char *memory = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_MEMORY);
+	const char *join_host = cJSON_GetStringValue(json_first(json_get(existing->config, "retry_join")));
 
 	return (struct manifest_settings){
 		.namespace_name = request->namespace_name,
@@ -150,6 +151,9 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		    existing->assigns_ids && json_int_at(pod, "securityContext.runAsUser", 0) != CONSUL_USER,
 		.reloads = existing->annotated && json_bool_at(existing->config, "auto_reload_config", false),
 		.cluster_domain = existing->cluster_domain,
+		/* Printed manifests keep their pod template, because a sync of another one would restart the servers.
+		 */
+		.joins_own_namespace = is_new ? !request->only_renders : str_equal(join_host, request->name),
 		.spreads = !existing->set || json_get(pod, "topologySpreadConstraints"),
 	};
 }

@@ -14,6 +14,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/tls/tls_secret.h"
 #include "kube/objects/secret.h"
+#include "kube/objects/sync_marks.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -189,12 +190,14 @@ static int take_secrets(struct kube_call *calls, const char *name, struct deploy
 		{ READ_BOOTSTRAP, &existing->bootstrap },
 	};
 	_cleanup_secret_ char *tokens = secret_value(calls[READ_ACL].json, MANIFEST_AGENT_FILE);
+	_cleanup_json_ cJSON *marks = sync_marks_protect();
 
 	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++)
 		if (take_secret(&calls[secrets[i].which], secrets[i].secret, err) < 0)
 			return err_wrap(err, "secret/%s%s", name, named[secrets[i].which].suffix);
 	existing->authority_pair.certificate = secret_value(calls[READ_AUTHORITY].json, MANIFEST_KEY_CERTIFICATE);
 	existing->authority_pair.key = secret_value(calls[READ_AUTHORITY].json, MANIFEST_KEY_KEY);
+	existing->is_synced = apply_is_part(marks, json_at(calls[READ_GOSSIP].json, "metadata.annotations"));
 	existing->has_token_file = json_at(calls[READ_ACL].json, "data|" MANIFEST_AGENT_FILE_1_11);
 	existing->serves_recovery =
 	    tokens && (strstr(tokens, "\"agent_master\"") || strstr(tokens, "\"agent_recovery\""));

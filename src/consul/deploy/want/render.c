@@ -149,6 +149,20 @@ static bool stays(const struct deploy_request *request, const struct deploy_exis
 	return !merge_replaces_pods(set, existing->set);
 }
 
+/*
+ * Returns whether a rollout may remove the namespace from retry_join. A list that the user has edited stays. So does
+ * the list of servers that another tool syncs, because the next sync would revert the change and restart them again.
+ */
+static bool can_shorten_join(const struct deploy_existing *existing, const struct manifest_settings *current)
+{
+	_cleanup_json_ cJSON *rendered = manifest_server_config(current), *others = merge_part_of_others(existing->set);
+
+	return json_equal(json_get(rendered, "retry_join"), json_get(existing->config, "retry_join")) &&
+	       !existing->is_synced && !json_at(others, "spec.selector") &&
+	       !str_equal(json_string_at(existing->set, "spec.template.spec.dnsPolicy"), "None");
+}
+
+/* Chooses between the current and the newest form of the settings that change only when the servers restart anyway. */
 static void choose_names(const struct deploy_request *request, const struct deploy_existing *existing,
                          const cJSON *present, struct manifest_settings *settings)
 {
@@ -165,6 +179,7 @@ static void choose_names(const struct deploy_request *request, const struct depl
 		has_token_file = existing->has_token_file || existing->gets_token_file;
 	else if (!existing->acl.known)
 		has_token_file = settings->names_recovery;
+	settings->joins_own_namespace |= existing->set && can_shorten_join(existing, &current);
 	settings->probe = NULL;
 	settings->names = newest;
 	settings->names_recovery = settings->acls && has_token_file && newest >= MANIFEST_NAMES_1_11;

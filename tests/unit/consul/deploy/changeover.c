@@ -133,14 +133,14 @@ Test(changeover, new_servers_join_at_the_former_port_until_all_are_replaced)
 	start("{}");
 	cr_assert_eq(plan("{" ON "," PORTS "}"), 2);
 	cr_expect(fixture.stage[0].replaces_pods && !fixture.stage[0].is_final);
-	cr_expect(joins_at(&fixture.stage[0], "consul.ns.svc:8301"));
+	cr_expect(joins_at(&fixture.stage[0], "consul:8301"));
 	cr_expect(fixture.stage[1].is_final && !fixture.stage[1].replaces_pods);
 	cr_expect_not(joins_at(&fixture.stage[1], "retry_join"));
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0);
 
 	/* The template is applied, but a server with the former port still runs. */
 	cr_assert_eq(plan("{" ON "," PORTS "}"), 1);
-	cr_expect(joins_at(fixture.stage, "consul.ns.svc:8301"));
+	cr_expect(joins_at(fixture.stage, "consul:8301"));
 
 	replace_pods();
 	cr_assert_eq(plan("{" ON "," PORTS "}"), 1);
@@ -155,7 +155,7 @@ Test(changeover, the_policies_keep_a_host_port_open_while_a_pod_uses_it)
 	add_agent("{" ON "," PORTS "}");
 	cr_assert_eq(plan("{" POLICY "}"), 2);
 	cr_expect(allows(&fixture.stage[0], "18300") && allows(&fixture.stage[0], "18311"));
-	cr_expect(joins_at(&fixture.stage[0], "consul.ns.svc:18301"));
+	cr_expect(joins_at(&fixture.stage[0], "consul:18301"));
 	cr_expect_not(allows(&fixture.stage[1], "18300"));
 	cr_expect(allows(&fixture.stage[1], "18311"));
 	cr_expect(fixture.round.wanted.changeover.agents_must_follow);
@@ -176,7 +176,7 @@ Test(changeover, objects_for_another_tool_keep_the_former_ports)
 	cr_assert_eq(fixture_plan(&fixture, &request), 0, "%s", fixture.err.message);
 	cr_expect(fixture.stage->is_final);
 	cr_expect(allows(fixture.stage, "18300"));
-	cr_expect(joins_at(fixture.stage, "consul.ns.svc:18301"));
+	cr_expect(joins_at(fixture.stage, "consul:18301"));
 }
 
 /* Client-side apply keeps only one of two added ports that have the same number. */

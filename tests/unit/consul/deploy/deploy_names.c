@@ -5,6 +5,7 @@
 #include "unit/consul/fixture.h"
 #include "keeping_server.h"
 #include "consul/model/labels.h"
+#include "kube/objects/sync_marks.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -179,4 +180,92 @@ Test(deploy_names, the_servers_tokens_keep_their_file_where_the_secret_has_no_ot
 	cr_expect_not_null(strstr(text, "\"key\":\"agent.json\""));
 	fixture_deploy(&world, &usual);
 	fixture_expect_all(&world, "unchanged");
+}
+
+static void expect_join(const char *list)
+{
+	_cleanup_json_ cJSON *config = kept_config(&world);
+	_cleanup_free_ char *text = json_text(json_get(config, "retry_join"));
+
+	cr_expect_str_eq(text, list);
+}
+
+/* Deploys a cluster whose pod template has this retry_join, and returns its StatefulSet. */
+static cJSON *deploy_with_join(const char *list)
+{
+	_cleanup_json_ cJSON *config = NULL;
+	_cleanup_free_ char *text = NULL;
+	struct deploy_request request = usual;
+	cJSON *set;
+
+	request.given.image = NEWER;
+	fixture_deploy(&world, &request);
+	config = kept_config(&world);
+	cJSON_ReplaceItemInObject(config, "retry_join", cJSON_Parse(list));
+	text = json_text(config);
+	set = fixture_kept(&world, SET_PATH);
+	json_set(json_member(json_member(json_member(json_member(set, "spec"), "template"), "metadata"), "annotations"),
+	         MANIFEST_ANNOTATION_SERVER, json_string(text));
+	return set;
+}
+
+static void own_fields(cJSON *set, const char *manager, const char *fields)
+{
+	json_set(json_member(set, "metadata"), "managedFields",
+	         json_array(json_object("manager", json_string(manager), "operation", json_string("Apply"), "fieldsV1",
+	                                cJSON_Parse(fields), NULL)));
+}
+
+static void roll_out(void)
+{
+	struct deploy_request request = usual;
+
+	request.given.image = "hashicorp/consul:1.16.6";
+	fixture_deploy(&world, &request);
+}
+
+#define JOIN_OWN    "[\"consul\"]"
+#define JOIN_FORMER "[\"consul.ns.svc\"]"
+
+Test(deploy_names, new_servers_join_in_the_namespace_of_their_pod)
+{
+	fixture_deploy(&world, &usual);
+	expect_join(JOIN_OWN);
+	fixture_deploy(&world, &usual);
+	fixture_expect_all(&world, "unchanged");
+}
+
+Test(deploy_names, the_namespace_leaves_retry_join_only_with_the_next_rollout)
+{
+	deploy_with_join(JOIN_FORMER);
+	fixture_deploy(&world, &usual);
+	cr_expect_not(fixture_restarts(&world));
+	expect_join(JOIN_FORMER);
+	roll_out();
+	expect_join(JOIN_OWN);
+	cr_expect_eq(world.round.wanted.losses.count, 0);
+}
+
+Test(deploy_names, a_rollout_keeps_an_edited_retry_join)
+{
+	static const char edited[] = "[\"consul.ns.svc\",\"vm.example.com\"]";
+
+	own_fields(deploy_with_join(edited), MANIFEST_MANAGED_BY, "{\"f:spec\":{}}");
+	roll_out();
+	expect_join(edited);
+}
+
+Test(deploy_names, a_rollout_keeps_the_retry_join_that_another_tool_applies)
+{
+	own_fields(deploy_with_join(JOIN_FORMER), "argocd-controller", "{\"f:spec\":{\"f:selector\":{}}}");
+	roll_out();
+	expect_join(JOIN_FORMER);
+}
+
+Test(deploy_names, a_rollout_keeps_the_retry_join_of_a_cluster_from_git)
+{
+	deploy_with_join(JOIN_FORMER);
+	json_set(json_member(fixture_kept(&world, SECRET_PATH), "metadata"), "annotations", sync_marks_protect());
+	roll_out();
+	expect_join(JOIN_FORMER);
 }
