@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "consul/manifest/cronjob.h"
 #include "kept.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -122,6 +123,75 @@ Test(gitops, keys_may_follow_the_sync_but_lost_ones_are_not_replaced)
 	json_set(kept.objects, CORE "configmaps/consul-record", NULL);
 	json_set(kept.objects, CORE "pods/consul-0", pod);
 	expect_unchanged(KEYS, VALUES, 4, "consul-gossip");
+}
+
+#define REMOTE_VALUES "image: hashicorp/consul:2.1.0\nsnapshotSchedule: {to: 's3:b'}\n"
+#define SERIES_PATH   CORE "configmaps/consul-series"
+#define CRON_JOB_PATH "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot"
+
+/* Runs --secrets=only, and returns the installation's series as a new string. */
+static char *create_series(void)
+{
+	kept_expect(kept.kubeconfig, KEYS, REMOTE_VALUES, 0, "configmap/consul-series");
+	return xstrdup(json_string_at(json_get(kept.objects, SERIES_PATH), "data|own.consul"));
+}
+
+static const char *series_in_cron_job(void)
+{
+	return snapshot_pod_settings(json_at(json_get(kept.objects, CRON_JOB_PATH), SCHEDULE_TEMPLATE)).series;
+}
+
+Test(gitops, each_installation_of_one_render_gets_its_own_series_once)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, REMOTE_VALUES, 0, "\"own.consul\"");
+	_cleanup_free_ char *again = kept_output(NULL, RENDER, REMOTE_VALUES, 0, "");
+	_cleanup_free_ char *first = create_series(), *second = NULL, *other = NULL;
+
+	cr_expect_str_eq(render, again);
+	cr_expect_null(strstr(render, first));
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "cronjob.batch/consul-snapshot created");
+	second = create_series();
+	cr_expect_str_eq(second, first);
+	json_set(kept.objects, SERIES_PATH, NULL);
+	other = create_series();
+	cr_expect_str_neq(other, first);
+	cr_expect_null(json_at(json_get(kept.objects, SERIES_PATH), "data|former.consul"));
+}
+
+Test(gitops, an_installation_leaves_the_shared_series_and_remembers_that_it_has_used_it)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, REMOTE_VALUES, 0, ""), *own = NULL;
+
+	free(create_series());
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
+	json_set(kept.objects, SERIES_PATH, NULL);
+	json_set(json_member(kept.objects, CRON_JOB_PATH), "status",
+	         json_object("lastSuccessfulTime", json_string("2026-01-01T03:00:00Z"), NULL));
+	own = create_series();
+	cr_expect_str_neq(own, series_in_cron_job());
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, SERIES_PATH), "data|former.consul"),
+	                 series_in_cron_job());
+}
+
+Test(gitops, a_series_from_any_other_render_is_not_continued)
+{
+	_cleanup_free_ char *objects =
+	    kept_output(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "-o", "json"), REMOTE_VALUES, 0, "");
+	_cleanup_free_ char *own = NULL;
+
+	kept_expect(kept.kubeconfig, SYNC, objects, 0, "created");
+	own = create_series();
+	cr_expect_str_neq(own, series_in_cron_job());
+}
+
+Test(gitops, uninstall_keeps_the_series_with_the_backups)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, REMOTE_VALUES, 0, "");
+
+	free(create_series());
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
+	kept_expect(kept.kubeconfig, RUN_ARGV("uninstall", "--yes"), NULL, 0, "statefulset.apps/consul deleted");
+	cr_expect(json_get(kept.objects, SERIES_PATH));
 }
 
 Test(gitops, the_render_with_keys_warns_of_a_sync)

@@ -121,7 +121,7 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 /*
  * Builds the schedule's objects, with their API paths and live state filled in. Settings that the request does not
  * specify keep their current values. `servers` must contain `set`, `image`, `acls` and the connection settings.
- * `servers.series` is optional: it is the ID that a new schedule uses in its file names, instead of a random ID.
+ * For a schedule from Git, `servers` also contains `series` and `shares_series`.
  */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
 		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)

@@ -4,6 +4,7 @@
  *   Secret                 NAME-snapshot    with ACLs: a token that can read snapshots, which requires acl = "write"
  *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/model/journal/stored.h); optional with remote storage
  *   CronJob                NAME-snapshot    see schedule_cron_job_name and consul/manifest/snapshot_pod.h
+ *   ConfigMap              NAME-series      for a schedule from Git with remote storage: see SERIES_SUFFIX
  *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (consul/backup/schedule.h)
  *
  * CronJobs are available in batch/v1 since Kubernetes 1.21.

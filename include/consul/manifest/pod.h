@@ -22,6 +22,7 @@ cJSON *pod_security(bool with_ids);  /* the pod's securityContext; with_ids adds
 cJSON *pod_container_security(void); /* a container's securityContext */
 cJSON *pod_mount(const char *volume, const char *path, bool read_only);
 cJSON *pod_env(const char *name, cJSON *value); /* takes ownership of value; returns NULL if value is NULL */
+cJSON *pod_field_env(const char *name, const char *path); /* a variable with a field of the pod, such as "metadata.name" */
 cJSON *pod_annotation_file(const char *annotation, const char *path); /* an item of a downwardAPI volume */
 cJSON *pod_key_file(const char *key, const char *path);               /* an item of a Secret or ConfigMap volume */
 cJSON *pod_empty_dir(const char *name);

@@ -25,6 +25,14 @@
 /* The temporary Consul server of a test restore serves its HTTP API on this port of the pod's loopback address. */
 #define REHEARSAL_PORT 18500
 
+/*
+ * The ConfigMap NAME-series has the installation's own series, and the series that its earlier jobs have used. Each
+ * key ends with the namespace, so that a copy of the ConfigMap in another namespace selects no series.
+ */
+#define SERIES_SUFFIX     "-series"
+#define SERIES_KEY_OWN    "own."
+#define SERIES_KEY_FORMER "former."
+
 /* The pods mount the TLS files in this directory. */
 #define SNAPSHOT_TLS_DIRECTORY "/consul/tls"
 
@@ -73,6 +81,12 @@ struct schedule_settings {
 	bool is_of_earlier_release;
 	/* 8 hex digits that identify this schedule in file names, if it has remote storage */
 	const char *series;
+	/*
+	 * True for a schedule from Git, whose `series` is the same in every installation. The jobs then take their
+	 * series from the ConfigMap NAME-series. Without that ConfigMap, they use `series` and remove no remote file.
+	 */
+	bool shares_series;
+	const cJSON *series_data;  /* the data of that ConfigMap; NULL omits the ConfigMap */
 	bool has_claim;            /* true if the PVC NAME-snapshots is used */
 	const char *storage_size;  /* a Kubernetes quantity */
 	const char *storage_class; /* NULL for the default StorageClass */
@@ -101,6 +115,9 @@ cJSON *snapshot_pod_template(const struct schedule_settings *settings) __attribu
  * borrows its strings from the template. If `template` is NULL, the settings are empty.
  */
 struct schedule_settings snapshot_pod_settings(const cJSON *template);
+
+/* Returns whether the jobs connect to servers outside this namespace, because the CronJob was copied from there. */
+bool snapshot_pod_is_copied(const cJSON *template, const char *namespace_name);
 
 /* Returns the container or init container with this name, or NULL if there is none. */
 const cJSON *snapshot_pod_container(const cJSON *template, const char *name);

@@ -11,7 +11,10 @@
 
 static bool stays_out_of_git(const struct apply_object *object)
 {
+	const char *component = json_string_at(object->json, "metadata.labels|app.kubernetes.io/component");
+
 	return apply_is_kind(object, "Secret") || apply_is_kind(object, "PersistentVolumeClaim") ||
+	       (apply_is_kind(object, "ConfigMap") && str_equal(component, SCHEDULE_COMPONENT)) ||
 	       json_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
 }
 

@@ -107,9 +107,8 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 }
 
 /*
- * Returns the ID that marks this schedule's snapshot files in the remote storage. The caller frees the string. The ID
- * is a checksum of the datacenter, namespace and name, so that every run prints the same manifests for users who keep
- * them in Git.
+ * Returns the series of a schedule from Git, until the installation has its own. The caller frees the string. The
+ * series is a checksum of the datacenter, namespace and name, so that every run prints the same manifests.
  */
 static char *steady_series(const struct deploy_wanted *wanted)
 {
@@ -126,7 +125,7 @@ int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *ro
 	const struct apply_object *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL);
 	const struct consul_cluster unread = { .namespace_name = run->cluster->namespace_name,
 		                               .name = run->cluster->name };
-	_cleanup_free_ char *series = run->options->secrets == DEPLOY_SECRETS_NONE ? steady_series(wanted) : NULL;
+	_cleanup_free_ char *series = run->options->secrets != DEPLOY_SECRETS_ALL ? steady_series(wanted) : NULL;
 
 	if (!options->request.is_of_file || options->remove)
 		return 0;
@@ -134,6 +133,7 @@ int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *ro
 	                     (struct schedule_settings){ .set = set->result ? set->result : set->json,
 	                                                 .image = wanted->settings.image,
 	                                                 .series = series,
+	                                                 .shares_series = series != NULL,
 	                                                 .https = wanted->settings.tls != MANIFEST_TLS_OFF,
 	                                                 .acls = wanted->settings.acls != MANIFEST_ACLS_OFF },
 	                     deploy_deadline_ms(run), &wanted->schedule, err);

@@ -301,7 +301,6 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	if (request->says_max_holds)
 		settings->max_holds = request->max_holds;
 	settings->spares_remote = request->says_prunes_remote ? !request->prunes_remote : present->spares_remote;
-	settings->series = first_of(NULL, present->series, settings->series);
 	settings->remote = (struct snapshot_remote){ .path = first_of(to->path, was->path, ""),
 		                                     .secret = first_of(to->secret, was->secret, NULL),
 		                                     .account = first_of(to->account, was->account, NULL),
@@ -311,6 +310,7 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	settings->has_claim = request->storage_size
 	                          ? !str_equal(request->storage_size, "0")
 	                          : present->has_claim || request->storage_class || !*settings->remote.path;
+	settings->shares_series = *settings->remote.path && (settings->shares_series || present->shares_series);
 	if (*settings->remote.path)
 		return 0;
 	if (!str_is_empty(to->secret) || !str_is_empty(to->image))
@@ -339,6 +339,32 @@ static void omit_default_class(struct apply_object *claim)
 }
 
 /*
+ * Chooses the data of the ConfigMap NAME-series. `last` is the present CronJob, or NULL. The series of `last` is never
+ * continued, because other installations may have files in it.
+ */
+static int choose_series(const struct consul_cluster *cluster, const struct schedule_settings *settings,
+                         const cJSON *last, const char *random, int64_t deadline_ms, cJSON **ret_data, struct err *err)
+{
+	const bool has_saved = json_at(last, "status.lastSuccessfulTime");
+	const char *used = has_saved ? snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE)).series : NULL;
+	_cleanup_free_ char *name = xasprintf("%s" SERIES_SUFFIX, settings->name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, cluster->namespace_name, name);
+	_cleanup_free_ char *own = xasprintf(SERIES_KEY_OWN "%s", cluster->namespace_name);
+	_cleanup_free_ char *former = xasprintf(SERIES_KEY_FORMER "%s", cluster->namespace_name);
+	_cleanup_json_ cJSON *live = NULL;
+
+	if (schedule_read_object(cluster, path, deadline_ms, &live, err) < 0)
+		return err_wrap(err, "configmap/%s", name);
+	if (live && !manifest_is_ours(live))
+		return err_set(err, ERR_REFUSED, "configmap/%s already exists, and was created by another tool", name);
+	if (json_get(json_get(live, "data"), own))
+		*ret_data = cJSON_Duplicate(json_get(live, "data"), true);
+	else
+		*ret_data = json_object(own, json_string(random), former, json_string(used), NULL);
+	return 0;
+}
+
+/*
  * An existing Secret keeps its token. An existing PVC is changed only if the request specifies a size or a
  * StorageClass.
  */
@@ -348,8 +374,9 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 {
 	struct schedule_settings settings = servers, present;
 	_cleanup_json_secret_ cJSON *objects = NULL, *job = NULL, *claim = NULL;
-	_cleanup_json_ cJSON *resources = NULL, *values = values_of(servers.set);
+	_cleanup_json_ cJSON *resources = NULL, *series_data = NULL, *values = values_of(servers.set);
 	_cleanup_secret_ char *token = NULL, *series = NULL;
+	bool is_copied;
 
 	if ((settings.acls && random_uuid(&token, err) < 0) || random_uuid(&series, err) < 0 ||
 	    read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0 ||
@@ -360,9 +387,14 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 	settings.namespace_name = cluster->namespace_name;
 	settings.name = cluster->name;
 	settings.token = token;
-	settings.series = servers.series ? servers.series : series;
+	is_copied = snapshot_pod_is_copied(json_at(job, SCHEDULE_TEMPLATE), cluster->namespace_name);
+	settings.series = first_of(servers.series, is_copied ? NULL : present.series, series);
 	if (merge(request, &present, &settings, err) < 0)
 		return -1;
+	if (settings.shares_series && cluster->client &&
+	    choose_series(cluster, &settings, is_copied ? NULL : job, series, deadline_ms, &series_data, err) < 0)
+		return -1;
+	settings.series_data = series_data;
 	objects = schedule_render(&settings);
 	while (objects->child) {
 		cJSON *json = cJSON_DetachItemFromArray(objects, 0);

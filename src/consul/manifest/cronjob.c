@@ -67,11 +67,23 @@ static cJSON *cron_job(const struct schedule_settings *settings)
 		NULL);
 }
 
+static cJSON *series_config_map(const struct schedule_settings *settings)
+{
+	if (!settings->series_data)
+		return NULL;
+	return json_object("apiVersion", json_string("v1"),
+			   "kind", json_string("ConfigMap"),
+			   "metadata", metadata(settings, settings->name, SERIES_SUFFIX),
+			   "data", cJSON_Duplicate(settings->series_data, true),
+			   NULL);
+}
+
 cJSON *schedule_render(const struct schedule_settings *settings)
 {
 	_cleanup_json_ cJSON *values = values_of(settings->set);
 	cJSON *object, *objects = json_array(
 		token_secret(settings),
+		series_config_map(settings),
 		settings->has_claim ? pod_claim(metadata(settings, settings->name, "-snapshots"), settings->storage_class, settings->storage_size) : NULL,
 		cron_job(settings));
 

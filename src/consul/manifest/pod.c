@@ -42,6 +42,13 @@ cJSON *pod_env(const char *name, cJSON *value)
 	return value ? json_object("name", json_string(name), "value", value, NULL) : NULL;
 }
 
+cJSON *pod_field_env(const char *name, const char *path)
+{
+	cJSON *field = json_object("apiVersion", json_string("v1"), "fieldPath", json_string(path), NULL);
+
+	return json_object("name", json_string(name), "valueFrom", json_object("fieldRef", field, NULL), NULL);
+}
+
 cJSON *pod_annotation_file(const char *annotation, const char *path)
 {
 	return json_object(

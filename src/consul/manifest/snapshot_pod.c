@@ -89,14 +89,6 @@ static cJSON *way_to_servers(const struct schedule_settings *settings)
 			? json_string(SNAPSHOT_TLS_DIRECTORY "/" MANIFEST_KEY_AUTHORITY) : NULL));
 }
 
-static cJSON *variable_from_field(const char *name, const char *path)
-{
-	return json_object("name", json_string(name),
-			   "valueFrom", json_object("fieldRef", json_object("apiVersion", json_string("v1"),
-									    "fieldPath", json_string(path), NULL), NULL),
-			   NULL);
-}
-
 /*
  * Returns an environment variable with the container's memory limit. If the container has no limit, Kubernetes sets the
  * variable to the node's memory.
@@ -115,6 +107,15 @@ static cJSON *variable_of_holds(int64_t max_holds)
 		       max_holds == SCHEDULE_HOLDS_UNLIMITED ? json_string("all") : json_stringf("%lld", (long long)max_holds));
 }
 
+static cJSON *variable_of_series(const struct schedule_settings *settings, const char *name, const char *key)
+{
+	cJSON *source = json_object("name", json_stringf("%s" SERIES_SUFFIX, settings->name),
+				    "key", json_stringf("%s%s", key, settings->namespace_name),
+				    "optional", json_bool(true), NULL);
+
+	return json_object("name", json_string(name), "valueFrom", json_object("configMapKeyRef", source, NULL), NULL);
+}
+
 /* This function takes ownership of script, environment and mounts. */
 static cJSON *container(const struct schedule_settings *settings, const char *name, const char *image, cJSON *script,
 			cJSON *environment, cJSON *mounts)
@@ -123,10 +124,14 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 				   pod_env("SERIES", str_is_empty(settings->remote.path) ? NULL : json_string(settings->series)),
 				   pod_env("KEEP", json_stringf("%lld", (long long)settings->keep)),
 				   variable_of_holds(settings->max_holds),
-				   variable_from_field("JOB", "metadata.labels['controller-uid']"),
-				   variable_from_field("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"),
-				   variable_from_field("RESTORED", "metadata.annotations['" SCHEDULE_ANNOTATION_RESTORED "']"));
+				   pod_field_env("JOB", "metadata.labels['controller-uid']"),
+				   pod_field_env("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"),
+				   pod_field_env("RESTORED", "metadata.annotations['" SCHEDULE_ANNOTATION_RESTORED "']"));
 
+	if (settings->shares_series)
+		add_missing(of_job, json_array(pod_env("SHARES_SERIES", json_string("true")),
+					       variable_of_series(settings, "OWN_SERIES", SERIES_KEY_OWN),
+					       variable_of_series(settings, "FORMER_SERIES", SERIES_KEY_FORMER)));
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		if (settings->periods[period] > 0)
 			cJSON_AddItemToArray(of_job, pod_env(keep_period_names[period].variable,
@@ -295,6 +300,7 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 		.max_holds = manifest_max_holds_of(template),
 		.spares_remote = str_equal(variable(upload, "PRUNE_REMOTE"), "false"),
 		.series = variable(save, "SERIES"),
+		.shares_series = variable(save, "SHARES_SERIES"),
 		.has_claim = json_named(all, "snapshots"),
 		.acls = json_named(all, "token"),
 		.remote = { .path = manifest_remote_of(template),
@@ -309,6 +315,14 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 		if (str_to_int64(variable(save, keep_period_names[period].variable), &settings.periods[period]) < 0)
 			settings.periods[period] = 0;
 	return settings;
+}
+
+bool snapshot_pod_is_copied(const cJSON *template, const char *namespace_name)
+{
+	const char *address = variable(snapshot_pod_container(template, SAVE_CONTAINER), "CONSUL_HTTP_ADDR");
+	_cleanup_free_ char *domain = xasprintf(".%s.svc:", namespace_name);
+
+	return address && strstr(address, ".svc:") && !strstr(address, domain);
 }
 
 /*

@@ -84,16 +84,6 @@ static cJSON *probe_script(const struct manifest_settings *settings)
 /* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
-static cJSON *field_env(const char *name, const char *field)
-{
-	return json_object(
-		"name", json_string(name),
-		"valueFrom", json_object(
-			"fieldRef", json_object("apiVersion", json_string("v1"), "fieldPath", json_string(field), NULL),
-			NULL),
-		NULL);
-}
-
 static cJSON *container_port(const char *name, int port, const char *protocol)
 {
 	return pod_port("containerPort", name, port, protocol);
@@ -133,9 +123,9 @@ static cJSON *container(const struct manifest_settings *settings)
 				   json_string("-bind=$(POD_IP)"),
 				   host_ports_advertise_flag(&ports),
 				   json_string("-client=$(POD_IP) 127.0.0.1")),
-		"env", json_array(field_env("POD_NAME", "metadata.name"),
-				  field_env("POD_IP", "status.podIP"),
-				  ports.enabled ? field_env(HOST_PORTS_ADDRESS_VARIABLE, "status.hostIP") : NULL,
+		"env", json_array(pod_field_env("POD_NAME", "metadata.name"),
+				  pod_field_env("POD_IP", "status.podIP"),
+				  ports.enabled ? pod_field_env(HOST_PORTS_ADDRESS_VARIABLE, "status.hostIP") : NULL,
 				  pod_env("CONSUL_LICENSE_PATH", settings->license_secret
 					  ? json_string(LICENSE_DIRECTORY "/" MANIFEST_KEY_LICENSE) : NULL)),
 		"ports", json_array(host_ports_container_port(&ports, "server", ports.rpc, "TCP"),

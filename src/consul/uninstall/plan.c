@@ -3,6 +3,7 @@
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/read/record_configmap.h"
 #include "consul/clients/record.h"
+#include "consul/manifest/snapshot_pod.h"
 #include "consul/model/labels.h"
 #include "kube/objects/objects.h"
 #include "util/buf.h"
@@ -147,6 +148,7 @@ static enum uninstall_part part_of(const struct uninstall_plan *plan, const stru
 	    is_named(plan, object, KUBE_CONFIGMAPS, MACHINES_SUFFIX))
 		return PART_DATA;
 	if (is_named(plan, object, KUBE_CLAIMS, "-snapshots") || is_named(plan, object, KUBE_CONFIGMAPS, "-snapshot") ||
+	    is_named(plan, object, KUBE_CONFIGMAPS, SERIES_SUFFIX) ||
 	    is_named(plan, object, KUBE_NETWORK_POLICIES, "-snapshot"))
 		return PART_BACKUPS;
 	return object->kind->part;

@@ -4,6 +4,7 @@
 # because Kubernetes replaces such a pair with one dollar sign.
 set -eu
 export LC_ALL=C
+SERIES=${OWN_SERIES:-${SERIES:-}}
 
 # Exits with an error. The message is also written to MESSAGE_FILE, the container's termination message, which `health`
 # shows.

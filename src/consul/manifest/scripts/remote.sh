@@ -110,6 +110,9 @@ list_before_upload() {
 # same folder.
 remote_files() { grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}-$SERIES$name_end${1:-}" "$TMPDIR/listed" || true; } # [SUFFIX]
 
+# Prints the series in which the plugin looks for this installation's newest snapshot. Call this after list_remote.
+current_series() { if [ -n "$(remote_files)" ]; then echo "$SERIES"; else echo "${FORMER_SERIES:-$SERIES}"; fi; }
+
 # Checks the size of the uploaded file. rclone has already compared the checksums, if the remote supports them. The new
 # listing also lets the retention logic see what other jobs did during the upload. If the listing fails, the listing
 # from before the upload is used.
@@ -131,6 +134,10 @@ abandoned_uploads() {
 }
 
 prune_remote() {
+	if [ -n "${SHARES_SERIES:-}" ] && [ -z "${OWN_SERIES:-}" ]; then
+		warn 'other installations may use the same series, so no snapshot is removed from the remote. Run deploy --secrets=only'
+		return
+	fi
 	{
 		{ remote_files && echo "$bytes $name"; } | judge "$name" | tee -a "$TMPDIR/verdicts" | names_of surplus
 		abandoned_uploads
