@@ -21,6 +21,7 @@ struct places {
 	int64_t timeout_ms;                /* The time limit for each temporary pod. */
 	cJSON *template;                   /* The template for the temporary pods. */
 	struct schedule_settings settings; /* Read from `template`. With --from, settings.series is NULL. */
+	char *series;                      /* With settings.shares_series, the text that settings.series points to. */
 	bool has_cron_job;
 	int64_t scheduled_at;     /* When the CronJob was created, or 0. */
 	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */

@@ -141,10 +141,22 @@ static int open_pod(struct places *places, bool is_remote, struct err *err)
 	return temporary_pod_open(pod, places->template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_CLAIM, err);
 }
 
+/* The pod has the installation's own series in its environment, so the user needs no access to its ConfigMap. */
+static int read_series(struct places *places, struct err *err)
+{
+	if (!places->settings.shares_series)
+		return 0;
+	if (temporary_pod_run(&places->pod, "current_series", &places->series, err) < 0)
+		return -1;
+	places->settings.series = places->series;
+	return 0;
+}
+
 int places_list(struct places *places, bool is_remote, char **ret_output, struct err *err)
 {
 	if (open_pod(places, is_remote, err) == 0 &&
-	    temporary_pod_run(&places->pod, is_remote ? "list_remote" : "list_claim", ret_output, err) == 0) {
+	    temporary_pod_run(&places->pod, is_remote ? "list_remote" : "list_claim", ret_output, err) == 0 &&
+	    (!is_remote || read_series(places, err) == 0)) {
 		stored_list_add(&places->list, *ret_output, is_remote);
 		return 0;
 	}
@@ -225,4 +237,5 @@ void places_release(struct places *places)
 	places_close(places);
 	stored_list_release(&places->list);
 	cJSON_Delete(places->template);
+	free(places->series);
 }
