@@ -242,6 +242,7 @@ static void render(const struct health *health, const struct check *check, const
 		.wide = health->output.format == HEALTH_WIDE,
 		.no_headers = options->no_headers,
 		.shows_past = true,
+		.shows_no_backup = true,
 		.points_to_from = !options->watch,
 		.program = health->context->program->name,
 	};

@@ -229,7 +229,41 @@ Test(health, the_screen_of_a_healthy_cluster)
 	    "consul-1   Running   alive    follower   yes     0     3/3    1.8.7     0          24h   node-1\n"
 	    "consul-2   Running   alive    follower   yes     0     3/3    1.8.7     0          24h   node-2\n"
 	    "\n"
-	    "encrypted  gossip; plain: HTTP API\n");
+	    "encrypted  gossip; plain: HTTP API\n"
+	    "no backup scheduled by the plugin: kubectl consul explain backup\n");
+}
+
+#define CRON_JOBS_WITH(secret)                                                                                         \
+	"{\"items\":[{\"metadata\":{\"name\":\"consul-snapshot\"},\"spec\":{\"jobTemplate\":{\"spec\":{\"template\":"  \
+	"{\"spec\":{\"volumes\":[{\"secret\":{\"secretName\":\"" secret "\"}}]}}}}}}]}"
+
+/* cron_jobs is the response to the list of CronJobs. If it is NULL, that list is forbidden. */
+static void expect_backup_text(const char *cron_jobs, const char *text, bool is_printed)
+{
+	const struct apiserver_route routes[] = { { .path = "*/cronjobs",
+		                                    .answer = { .status = cron_jobs ? 200 : 403, .body = cron_jobs } },
+		                                  { .path = "*/secrets/lost", .answer.status = 404 },
+		                                  { .path = "*/secrets/hidden", .answer.status = 403 },
+		                                  { 0 } };
+	struct cluster_options options = { .servers = three_well, .count = 3, .api.routes = routes };
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run_with(&options, RUN_ARGV("health"), &result);
+	cli_assert_exit(&result, 0);
+	cr_expect_eq(strstr(result.output, text) != NULL, is_printed, "%s", result.output);
+}
+
+Test(health, reports_no_backup_only_if_it_has_seen_that_there_is_no_schedule)
+{
+	expect_backup_text("{\"items\":[{\"metadata\":{\"name\":\"other-snapshot\"}}]}", "no backup scheduled", true);
+	expect_backup_text(CRON_JOBS_WITH("hidden"), "no backup scheduled", false);
+	expect_backup_text(NULL, "no backup scheduled", false);
+}
+
+Test(health, names_a_missing_secret_of_the_snapshot_jobs_but_not_an_unreadable_one)
+{
+	expect_backup_text(CRON_JOBS_WITH("lost"), "secret/lost does not exist", true);
+	expect_backup_text(CRON_JOBS_WITH("hidden"), "CON546", false);
 }
 
 Test(health, members_ends_as_the_old_example_did)

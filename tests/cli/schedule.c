@@ -219,6 +219,39 @@ Test(schedule, now_succeeds_only_if_the_job_completes)
 	cli_assert_exit(&result, 124);
 }
 
+Test(schedule, now_says_why_the_job_has_not_started)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "*/pods", .query = "job-name", .answer.body = "{\"items\":[]}" },
+		{ .path = "*/events", .answer.body = "{\"items\":[{\"message\":\"exceeded quota\"}]}" },
+		{ 0 }
+	};
+	struct cli_timeout timeout = { "1000ms" };
+	_cleanup_result_ struct run_result result = { 0 };
+
+	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
+	job = "{\"metadata\":{\"name\":\"j\",\"uid\":\"u\"}}";
+	do
+		cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--now", "--timeout", timeout.text), &result);
+	while (cli_was_too_early(&timeout, &result, "timed out waiting for job j"));
+	cli_assert_says(&result, "The job has not started yet: exceeded quota");
+}
+
+Test(schedule, a_copy_from_another_namespace_gets_a_new_series)
+{
+	_cleanup_free_ char *original = NULL;
+	const cJSON *container;
+
+	run(RUN_ARGV(SCHEDULE, "--to", "s3:b"), 0, "created");
+	original = xstrdup(live().series);
+	container = json_first(json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE ".spec.initContainers"));
+	for (cJSON *variable = json_get(container, "env")->child; variable; variable = variable->next)
+		if (str_equal(json_string_at(variable, "name"), "CONSUL_HTTP_ADDR"))
+			json_set(variable, "value", json_string("http://consul.original.svc:8500"));
+	run(RUN_ARGV(SCHEDULE), 0, "configured");
+	cr_expect_str_neq(live().series, original);
+}
+
 Test(schedule, now_changes_only_what_was_requested)
 {
 	static const struct apiserver_route no_pods[] = {

@@ -12,10 +12,14 @@
 #include "util/buf.h"
 #include "util/term.h"
 
+/* `health` and `deploy` print this line. It says nothing about backups that other tools take. */
+#define HEALTH_NO_BACKUP "no backup scheduled by the plugin: kubectl consul explain backup"
+
 struct health_screen_options {
 	bool wide;           /* Show more columns, and show every finding in full. */
 	bool no_headers;
 	bool shows_past;     /* Name recent changes and trouble below the verdict. */
+	bool shows_no_backup; /* Print HEALTH_NO_BACKUP if a HEALTHY cluster has no snapshot schedule. */
 	bool points_to_from; /* On a terminal, end a HEALTHY screen with a line about `health --from`, if it fits. */
 	/* Unless `wide` is set, omit informational findings and those about the configuration (CLASS_STANDING). */
 	bool only_faults;

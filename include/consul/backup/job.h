@@ -10,6 +10,7 @@ struct backup_job {
 	enum job_phase phase;
 	int64_t created_at;
 	char *message, *hold;      /* See cronjob_job_message and cronjob_job_hold. */
+	char *obstacle;            /* What is known about a job that has not started and has no message, or NULL. */
 	struct stored_list stored; /* The job's snapshot. Empty if the job's scripts are from an earlier release. */
 };
 
@@ -19,5 +20,9 @@ int backup_job_create(const struct consul_cluster *cluster, char **ret_name, str
 int backup_job_read(const struct consul_cluster *cluster, const char *name, struct backup_job *ret, struct err *err)
 	__attribute__((warn_unused_result));
 void backup_job_release(struct backup_job *job);
+
+/* Sets *ret_words to a copy of the last warning event's message for the Job or pod with this name, if there is one. */
+int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms, char **ret_words,
+			    struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -99,6 +99,7 @@ struct expect_state {
 /* This struct describes the CronJob that saves snapshots (consul/manifest/cronjob.h). */
 struct schedule_state {
 	bool exists;        /* Also false if the CronJob was not read or could not be read. */
+	bool is_absent;     /* The CronJobs were listed, and the cluster has none. */
 	char *cron;         /* "0 3 * * *" */
 	bool suspended;
 	int64_t created_at;
@@ -117,6 +118,7 @@ struct schedule_state {
 	bool uses_tls, has_token; /* The jobs mount the servers' CA, and an ACL token. */
 
 	bool was_removed;   /* The CronJob does not exist because `uninstall` removed it. */
+	struct strv missing; /* The objects that the jobs need and that do not exist, such as "secret/backup". */
 
 	/*
 	 * The following fields describe the snapshots that the newest successful job has protected from automatic

@@ -9,7 +9,7 @@
 #include "kube/objects/template.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first four members, and zero-initializes the rest. */
+/* The caller sets the first five members, and zero-initializes the rest. */
 struct pod_references {
 	struct kube_client *client;
 	bool with_keys;              /* Whether to check keys. If false, only metadata is read, never a Secret's content. */
@@ -19,6 +19,7 @@ struct pod_references {
 	 * That batch must finish before pod_references_finish is called.
 	 */
 	const struct kube_batch *beside;
+	struct strv *missing; /* If set, it receives the objects that do not exist, and the state is not changed. */
 
 	struct kube_needs needs;
 	struct kube_batch batch; /* The requests for the objects that `beside` does not already request. */

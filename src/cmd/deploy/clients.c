@@ -2,6 +2,7 @@
 #include "clients.h"
 
 #include "certificate.h"
+#include "cmd/screen/health.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
@@ -52,8 +53,9 @@ static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 	cmd_print_field(run->context, "DNS", "port %d%s: %s", PORT_DNS, text, command);
 }
 
-void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wanted *wanted)
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_round *round)
 {
+	const struct deploy_wanted *wanted = &round->wanted;
 	const struct cmd_context *context = run->context;
 	const char *namespace_name = run->request.namespace_name, *name = run->request.name;
 	const bool tls = wanted->settings.tls == MANIFEST_TLS_ON;
@@ -74,6 +76,8 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wa
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
 	if (wanted->settings.acls && json_get(wanted->settings.values, VALUES_UI))
 		cmd_print_field(context, "login", "%s", login);
+	if (run->request.has_schedule ? run->options->schedule.remove : round->observed.existing.lacks_schedule)
+		cmd_print_field(context, "backup", "%s", HEALTH_NO_BACKUP);
 	cmd_print_field(context, "browser", "%s", ui);
 	cmd_print_field(context, "clients", "%s", "kubectl consul client --help");
 	fflush(context->output);

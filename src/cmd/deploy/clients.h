@@ -5,7 +5,7 @@
 #include "run.h"
 
 /* Prints the address, the CA, the token and the next commands on context->output. */
-void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wanted *wanted);
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_round *round);
 
 /* Prints a warning if the servers accept requests without an ACL token. */
 void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls);

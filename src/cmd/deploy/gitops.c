@@ -1,7 +1,7 @@
 /*
  * This file implements --secrets, which splits a cluster's objects into two parts. A GitOps tool syncs the objects that
  * depend only on the values file (--secrets=none). The plugin manages the objects that cannot be recreated from that
- * file (--secrets=only): keys, tokens, the published CA, and the PVC with the snapshots.
+ * file (--secrets=only): keys, tokens, the published CA, the PVC with the snapshots, and the snapshots' series.
  */
 #include "apply.h"
 #include "certificate.h"
@@ -162,7 +162,7 @@ static int complete_setup(struct deploy_run *run, struct deploy_round *round, st
 	    deploy_finish_certificates(run, &round->wanted, err) < 0)
 		return -1;
 	notify_of_new_schedule(run);
-	deploy_print_addresses(run, &round->wanted);
+	deploy_print_addresses(run, round);
 	return deploy_print_ca_steps(run, err);
 }
 

@@ -297,7 +297,7 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 		return;
 	}
 	if (run->options->wait) {
-		deploy_print_addresses(run, &round->wanted);
+		deploy_print_addresses(run, round);
 	} else {
 		if (round->wanted.renewal.agents_are_old)
 			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");

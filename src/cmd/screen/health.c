@@ -240,6 +240,8 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 	buf_addc(&text, '\n');
 	add_server_table(state, assessment, options, term, &text);
 	add_protection(state, term, &text);
+	if (options->shows_no_backup && state->schedule.is_absent && assessment->verdict == VERDICT_HEALTHY)
+		change_screen_line(&text, term, HEALTH_NO_BACKUP, "    ");
 	if (options->wide)
 		health_screen_findings(assessment, options, term, &text);
 	else

@@ -9,6 +9,8 @@
 #define TIMEOUT_MS  ((int64_t)35 * 60 * 1000)
 #define LISTING_MS  ((int64_t)30 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
+/* The user is told if the job has not started after this time. */
+#define START_MS ((int64_t)15 * 1000)
 
 static void warn_of_hold(const struct cmd_context *context, const struct consul_cluster *cluster, const char *reason)
 {
@@ -44,6 +46,7 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
 {
 	_cleanup_(poller_release) struct poller poller =
 	    poller_on(cluster, INTERVAL_MS, clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS));
+	const int64_t start_ms = clock_monotonic_ms() + START_MS;
 
 	while (poller_next(&poller, err)) {
 		_cleanup_(backup_job_release) struct backup_job job = { .phase = JOB_RUNNING };
@@ -55,6 +58,9 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
 			               job.message ? job.message : "no reason was reported");
 		if (job.message && poller_wait(&poller, job.message))
 			cmd_notify(context, "Warning: %s", job.message);
+		if (job.obstacle && (clock_monotonic_ms() > start_ms || poller_is_late(&poller)) &&
+		    poller_wait(&poller, job.obstacle))
+			cmd_notify(context, "The job has not started yet: %s", job.obstacle);
 		if (job.phase == JOB_COMPLETE) {
 			if (job.hold)
 				warn_of_hold(context, cluster, job.hold);

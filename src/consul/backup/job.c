@@ -1,5 +1,6 @@
 #include "consul/backup/job.h"
 
+#include "consul/model/inventory/events.h"
 #include "util/clock.h"
 #include "util/json.h"
 
@@ -50,6 +51,20 @@ int backup_job_create(const struct consul_cluster *cluster, char **ret_name, str
 	return *ret_name ? 0 : err_set(err, ERR_PROTOCOL, "the API server's response contains no object name");
 }
 
+int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms,
+                            char **ret_words, struct err *err)
+{
+	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s", name);
+	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, cluster->namespace_name, query);
+	_cleanup_json_ cJSON *events = NULL;
+
+	if (kube_get_optional(cluster->client, path, deadline_ms, &events, err) < 0)
+		return -1;
+	JSON_FOR_EACH (event, json_get(events, "items"))
+		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
+	return 0;
+}
+
 int backup_job_read(const struct consul_cluster *cluster, const char *name, struct backup_job *ret, struct err *err)
 {
 	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
@@ -57,14 +72,21 @@ int backup_job_read(const struct consul_cluster *cluster, const char *name, stru
 	_cleanup_free_ char *selector = xasprintf("job-name=%s", name);
 	_cleanup_free_ char *pods_path = kube_selector_path(KUBE_PODS, cluster->namespace_name, selector), *file = NULL;
 	_cleanup_json_ cJSON *job = NULL, *pods = NULL;
+	_cleanup_free_ char *warning = NULL;
+	const char *waiting;
 
 	if (kube_client_get(cluster->client, path, deadline_ms, &job, err) < 0 ||
 	    kube_get_optional(cluster->client, pods_path, deadline_ms, &pods, err) < 0)
+		return -1;
+	waiting = json_string_at(cronjob_job_waiting(job, pods), "metadata.name");
+	if (waiting && backup_job_read_warning(cluster, waiting, deadline_ms, &warning, err) < 0)
 		return -1;
 	*ret = (struct backup_job){ .phase = cronjob_job_phase(job),
 		                    .created_at = json_time_at(job, "metadata.creationTimestamp"),
 		                    .message = cronjob_job_message(job, pods, clock_wall_s()),
 		                    .hold = cronjob_job_hold(job, pods) };
+	if (waiting && !ret->message)
+		ret->obstacle = event_quote(warning ? warning : "the reason is unknown");
 	file = cronjob_job_file(job, pods);
 	if (file)
 		stored_list_add(&ret->stored, file, false);
@@ -75,5 +97,6 @@ void backup_job_release(struct backup_job *job)
 {
 	free(job->message);
 	free(job->hold);
+	free(job->obstacle);
 	stored_list_release(&job->stored);
 }

@@ -1,5 +1,6 @@
 #include "consul/backup/temporary_pod.h"
 
+#include "consul/backup/job.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"
@@ -97,24 +98,6 @@ static int read_pod(struct temporary_pod *pod, int64_t deadline_ms, struct err *
 }
 
 /*
- * Sets *ret_words to the message of the last warning event for the pod, or for the Job if it has no pod. The result is
- * a new string, and is left unchanged if there is no such event.
- */
-static int read_warning(const struct temporary_pod *pod, char **ret_words, struct err *err)
-{
-	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s",
-	                                       pod->server.has_pod ? pod->server.name : name_of(pod));
-	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, pod->cluster->namespace_name, query);
-	_cleanup_json_ cJSON *events = NULL;
-
-	if (kube_get_optional(pod->cluster->client, path, clock_monotonic_ms() + REQUEST_MS, &events, err) < 0)
-		return -1;
-	JSON_FOR_EACH (event, json_get(events, "items"))
-		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
-	return 0;
-}
-
-/*
  * Fails if the pod cannot start. The kubelet retries a failed image pull, so ErrImagePull is an error only on the last
  * check. ImagePullBackOff is an error immediately.
  */
@@ -134,7 +117,9 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_
 		               server->pod.status_reason                   ? server->pod.status_reason
 		               : container && container->terminated_reason ? container->terminated_reason
 		                                                           : "Failed");
-	if ((!server->has_pod || is_last) && read_warning(pod, &warning, err) < 0)
+	if ((!server->has_pod || is_last) &&
+	    backup_job_read_warning(pod->cluster, server->has_pod ? server->name : name_of(pod),
+	                            clock_monotonic_ms() + REQUEST_MS, &warning, err) < 0)
 		return -1;
 	if (!server->has_pod && warning && !(awaits_quota && strstr(warning, "exceeded quota")))
 		return err_set(err, ERR_FORBIDDEN, "%s", warning);

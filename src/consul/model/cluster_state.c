@@ -336,6 +336,7 @@ void cluster_state_release(struct cluster_state *state)
 	free(state->schedule.held_because);
 	free(state->schedule.job);
 	free(state->schedule.job_words);
+	strv_release(&state->schedule.missing);
 	start_blockers_release(&state->blockers);
 	expect_release(&state->expect);
 	owner_release(&state->owner);

@@ -4,6 +4,7 @@
 
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/inventory/events.h"
 #include "consul/model/redact.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -11,6 +12,8 @@
 
 /* It is normal for a pod to wait this long for a node, or for the volume of a new PVC. */
 #define PENDING_S ((int64_t)5 * 60)
+/* Other obstacles, such as a volume that is not mounted yet, are normal for this long. */
+#define WAITING_S ((int64_t)30)
 
 /* Returns the object's condition with this type and status, or NULL if there is none. */
 static const cJSON *condition_of(const cJSON *object, const char *type, const char *status)
@@ -231,17 +234,52 @@ char *cronjob_job_message(const cJSON *job, const cJSON *pods, int64_t now_s)
 	return words ? redact_quote(words) : NULL;
 }
 
+/* A pod is also Pending while its init container saves the snapshot. */
+const cJSON *cronjob_job_waiting(const cJSON *job, const cJSON *pods)
+{
+	const cJSON *waiting = pods && cronjob_job_phase(job) == JOB_RUNNING ? job : NULL;
+
+	JSON_FOR_EACH (pod, waiting ? json_get(pods, "items") : NULL) {
+		const cJSON *init = json_first(json_at(pod, "status.initContainerStatuses"));
+
+		if (!is_owned_by(pod, job))
+			continue;
+		if (str_equal(json_string_at(pod, "status.phase"), "Pending") &&
+		    (!init || json_at(init, "state.waiting")))
+			return pod;
+		waiting = NULL;
+	}
+	return waiting;
+}
+
+static const cJSON *last_event_of(const cJSON *object, const cJSON *events)
+{
+	const char *uid = json_string_at(object, "metadata.uid");
+	const cJSON *newest = NULL;
+
+	JSON_FOR_EACH (event, uid ? json_get(events, "items") : NULL)
+		if (str_equal(json_string_at(event, "involvedObject.uid"), uid) && json_string_at(event, "message") &&
+		    event_time(event) >= event_time(newest))
+			newest = event;
+	return newest;
+}
+
 /*
  * Records the job's result if it is the newest one. A job that is still running without problems is ignored, so the
  * result of the previous job remains in effect.
  */
-static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods, struct cluster_state *state)
+static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods, const cJSON *events,
+                     struct cluster_state *state)
 {
 	struct schedule_state *schedule = &state->schedule;
 	const bool is_complete = cronjob_job_phase(job) == JOB_COMPLETE;
 	const int64_t job_at = json_time_at(job, "metadata.creationTimestamp");
 	_cleanup_free_ char *words = cronjob_job_message(job, pods, state->taken_at);
+	const cJSON *obstacle = last_event_of(cronjob_job_waiting(job, pods), events);
 
+	if (!words && obstacle && state->taken_at - job_at > WAITING_S &&
+	    !str_equal(json_string_at(obstacle, "reason"), "FailedScheduling"))
+		words = event_quote(json_string_at(obstacle, "message"));
 	if (is_complete && schedule->remote && json_time_at(job, "status.completionTime") > schedule->copied_at &&
 	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = json_time_at(job, "status.completionTime");
@@ -258,41 +296,49 @@ static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods,
 	replace_string(&schedule->job_words, TAKE(words));
 }
 
-void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state)
+const cJSON *cronjob_find(const cJSON *cron_jobs, const char *cluster)
 {
-	_cleanup_free_ char *name = schedule_cron_job_name(state->set.name);
+	_cleanup_free_ char *name = schedule_cron_job_name(cluster);
 
-	JSON_FOR_EACH (item, json_get(cron_jobs, "items")) {
-		const cJSON *volumes = json_at(item, SCHEDULE_TEMPLATE ".spec.volumes");
-		const int64_t max_holds = manifest_max_holds_of(json_at(item, SCHEDULE_TEMPLATE));
-		int64_t saved_at;
+	JSON_FOR_EACH (item, json_get(cron_jobs, "items"))
+		if (str_equal(json_string_at(item, "metadata.name"), name))
+			return item;
+	return NULL;
+}
 
-		if (!str_equal(json_string_at(item, "metadata.name"), name) || state->schedule.exists)
-			continue;
-		saved_at = cronjob_saved_at(item, jobs, pods);
-		state->schedule = (struct schedule_state){
-			.exists = true,
-			.cron = xstrdup_null(json_string_at(item, "spec.schedule")),
-			.suspended = json_bool_at(item, "spec.suspend", false),
-			.created_at = json_time_at(item, "metadata.creationTimestamp"),
-			.saved_at = saved_at > 0 ? saved_at : json_time_at(item, "status.lastSuccessfulTime"),
-			.remote = xstrdup_null(manifest_remote_of(json_at(item, SCHEDULE_TEMPLATE))),
-			.jobs_known = jobs,
-			.has_old_scripts = manifest_is_ours(item) && max_holds == SCHEDULE_HOLDS_UNLIMITED,
-			.disables_holds = max_holds == 0,
-			.uses_tls = json_named(volumes, "tls"),
-			.has_token = json_named(volumes, "token"),
-		};
-		JSON_FOR_EACH (job, json_get(jobs, "items"))
-			if (is_owned_by(job, item))
-				take_job(item, job, pods, state);
-	}
+void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, const cJSON *events,
+                  struct cluster_state *state)
+{
+	const cJSON *item = cronjob_find(cron_jobs, state->set.name);
+	const cJSON *volumes = json_at(item, SCHEDULE_TEMPLATE ".spec.volumes");
+	const int64_t max_holds = manifest_max_holds_of(json_at(item, SCHEDULE_TEMPLATE));
+	const int64_t saved_at = cronjob_saved_at(item, jobs, pods);
+
+	if (!item)
+		return;
+	state->schedule = (struct schedule_state){
+		.exists = true,
+		.cron = xstrdup_null(json_string_at(item, "spec.schedule")),
+		.suspended = json_bool_at(item, "spec.suspend", false),
+		.created_at = json_time_at(item, "metadata.creationTimestamp"),
+		.saved_at = saved_at > 0 ? saved_at : json_time_at(item, "status.lastSuccessfulTime"),
+		.remote = xstrdup_null(manifest_remote_of(json_at(item, SCHEDULE_TEMPLATE))),
+		.jobs_known = jobs,
+		.has_old_scripts = manifest_is_ours(item) && max_holds == SCHEDULE_HOLDS_UNLIMITED,
+		.disables_holds = max_holds == 0,
+		.uses_tls = json_named(volumes, "tls"),
+		.has_token = json_named(volumes, "token"),
+	};
+	JSON_FOR_EACH (job, json_get(jobs, "items"))
+		if (is_owned_by(job, item))
+			take_job(item, job, pods, events, state);
 }
 
 void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state)
 {
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 
+	state->schedule.is_absent = !state->schedule.exists;
 	JSON_FOR_EACH (item, json_get(config_maps, "items"))
 		if (str_equal(json_string_at(item, "metadata.name"), name) && manifest_is_ours(item))
 			state->schedule.was_removed = !state->schedule.exists;

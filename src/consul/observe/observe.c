@@ -87,13 +87,14 @@ struct observe_run {
 	struct kube_call *nodes;
 	/* NULL if the namespace has no snapshot CronJob. */
 	struct kube_call *jobs, *job_pods;
+	struct kube_call *job_events; /* NULL unless a snapshot job is waiting to start. */
 	/* Whether the budgets use policy/v1beta1. */
 	bool old_policy;
 	/* The requests for logs and certificates. */
 	struct kube_batch diagnostics;
 	struct inventory_run inventory;
 	struct config_maps maps;
-	struct pod_references needs;
+	struct pod_references needs, job_needs;
 	struct workload other; /* The servers' workload, if no StatefulSet has the requested name. */
 	struct cluster_state *state;
 	struct err *err; /* Set if the cluster cannot be observed. */
@@ -104,6 +105,19 @@ static struct kube_call *start_list(struct observe_run *run, enum kube_resource 
 	return kube_batch_get(&run->batch, kube_list_path(resource, run->options->namespace_name, query));
 }
 
+/* Requests the objects that the snapshot jobs need, as soon as both the CronJobs and the cluster's name are known. */
+static void start_job_needs(struct observe_run *run)
+{
+	const char *name = run->state->set.name;
+	const cJSON *cron_job = name && run->schedules ? cronjob_find(run->schedules->json, name) : NULL;
+
+	if (!cron_job || !(run->options->wants & OBSERVE_NEEDS) || run->job_needs.client)
+		return;
+	run->job_needs = (struct pod_references){ .client = run->client, .missing = &run->state->schedule.missing };
+	pod_references_start(&run->job_needs, run->options->namespace_name, json_at(cron_job, SCHEDULE_TEMPLATE),
+	                     run->options->deadline_ms);
+}
+
 static void on_call_done(void *context, struct kube_call *call)
 {
 	struct observe_run *run = context;
@@ -111,7 +125,13 @@ static void on_call_done(void *context, struct kube_call *call)
 	if (call == run->schedules && cJSON_GetArraySize(json_get(call->json, "items")) > 0) {
 		run->jobs = start_list(run, KUBE_JOBS, SCHEDULES);
 		run->job_pods = start_list(run, KUBE_PODS, SCHEDULES);
+		start_job_needs(run);
 	}
+	if (call == run->jobs || call == run->job_pods)
+		JSON_FOR_EACH (job, json_get(run->jobs->json, "items"))
+			if (!run->job_events && cronjob_job_waiting(job, run->job_pods->json))
+				run->job_events =
+				    start_list(run, KUBE_EVENTS, "fieldSelector=type%3DWarning&limit=500");
 	if (call != run->budgets || call->err.kind != ERR_NOT_FOUND || run->old_policy)
 		return;
 	run->old_policy = true;
@@ -859,6 +879,7 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 		start_nodes(run, state);
 	}
 	begin_inventory(run, state);
+	start_job_needs(run);
 	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
 	if (run->options->wants & OBSERVE_NEEDS)
 		pod_references_start(&run->needs, state->namespace_name, json_at(run->set->json, "spec.template"),
@@ -938,7 +959,10 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	if (run->schedules && (options->wants & OBSERVE_PLAIN_CLIENTS) && run->schedules->err.kind != ERR_NOT_FOUND)
 		inventory_add_gap(&state->inventory, "the snapshot schedule", &run->schedules->err);
 	if (run->schedules && run->jobs)
-		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
+		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json,
+		             run->job_events ? run->job_events->json : NULL, state);
+	if (pod_references_finish(&run->job_needs, state, err) < 0)
+		return -1;
 	if (run->schedules && run->schedules->json)
 		cronjob_read_copy(run->records->json, state);
 	if (options->wants & OBSERVE_AUTOPILOT)
@@ -952,6 +976,7 @@ static void end(struct observe_run *run)
 	inventory_run_release(&run->inventory);
 	config_maps_release(&run->maps);
 	pod_references_release(&run->needs);
+	pod_references_release(&run->job_needs);
 	workload_release(&run->other);
 	kube_batch_release(&run->batch);
 }

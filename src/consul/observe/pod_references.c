@@ -82,7 +82,9 @@ int pod_references_finish(struct pod_references *reading, struct cluster_state *
 		const struct kube_call *call = call_of(reading, state->namespace_name, need);
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
 
-		if (!call)
+		if (call && reading->missing && call->err.kind == ERR_NOT_FOUND)
+			strv_take(reading->missing, object_of(need));
+		if (!call || reading->missing)
 			continue;
 		if (call->err.kind == ERR_NOT_FOUND)
 			add_missing(need, state);

@@ -22,6 +22,12 @@ expect '--now waits for the first job' 0 '^job.batch/consul-snapshot-[a-z0-9]+ c
 plugin snapshot list -n "$namespace" -o wide
 expect 'the backup exists when --now returns' 0 ' claim +yes +consul '
 
+kube delete secret consul-snapshot >/dev/null
+plugin health -n "$namespace"
+expect "health names the jobs' missing Secret" 0 'CON546' 'secret/consul-snapshot does not exist' 'next +kubectl consul snapshot schedule'
+plugin snapshot schedule -n "$namespace"
+check 'CON546: the Secret is recreated' lacks CON546 "$KUBECTL_CONSUL" health -n "$namespace"
+
 # Runs jobs at the same time, changed by a filter of jq. They have no owner, because the CronJob keeps only one completed job.
 unowned_jobs() { # FILTER NAME...
 	local name

@@ -31,6 +31,7 @@ enum {
 	READ_ACL,
 	READ_BOOTSTRAP,
 	READ_AGENTS,
+	READ_SCHEDULE,
 	READS,
 };
 
@@ -302,6 +303,7 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 		existing->unpublished = "permission denied (verb \"get\")";
 	else if (calls[READ_PUBLISHED].json && !manifest_is_ours(calls[READ_PUBLISHED].json))
 		existing->unpublished = "it was not created by kubectl consul";
+	existing->lacks_schedule = calls[READ_SCHEDULE].err.kind == ERR_NOT_FOUND;
 	existing->record_known = calls[READ_RECORD].err.kind != ERR_FORBIDDEN;
 	if (existing->record_known && !was_found(&calls[READ_RECORD], err) && err_is_set(err))
 		return err_wrap(err, "configmap/%s" RECORD_SUFFIX, request->name);
@@ -315,13 +317,15 @@ int deploy_read_named(const struct deploy_source *source, const struct deploy_re
                       struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_(deploy_reads_release) struct deploy_reads reads = { 0 };
+	_cleanup_free_ char *cron_job = schedule_cron_job_name(request->name);
 
 	strv_take(&reads.paths, kube_object_path(KUBE_NAMESPACES, NULL, request->namespace_name));
-	for (int i = READ_SET; i < READS; i++) {
+	for (int i = READ_SET; i < READ_SCHEDULE; i++) {
 		_cleanup_free_ char *name = xasprintf("%s%s", request->name, named[i].suffix);
 
 		strv_take(&reads.paths, kube_object_path(named[i].resource, request->namespace_name, name));
 	}
+	strv_take(&reads.paths, kube_object_path(KUBE_CRONJOBS, request->namespace_name, cron_job));
 	return deploy_reads_send(&reads, source, err) < 0 ? -1 : take_existing(reads.calls, request, existing, err);
 }
 

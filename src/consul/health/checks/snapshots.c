@@ -53,6 +53,25 @@ static void quote_job(const struct schedule_state *schedule, struct finding *fin
 	                   "kubectl logs {namespace} --all-containers --ignore-errors --tail 30 -l job-name=%s", job);
 }
 
+/* Returns true if it has reported that an object of the jobs is missing. `message` describes the last snapshot. */
+static bool report_missing(struct diagnosis *diagnosis, const char *message)
+{
+	const struct strv *missing = &diagnosis->state->schedule.missing;
+	_cleanup_free_ char *token = xasprintf("secret/%s-snapshot", diagnosis->state->set.name);
+	_cleanup_free_ char *names = list_names(missing);
+	struct finding *finding;
+
+	if (missing->count == 0)
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "no snapshot job can start; %s", message);
+	finding_set_cause(finding, "%s %s not exist", names, missing->count == 1 ? "does" : "do");
+	if (strv_contains(missing, token))
+		finding_set_command(finding, "kubectl consul snapshot schedule {set}");
+	else
+		finding_set_lookup(finding, "kubectl consul explain snapshot-job");
+	return true;
+}
+
 static void check_schedule(struct diagnosis *diagnosis)
 {
 	const struct schedule_state *schedule = &diagnosis->state->schedule;
@@ -63,12 +82,14 @@ static void check_schedule(struct diagnosis *diagnosis)
 	_cleanup_free_ char *name = NULL, *word = NULL;
 	const bool is_overdue = since < due_twice_since(diagnosis), has_words = schedule->job && schedule->job_words;
 	struct finding *finding;
+	bool is_blocked;
 
 	if (!schedule->exists)
 		return;
 	name = schedule_cron_job_name(diagnosis->state->set.name);
 	word = shell_quote(name);
-	if (has_words && !(is_overdue && schedule->job_fails))
+	is_blocked = report_missing(diagnosis, message);
+	if (has_words && !is_blocked && !(is_overdue && schedule->job_fails))
 		quote_job(schedule,
 		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last snapshot job %s; %s",
 		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
@@ -76,7 +97,7 @@ static void check_schedule(struct diagnosis *diagnosis)
 		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
 		                                  "the snapshot schedule is suspended; %s", message),
 		                    SCHEDULE_RESUME_COMMAND, word);
-	if ((has_words || schedule->suspended) && !is_overdue)
+	if ((has_words || is_blocked || schedule->suspended) && !is_overdue)
 		return;
 	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
 	                        "%s", message);

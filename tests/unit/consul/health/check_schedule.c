@@ -62,7 +62,7 @@ static void expect_jobs(const char *cron_jobs, const char *jobs, const char *pod
 	struct cluster_state state;
 
 	sample_init(&state, 3);
-	cronjob_read(cron_list, job_list, pod_list, &state);
+	cronjob_read(cron_list, job_list, pod_list, NULL, &state);
 	cr_expect_eq(state.schedule.copied_at, copied_at);
 	cr_expect(str_equal(state.schedule.job_words, words), "%s, not %s", state.schedule.job_words, words);
 	sample_expect(&state, judgement);
@@ -104,6 +104,42 @@ Test(check_schedule, a_job_that_runs_counts_only_if_its_pod_is_in_trouble)
 	            "ImagePullBackOff", "HEALTHY snapshot-job");
 }
 
+#define EVENT(uid, reason) "items: [{involvedObject: {uid: " uid "}, reason: " reason ", message: because}]"
+#define PENDING(status)                                                                                                \
+	"items: [{metadata: {uid: p, ownerReferences: [{uid: running}]}, status: {phase: Pending, " status "}}]"
+
+static void expect_obstacle(const char *pods, const char *events, int64_t age_s, const char *words)
+{
+	_cleanup_json_ cJSON *cron_list = parsed_yaml(CRON_JOBS("2023-11-13")), *pod_list = parsed_yaml(pods);
+	_cleanup_json_ cJSON *job_list = parsed_yaml("items: [" RUNNING "]"), *event_list = parsed_yaml(events);
+	struct cluster_state state;
+
+	sample_init(&state, 3);
+	state.taken_at = TODAY - 9 + age_s;
+	cronjob_read(cron_list, job_list, pod_list, event_list, &state);
+	cr_expect(str_equal(state.schedule.job_words, words), "%s with %s", pods, events);
+	cluster_state_release(&state);
+}
+
+Test(check_schedule, quotes_the_event_of_a_job_that_cannot_start)
+{
+	expect_obstacle("items: []", EVENT("running", "FailedCreate"), 60, "because");
+	expect_obstacle(PENDING(""), EVENT("p", "FailedMount"), 60, "because");
+	expect_obstacle(PENDING("initContainerStatuses: [{state: {waiting: {}}}]"), EVENT("p", "FailedMount"), 60,
+	                "because");
+}
+
+Test(check_schedule, ignores_events_that_are_early_outdated_or_of_other_objects)
+{
+	expect_obstacle(PENDING(""), EVENT("p", "FailedMount"), 10, NULL);
+	expect_obstacle(PENDING(""), EVENT("p", "FailedScheduling"), 60, NULL);
+	expect_obstacle(PENDING(""), EVENT("other", "FailedMount"), 60, NULL);
+	expect_obstacle(PENDING(""), EVENT("running", "FailedCreate"), 60, NULL);
+	expect_obstacle(PENDING("initContainerStatuses: [{state: {running: {}}}]"), EVENT("p", "FailedMount"), 60,
+	                NULL);
+	expect_obstacle(NULL, EVENT("running", "FailedCreate"), 60, NULL);
+}
+
 Test(check_schedule, quotes_the_warnings_of_a_job_that_has_succeeded)
 {
 	expect_jobs(
@@ -130,7 +166,7 @@ static void expect_report(const char *cron_jobs, const char *jobs, const char *p
 	struct cluster_state state;
 
 	sample_init(&state, 3);
-	cronjob_read(cron_list, job_list, pod_list, &state);
+	cronjob_read(cron_list, job_list, pod_list, NULL, &state);
 	cr_expect_eq(state.schedule.saved_at, saved_at);
 	cr_expect(str_equal(state.schedule.held_because, held_because), "%s", state.schedule.held_because);
 	sample_expect(&state, judgement);
