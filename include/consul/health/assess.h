@@ -101,4 +101,10 @@ struct assessment {
 void assess(const struct cluster_state *state, struct assessment *ret_assessment);
 void assessment_release(struct assessment *assessment);
 
+/*
+ * Adds the foreign IP addresses at which gossip has seen a server's name. A server's previous pod can also have had such
+ * an address. With only_recurring, adds only the addresses for which the servers keep logging a conflict.
+ */
+void namesakes_list_addresses(const struct cluster_state *state, bool only_recurring, struct strv *addresses);
+
 #endif

@@ -39,6 +39,7 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 		questions->instances |= finding_is(finding, FINDING_NOT_REGISTERED);
 		questions->checks |= finding->is_about_checks;
 	}
+	namesakes_list_addresses(state, false, &questions->addresses);
 	questions->workloads = inventory_has_questions(state);
 	machines_to_test(state, &questions->machines);
 	return questions->addresses.count > 0 || questions->machines.count > 0 || questions->workloads ||

@@ -176,7 +176,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		budget_checks,         snapshot_checks, update_checks,       encryption_checks, restart_risk_checks,
 		owner_checks,          client_checks,   installation_checks, controller_checks, client_agent_checks,
 		credential_checks,     request_checks,  machine_checks,      ca_holder_checks,  client_mode_checks,
-		running_config_checks, job_checks,      lost_data_checks,    sidecar_checks,
+		running_config_checks, job_checks,      lost_data_checks,    sidecar_checks,    namesake_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)

@@ -175,6 +175,7 @@ static bool is_explained(const struct diagnosis *diagnosis, const struct log_quo
 		return true;
 	FOR_EACH_FINDING (finding, diagnosis)
 		if ((finding_is(finding, FINDING_QUORUM_LOST) && strstr(words, "failed to make requestVote")) ||
+		    (finding_is(finding, FINDING_NAME_CONFLICT) && strstr(words, "onflict")) ||
 		    (finding_is(finding, FINDING_BOOTSTRAP_MODE) && strstr(words, "bootstrap mode")))
 			return true;
 	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {

@@ -440,6 +440,47 @@ static struct client_pod *add_client(const char *address, const char *argument)
 	return &pods->items[pods->count - 1];
 }
 
+#define CONFLICT_WITH(name, ip)                                                                                        \
+	"[ERROR] agent.server.memberlist.lan: memberlist: Conflicting address for " name                               \
+	". Mine: 10.0.0.12:8301 Theirs: " ip ":8301 Old state: 0"
+
+static void add_namesake(const char *namespace_name)
+{
+	struct client_pod *found = add_client("10.9.9.9", "-server");
+
+	replace_string(&found->pod.name, xstrdup("consul-2"));
+	replace_string(&found->pod.namespace_name, xstrdup(namespace_name));
+}
+
+Test(evidence, a_recurring_name_conflict_names_the_address_and_then_its_pod)
+{
+	say(0, CONFLICT_WITH("consul-2", "10.9.9.9"));
+	sample_check(&state, "HEALTHY name-conflict");
+	cr_expect(str_ends_with(find("name-conflict")->message, ": the agent at 10.9.9.9"));
+	add_namesake("drill");
+	cr_expect(str_ends_with(find("name-conflict")->message, ": pod consul-2 in namespace drill"));
+}
+
+Test(evidence, a_member_with_a_servers_name_is_a_conflict_only_if_its_pod_is_in_another_namespace)
+{
+	replace_string(&state.servers[0].view.members[2].address, xstrdup("10.9.9.9"));
+	for (int is_found = 0; is_found <= 1; is_found++) {
+		_cleanup_free_ char *judgement = NULL;
+
+		if (is_found)
+			add_namesake("drill");
+		judgement = sample_judge(&state);
+		cr_expect_eq(strstr(judgement, "name-conflict") != NULL, is_found, "%s", judgement);
+	}
+}
+
+Test(evidence, a_returning_server_and_a_client_agent_are_no_name_conflict)
+{
+	say(0, CONFLICT_WITH("consul-2", "10.0.0.12"));
+	say(1, CONFLICT_WITH("vm-1", "10.9.9.9"));
+	sample_check(&state, "HEALTHY log-errors");
+}
+
 Test(evidence, an_unknown_error_of_requests_is_a_warning_with_rate_and_workload)
 {
 	struct client_pod *pod;
