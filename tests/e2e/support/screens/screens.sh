@@ -54,7 +54,7 @@ snapshots() {
 	screen snapshot 'snapshot save -n consul consul.snap'
 	screen snapshot 'snapshot verify -n consul consul.snap'
 	check 'keys are deleted' consul_in consul-0 kv delete -recurse app/database/
-	screen snapshot 'snapshot restore -n consul consul.snap'
+	screen restore 'snapshot restore -n consul consul.snap'
 }
 
 backups() {
