@@ -221,9 +221,9 @@ static void save_copy(struct restore_run *run)
 	run->year->story->totals->undo_copies++;
 	list_files(backups, &run->places);
 	restore_plan_surplus(&run->plan, &run->places, false, copy->name, backups->source->name, &names);
-	ARRAY_FOR_EACH (name, names.items, names.count) {
-		struct backup_file *old = find_file(backups, *name);
-
+	ARRAY_FOR_EACH (old, backups->files, backups->file_count) {
+		if (old->is_removed || !strv_contains(&names, old->name))
+			continue;
 		run->recoverable &= ~restore_rules_removal(run->year, old);
 		old->is_removed = true;
 	}

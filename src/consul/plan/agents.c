@@ -27,6 +27,14 @@ static const struct agent_view *leader_view(const struct cluster_state *state)
 	return leader && leader->view.members_known ? &leader->view : NULL;
 }
 
+/* Returns 0 if the term is unknown. */
+static uint64_t leader_term(const struct cluster_state *state)
+{
+	const struct agent_view *view = leader_view(state);
+
+	return view ? view->self.term : 0;
+}
+
 static const struct member *alive_member(const struct cluster_state *state, const struct inventory_pod *pod)
 {
 	const struct agent_view *view = leader_view(state);
@@ -255,7 +263,7 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 		printed_hint_command(err, cluster_state_target(state), "check the servers first", "health");
 		return err_label(err, "refused");
 	}
-	ret_plan->term = leader_view(state)->self.term;
+	ret_plan->term = leader_term(state);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (agents_are_in(workload) && !is_proven(state, workload))
 			strv_take(&ret_plan->foreign, key_of(workload));
@@ -402,7 +410,7 @@ static const struct inventory_pod *pod_of(const struct cluster_state *state, con
 static bool is_long_unready(const struct cluster_state *state, const struct agents_plan *plan,
                             const struct inventory_pod *pod)
 {
-	const bool has_same_leader = plan->term > 0 && leader_view(state)->self.term == plan->term;
+	const bool has_same_leader = plan->term > 0 && leader_term(state) == plan->term;
 
 	return !pod->ready && pod->ready_since_at > 0 &&
 	       state->taken_at - pod->ready_since_at >= (has_same_leader ? UNREADY_S : LONG_UNREADY_S);
