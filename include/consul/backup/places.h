@@ -55,6 +55,12 @@ int places_read_times_near(struct places *places, int64_t saved_at, struct err *
 int places_copy(struct places *places, const struct stored_snapshot *item, const struct snapshot_target *target,
                 struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Makes places->settings describe where this installation writes, after a listing may have selected its former series.
+ * If other installations may use the same series, nothing is removed from the remote.
+ */
+int places_use_own_series(struct places *places, struct err *err) __attribute__((warn_unused_result));
+
 /* These functions add an undo copy to one location and to places->list, and remove a copy from the location. */
 int places_store_copy(struct places *places, bool is_remote, const char *name, const struct snapshot_file *file,
                       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -203,6 +203,20 @@ int places_copy(struct places *places, const struct stored_snapshot *item, const
 	return 0;
 }
 
+int places_use_own_series(struct places *places, struct err *err)
+{
+	char *own = NULL;
+
+	if (!places->settings.shares_series)
+		return 0;
+	if (temporary_pod_run(&places->pod, "echo \"${OWN_SERIES:-}\"", &own, err) < 0)
+		return -1;
+	places->settings.spares_remote |= !*own;
+	places->settings.series = *own ? own : snapshot_pod_settings(places->template).series;
+	replace_string(&places->series, own);
+	return 0;
+}
+
 int places_store_copy(struct places *places, bool is_remote, const char *name, const struct snapshot_file *file,
                       int64_t deadline_ms, struct err *err)
 {

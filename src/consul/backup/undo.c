@@ -51,7 +51,8 @@ static int save_in(struct places *places, bool is_remote, const struct undo_requ
 	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
 	_cleanup_free_ char *listing = NULL, *name = NULL;
 
-	if (places_list(places, is_remote, &listing, err) < 0 || download(places->cluster, request, &file, err) < 0)
+	if (places_list(places, is_remote, &listing, err) < 0 || places_use_own_series(places, err) < 0 ||
+	    download(places->cluster, request, &file, err) < 0)
 		return -1;
 	name = restore_plan_copy_name(places, request->state, &file.info);
 	if (places_store_copy(places, is_remote, name, &file,

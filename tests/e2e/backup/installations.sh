@@ -19,7 +19,8 @@ install_render() {
 }
 write_owner() { consul_in consul-0 kv put owner "$1"; }
 owner_is() { [ "$(consul_in consul-0 kv get owner)" = "$1" ]; }
-files_of() { in_bucket | grep -c -- "-$1\\."; } # SERIES
+backups() { in_bucket | grep '\.snap$' | grep -v '\.undo\.snap$'; }
+files_of() { backups | grep -c -- "-$1\\."; } # SERIES
 own_series() { kube get configmap consul-series -o "jsonpath={.data.own\\.$namespace}"; }
 restores_own() { write_owner nobody && "$KUBECTL_CONSUL" snapshot restore -n "$namespace" latest --yes && until_true 120 owner_is "$1"; }
 
@@ -32,23 +33,24 @@ write_owner production >/dev/null
 kube delete configmap consul-series >/dev/null
 check 'a job without its own series succeeds' job_ends Complete shared-1
 check 'a second such job succeeds' job_ends Complete shared-2
-check 'these jobs remove nothing from the shared series' test "$(in_bucket | grep -c '\.snap$')" = 2
+check 'these jobs remove nothing from the shared series' test "$(backups | grep -c .)" = 2
 plugin health -n "$namespace"
 expect 'health reports the shared series' 0 CON546 'deploy --secrets=only'
 check 'deploy --secrets=only creates the series' create_keys
 series=$(own_series)
 check 'latest still finds the earlier snapshots' restores_own production
+check 'the undo copy has the new series' test "$(in_bucket | grep -c -- "-$series\\..*\\.undo\\.snap$")" = 1
 check 'a job with its own series succeeds' job_ends Complete own-1
 check 'a second job with that series succeeds' job_ends Complete own-2
 check 'these jobs keep one snapshot of their series' test "$(files_of "$series")" = 1
-check 'the earlier snapshots stay' test "$(in_bucket | grep -c '\.snap$')" = 3
+check 'the earlier snapshots stay' test "$(backups | grep -c .)" = 3
 check 'health no longer reports the shared series' lacks CON546 "$KUBECTL_CONSUL" health -n "$namespace"
 
 new_namespace staging
 check 'staging is installed from the same render' install_render
 write_owner staging >/dev/null
 check "staging's job succeeds" job_ends Complete first
-check 'it removes no file of production' test "$(in_bucket | grep -c '\.snap$') $(files_of "$series")" = '4 1'
+check 'it removes no file of production' test "$(backups | grep -c .) $(files_of "$series")" = '4 1'
 drop_namespace
 namespace=$production
 check "production restores its own snapshot, although staging's is newer" restores_own production
