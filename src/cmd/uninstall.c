@@ -16,7 +16,7 @@
 #include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
-#include "consul/observe/inventory.h"
+#include "consul/observe/inventory/inventory.h"
 #include "consul/run/poller.h"
 #include "consul/uninstall/execute.h"
 #include "kube/objects/delete.h"

@@ -4,7 +4,7 @@
 
 #include "consul/model/app/traffic.h"
 #include "consul/model/logs/app_log.h"
-#include "consul/observe/connections.h"
+#include "consul/observe/diagnostics/connections.h"
 #include "util/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

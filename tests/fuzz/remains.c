@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,8 +2,8 @@
  * consul/model/applications.h - the services, checks and sessions that applications have registered with the servers,
  * and could lose during a change. Plain data, and part of the cluster state.
  *
- * consul/observe/applications.h fills in the structs, and consul/plan/applications.h reads them. A struct that is all
- * zeros was not read.
+ * consul/observe/catalog/applications.h fills in the structs, and consul/plan/applications.h reads them. A struct that
+ * is all zeros was not read.
  *
  * A registration belongs to the agent that received it. The agent stores the registration in its data directory and
  * synchronizes it to the catalog. A session belongs to the agent's node, and is invalidated when that node leaves or

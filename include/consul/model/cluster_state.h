@@ -36,11 +36,11 @@ struct server {
 	const struct kube_container *container; /* The container that runs Consul, borrowed from pod, or NULL if unknown. */
 	struct agent_settings agent; /* The agent's configuration according to the pod spec. */
 	struct agent_view view; /* What the server reports. Empty if it was not queried. */
-	enum startup_error startup_error; /* Why the container exited, if its log was read (consul/observe/data_dir.h). */
+	enum startup_error startup_error; /* Why the container exited, if its log was read (data_dir.h). */
 	char *exit_message;     /* The error from the log, or NULL if there is none or the log was not read. */
-	bool other_key;         /* The server's gossip keys do not match the cluster's keys (consul/observe/join_failure.h). */
+	bool other_key;         /* The server's gossip keys do not match the cluster's keys (join_failure.h). */
 	struct server_diagnostics diagnostics;
-	struct registrations registrations; /* Read only when a change is planned (consul/observe/applications.h). */
+	struct registrations registrations; /* Read only when a change is planned (consul/observe/catalog/applications.h). */
 };
 
 /* This struct describes a PodDisruptionBudget in the servers' namespace that selects no server. */

@@ -1,6 +1,7 @@
 /*
  * consul/model/investigation.h - the extra data that is collected only when something is wrong: events, recent changes
- * and connection tests. Plain data, and part of the cluster state. consul/observe/investigation.h fills it in.
+ * and connection tests. Plain data, and part of the cluster state. consul/observe/diagnostics/investigation.h fills it
+ * in.
  *
  * A struct that is all zeros means that nothing was investigated. Text from other programs has been made safe to print
  * (redact_quote). Servers are identified by their pod names.

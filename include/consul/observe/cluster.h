@@ -106,8 +106,8 @@ int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t time
 
 /*
  * Investigates a state that was read with OBSERVE_DIAGNOSTICS and shows a problem. Adds the data described in
- * consul/observe/investigation.h, and the resource usage in the containers. Starts processes in the containers. Fails
- * only when interrupted.
+ * consul/observe/diagnostics/investigation.h, and the resource usage in the containers. Starts processes in the
+ * containers. Fails only when interrupted.
  */
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));

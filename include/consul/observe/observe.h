@@ -57,7 +57,7 @@ enum observe_wants {
 	OBSERVE_PROXIES = 1 << 14,     /* The proxies of the service mesh, if it is enabled (applications.h). */
 
 	/*
-	 * The following flags select the parts of the installation other than the servers (consul/observe/inventory.h).
+	 * The following flags select the parts of the installation other than the servers (inventory/inventory.h).
 	 */
 	OBSERVE_INVENTORY = 1 << 15, /* Client agents, the workloads of HashiCorp's chart, and the injector's webhook. */
 	/*

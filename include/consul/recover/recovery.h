@@ -24,7 +24,7 @@
  *     is the case if the PVC is not newer than the surviving servers' last contact with a leader (or than the last
  *     vote that they granted, which Raft counts as contact). Without volumeClaimTemplates, only a newer pod proves
  *     that the data is lost.
- *   - broken: Consul exits during startup, and reports that it cannot use the data (consul/observe/data_dir.h).
+ *   - broken: Consul exits during startup, and reports that it cannot use the data (data_dir.h).
  *   - gone: The server's PVC does not exist, or is too new to hold the data.
  *   - stranger: The server has the data of another cluster, or is not in any peer set of this cluster.
  *
@@ -41,7 +41,7 @@
 
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -9,7 +9,7 @@
 
 #include "consul/agent/crash.h"
 #include "consul/model/cluster_state.h"
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 #include "consul/observe/pod_wait.h"
 #include "consul/plan/plan.h"
 #include "util/err.h"
@@ -81,7 +81,7 @@ struct cluster_ops {
 	/* Removes an unused peers.json from this server's data directory. */
 	int (*remove_peers)(void *context, const struct cluster_state *seen, const struct crash_order *order, struct err *err);
 
-	/* Reads the contents of the servers' data directories. See data_dir_read (consul/observe/data_dir.h). */
+	/* Reads the contents of the servers' data directories. See data_dir_read (consul/observe/diagnostics/data_dir.h). */
 	int (*inspect)(void *context, const struct cluster_state *seen, struct data_dir *ret_dirs, struct err *err);
 
 	/*

@@ -214,7 +214,7 @@ struct kube_claim {
 	char *growth;                    /* The resize status (since 1.31), such as "NodeResizePending", or NULL. */
 	char *volume;                    /* The PersistentVolume name, or NULL if the PVC is not bound. */
 	char *node;                      /* The node that holds the volume, or NULL if it is unknown. */
-	enum kube_node_state node_state; /* The state of `node`. consul/observe/pv_node.h sets it, not the decoder. */
+	enum kube_node_state node_state; /* The state of `node`. pv_node.h sets it, not the decoder. */
 	char *mounted_by;                /* A pod that uses the PVC, or NULL. The decoder's caller sets this field. */
 	char *finalizer;                 /* The first finalizer other than kubernetes.io/pvc-protection, or NULL. */
 	int64_t created_at;

@@ -5,7 +5,7 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/parse.h"
-#include "consul/observe/client_access.h"
+#include "consul/observe/inventory/client_access.h"
 #include "kube/rest/resource.h"
 #include "run.h"
 #include "util/json.h"

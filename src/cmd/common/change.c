@@ -15,7 +15,7 @@
 #include "consul/deploy/read/record_configmap.h"
 #include "consul/health/assess.h"
 #include "consul/model/logs/log_lines.h"
-#include "consul/observe/applications.h"
+#include "consul/observe/catalog/applications.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"

@@ -3,8 +3,8 @@
 #include "cmd/screen/health.h"
 #include "consul/health/machine_symptoms.h"
 #include "consul/model/owners/owner_advice.h"
-#include "consul/observe/helm_release.h"
-#include "consul/observe/inventory.h"
+#include "consul/observe/inventory/helm_release.h"
+#include "consul/observe/inventory/inventory.h"
 #include "util/clock.h"
 
 /* examine_after_failure waits at most ANSWERS_MS for the servers to respond, and at most ALL_MS for the whole check. */

@@ -6,7 +6,7 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
-#include "consul/observe/helm_release.h"
+#include "consul/observe/inventory/helm_release.h"
 #include "consul/run/partition_override.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"

@@ -4,7 +4,7 @@
 #include "cmd/common/live_progress.h"
 #include "consul/clients/manifests.h"
 #include "consul/model/labels.h"
-#include "consul/observe/issuer.h"
+#include "consul/observe/tls/issuer.h"
 #include "consul/rotation/execute.h"
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"

@@ -6,7 +6,7 @@
 #include "consul/manifest/ui_service.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
-#include "consul/observe/client_access.h"
+#include "consul/observe/inventory/client_access.h"
 #include "exposure.h"
 
 void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)

@@ -10,7 +10,7 @@
 #include "cmd/screen/catalog.h"
 #include "cmd/screen/change.h"
 #include "consul/health/output/json.h"
-#include "consul/observe/catalog.h"
+#include "consul/observe/catalog/catalog.h"
 #include "consul/run/catalog_remove.h"
 #include "util/clock.h"
 #include "util/format.h"

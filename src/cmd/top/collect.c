@@ -5,7 +5,7 @@
 #include "cmd/common/live_progress.h"
 #include "consul/agent/acl_rights.h"
 #include "consul/health/conditions.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "consul/top/sample.h"
 #include "consul/top/source.h"
 #include "util/clock.h"

@@ -1,7 +1,7 @@
 #include "consul/backup/restore_access.h"
 
 #include "consul/clients/access.h"
-#include "consul/observe/token_holders.h"
+#include "consul/observe/inventory/token_holders.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
 

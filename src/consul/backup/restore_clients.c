@@ -1,7 +1,7 @@
 #include "consul/backup/restore_clients.h"
 
 #include "consul/model/owners/owner_advice.h"
-#include "consul/observe/token_holders.h"
+#include "consul/observe/inventory/token_holders.h"
 #include "consul/plan/agents.h"
 #include "util/format.h"
 #include "util/json.h"

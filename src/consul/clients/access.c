@@ -1,7 +1,7 @@
 #include "consul/clients/access.h"
 
 #include "consul/model/inventory/client_secrets.h"
-#include "consul/observe/token_holders.h"
+#include "consul/observe/inventory/token_holders.h"
 #include "consul/run/token_changes.h"
 #include "consul/security/acl_objects.h"
 #include "util/format.h"

@@ -2,8 +2,8 @@
 
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
-#include "consul/observe/inventory.h"
-#include "consul/observe/token_holders.h"
+#include "consul/observe/inventory/inventory.h"
+#include "consul/observe/inventory/token_holders.h"
 #include "consul/security/acl_objects.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"

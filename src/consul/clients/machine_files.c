@@ -9,7 +9,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
-#include "consul/observe/chart_secrets.h"
+#include "consul/observe/inventory/chart_secrets.h"
 #include "consul/security/client_credentials.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/batch.h"

@@ -4,7 +4,7 @@
 
 #include "consul/deploy/progress.h"
 #include "consul/model/labels.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/observe/diagnostics/not_ready_reason.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"

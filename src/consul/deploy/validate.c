@@ -10,7 +10,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/observe/diagnostics/not_ready_reason.h"
 #include "consul/run/poller.h"
 #include "kube/objects/objects.h"
 #include "kube/objects/sidecar.h"

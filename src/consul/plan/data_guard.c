@@ -2,7 +2,7 @@
 
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/settings/data_volume.h"
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 #include "util/mem.h"
 #include "util/str.h"
 

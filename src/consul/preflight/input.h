@@ -2,7 +2,7 @@
 #ifndef CONSUL_PREFLIGHT_INPUT_H
 #define CONSUL_PREFLIGHT_INPUT_H
 
-#include "consul/observe/issuer.h"
+#include "consul/observe/tls/issuer.h"
 #include "consul/preflight/preflight.h"
 #include "consul/startcheck/startcheck.h"
 #include "util/str.h"

@@ -6,7 +6,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
-#include "consul/observe/pod_references.h"
+#include "consul/observe/template/pod_references.h"
 #include "consul/startcheck/storage.h"
 #include "input.h"
 #include "kube/objects/dry_run_pod.h"

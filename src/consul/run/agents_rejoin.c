@@ -5,7 +5,7 @@
 #include "consul/model/inventory/client_modes.h"
 #include "consul/model/inventory/membership.h"
 #include "consul/model/node_addresses.h"
-#include "consul/observe/inventory.h"
+#include "consul/observe/inventory/inventory.h"
 #include "consul/run/poller.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"

@@ -3,7 +3,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
-#include "consul/observe/inventory.h"
+#include "consul/observe/inventory/inventory.h"
 #include "consul/run/state_annotations.h"
 #include "kube/objects/secret.h"
 #include "kube/objects/sync_marks.h"

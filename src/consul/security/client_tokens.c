@@ -5,7 +5,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/tokens/plan.h"
-#include "consul/observe/token_holders.h"
+#include "consul/observe/inventory/token_holders.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"

@@ -4,7 +4,7 @@
 
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
-#include "consul/observe/join_failure.h"
+#include "consul/observe/diagnostics/join_failure.h"
 #include "kube/objects/secret.h"
 
 #define READ_MS ((int64_t)4000)

@@ -5,9 +5,9 @@
 
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
-#include "consul/observe/certificates.h"
+#include "consul/observe/tls/certificates.h"
 #include "consul/observe/observe.h"
-#include "consul/observe/pod_references.h"
+#include "consul/observe/template/pod_references.h"
 #include "consul/startcheck/network.h"
 #include "consul/startcheck/storage.h"
 #include "kube/objects/dry_run_pod.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/observe/pod_references.h"
+#include "consul/observe/template/pod_references.h"
 #include "kube/objects/quota.h"
 #include "kube/objects/storage.h"
 #include "kube/rest/patch.h"

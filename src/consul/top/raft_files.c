@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "consul/model/settings/data_volume.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "data_pod.h"
 #include "util/base64.h"
 #include "util/clock.h"

@@ -1,6 +1,6 @@
 #include "consul/top/sample.h"
 
-#include "consul/observe/inventory.h"
+#include "consul/observe/inventory/inventory.h"
 #include "consul/observe/sampler.h"
 #include "senders.h"
 #include "util/clock.h"

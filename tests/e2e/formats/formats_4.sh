@@ -38,7 +38,7 @@ its_remote() {
 		jq -en 'input | .items | length == 2 and all(.verified) and (map(.series) | unique | length == 1)' <<<"$out"
 	check "$form gets a third" job_completes third
 	check "$form: the oldest has gone" lacks "^$first$" in_bucket
-	check "$form: two stay, and the other file" test "$(in_bucket | wc -l)" = 3
+	check "$form: two stay, and the other file" test "$(in_bucket | grep -vcF .undo.snap)" = 3
 }
 
 in_app() { in_pod app consul "$@"; }

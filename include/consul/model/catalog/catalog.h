@@ -2,7 +2,8 @@
  * consul/model/catalog/catalog.h - the entries that pods can leave behind in Consul: service instances, virtual nodes,
  * failed client agents and login tokens. Plain data, without secrets.
  *
- * consul/observe/catalog.h fills in the catalog, and consul/model/catalog/judge.h decides which entries are dead.
+ * consul/observe/catalog/catalog.h fills in the catalog, and consul/model/catalog/judge.h decides which entries are
+ * dead.
  *
  * Sources: the metadata that identifies a pod comes from consul-k8s (the endpoints controller, the API gateway, catalog
  * sync and the client DaemonSet). The metadata of external nodes comes from the README of consul-esm.

@@ -1,7 +1,8 @@
 /*
  * consul/model/inventory/inventory.h - everything that belongs to a Consul installation besides its servers: client agents,
  * the controllers of HashiCorp's chart and their webhook, mesh pods, applications, and machines. Plain data, and a part of the
- * cluster state. consul/observe/inventory.h fills it, and `health` and the plans read it. All zeros means "not read".
+ * cluster state. consul/observe/inventory/inventory.h fills it, and `health` and the plans read it. All zeros means
+ * "not read".
  */
 #ifndef CONSUL_MODEL_INVENTORY_H
 #define CONSUL_MODEL_INVENTORY_H

@@ -2,7 +2,7 @@
  * consul/model/logs/log_patterns.h - the single table of known Consul log lines and their causes. Pure.
  *
  * Errors are quoted whether or not they are in the table (consul/model/logs/log_groups.h). The table adds causes and
- * fixes, identifies harmless lines, and explains why a server does not start (consul/observe/data_dir.h).
+ * fixes, identifies harmless lines, and explains why a server does not start (consul/observe/diagnostics/data_dir.h).
  */
 #ifndef CONSUL_MODEL_LOG_PATTERNS_H
 #define CONSUL_MODEL_LOG_PATTERNS_H

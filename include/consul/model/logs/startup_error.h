@@ -1,6 +1,6 @@
 /*
  * consul/model/logs/startup_error.h - the reasons why Consul cannot start with a server's existing data, as reported in
- * the server's log. See consul/observe/data_dir.h.
+ * the server's log. See consul/observe/diagnostics/data_dir.h.
  */
 #ifndef CONSUL_MODEL_STARTUP_ERROR_H
 #define CONSUL_MODEL_STARTUP_ERROR_H

@@ -1,6 +1,6 @@
 /*
  * consul/model/owners/chart_secrets.h - locates the gossip key and the TLS files of servers from HashiCorp's chart, and
- * decides which of them the plugin may write. Pure. consul/observe/chart_secrets.h reads the Secrets.
+ * decides which of them the plugin may write. Pure. consul/observe/inventory/chart_secrets.h reads the Secrets.
  *
  * The chart's hook jobs create these Secrets, unless the values name the user's own. Helm does not render them, so
  * writing them causes no conflict with Helm. Each upgrade of the release issues a new server certificate, and keeps the

@@ -2,9 +2,9 @@
  * consul/model/owners/owner.h - identifies the tool that owns the servers' StatefulSet and would revert changes to it:
  * Helm, Argo CD or Flux. Pure.
  *
- * The owner is derived from the object's labels, annotations and metadata.managedFields. consul/observe/helm_release.h
- * adds the facts that only the Helm release contains. consul/model/owners/owner_advice.h builds the advice for the
- * user.
+ * The owner is derived from the object's labels, annotations and metadata.managedFields.
+ * consul/observe/inventory/helm_release.h adds the facts that only the Helm release contains.
+ * consul/model/owners/owner_advice.h builds the advice for the user.
  *
  * Sources: Helm's pkg/action/validate.go; Argo CD, "Resource Tracking"; Flux, "Helm Releases" and "Kustomization";
  * hashicorp/consul-k8s, charts/consul (server-statefulset.yaml, server-acl-init-job.yaml).

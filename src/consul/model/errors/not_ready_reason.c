@@ -146,8 +146,8 @@ static const char *consul_reason(const struct agent_view *view, bool peer, bool 
 }
 
 /*
- * Replaces the reason with Consul's own error message if its log was read (consul/observe/data_dir.h). Kubernetes
- * reports only that the container exited.
+ * Replaces the reason with Consul's own error message if its log was read (consul/observe/diagnostics/data_dir.h).
+ * Kubernetes reports only that the container exited.
  */
 static void add_exit_message(const struct server *server, struct not_ready *not_ready)
 {

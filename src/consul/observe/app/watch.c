@@ -1,5 +1,5 @@
 /* This file watches the requests and connections of the application's pods at the servers and agents. */
-#include "consul/observe/connections.h"
+#include "consul/observe/diagnostics/connections.h"
 #include "observer.h"
 #include "util/clock.h"
 #include "util/json.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "consul/model/owners/owner_advice.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 

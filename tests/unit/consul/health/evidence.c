@@ -4,7 +4,7 @@
 
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_groups.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/buf.h"
 #include "util/clock.h"

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/model/logs/log_groups.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "unit/consul/plan/plan_check.h"
 #include "util/clock.h"
 #include "util/mem.h"

@@ -6,7 +6,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-#include "consul/observe/helm_release.h"
+#include "consul/observe/inventory/helm_release.h"
 #include "consul/run/partition_override.h"
 #include "unit/parsed.h"
 #include "util/base64.h"

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/model/node_addresses.h"
-#include "consul/observe/diagnostics.h"
+#include "consul/observe/diagnostics/diagnostics.h"
 #include "unit/consul/sample.h"
 
 static struct cluster_state state;

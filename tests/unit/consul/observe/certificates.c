@@ -1,7 +1,7 @@
-/* consul/observe/certificates.h: which Secret or ConfigMap has a file of the container. */
+/* consul/observe/tls/certificates.h: which Secret or ConfigMap has a file of the container. */
 #include <criterion/criterion.h>
 
-#include "consul/observe/certificates.h"
+#include "consul/observe/tls/certificates.h"
 #include "util/buf.h"
 #include "util/json.h"
 

@@ -1,5 +1,5 @@
 /* consul/remains: strict decoding of what its script prints, where the data directory is, and what logs mean. */
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 
 #include <stdio.h>
 #include <string.h>

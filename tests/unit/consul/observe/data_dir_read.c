@@ -1,5 +1,5 @@
 /* consul/remains: what its script finds in real directories, and which servers' logs are read. */
-#include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics/data_dir.h"
 
 #include <stdio.h>
 #include <string.h>

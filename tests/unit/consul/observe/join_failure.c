@@ -1,8 +1,8 @@
-/* consul/observe/join_failure.h: what is looked up where servers do not find each other; and that nothing is where they
+/* join_failure.h: what is looked up where servers do not find each other; and that nothing is where they
  * do. */
 #include <criterion/criterion.h>
 
-#include "consul/observe/join_failure.h"
+#include "consul/observe/diagnostics/join_failure.h"
 #include "unit/consul/reality.h"
 #include "unit/consul/sample.h"
 #include "util/clock.h"

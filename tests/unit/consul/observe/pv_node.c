@@ -1,7 +1,7 @@
-/* consul/observe/pv_node.h: the labels that a PersistentVolume asks of its nodes. */
+/* consul/observe/diagnostics/pv_node.h: the labels that a PersistentVolume asks of its nodes. */
 #include <criterion/criterion.h>
 
-#include "consul/observe/pv_node.h"
+#include "consul/observe/diagnostics/pv_node.h"
 #include "util/json.h"
 #include "util/mem.h"
 

@@ -1,0 +1,33 @@
+/*
+ * consul/observe/inventory/token_holders.h - checks whether Consul recognizes the ACL tokens of the clients in the
+ * inventory.
+ *
+ * The functions block. They need the RBAC permissions in consul/agent/http.h, and get on the Secrets NAME-agent and
+ * NAME-dataplane and on the ConfigMap NAME-clients. They also need the ACL permission acl:read.
+ */
+#ifndef CONSUL_OBSERVE_TOKEN_HOLDERS_H
+#define CONSUL_OBSERVE_TOKEN_HOLDERS_H
+
+#include "consul/agent/access.h"
+#include "consul/model/cluster_state.h"
+#include "kube/rest/client.h"
+
+/* Returns the token in a Secret that `client` or `snapshot schedule` wrote, or NULL. The caller frees it with free_secret. */
+char *token_holders_secret_token(const cJSON *secret) __attribute__((warn_unused_result));
+
+/*
+ * Adds to `logins` the tokens that were created by a login through an auth method, without sorting them. Consul's token
+ * list is streamed, so that thousands of tokens need little memory.
+ */
+int token_holders_list_logins(struct kube_client *client, const struct access *access, const struct server *server,
+			      int64_t deadline_ms, struct login_tokens *logins, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Checks the clients' ACL tokens, and stores the results in state->diagnostics.tokens. Call inventory_read_holders
+ * first. Sends no request if ACLs are disabled. Fails only when it is interrupted.
+ */
+int token_holders_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
+		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+#endif
