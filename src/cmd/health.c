@@ -8,7 +8,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
-#include "cmd/health/all_namespaces.h"
+#include "cmd/screen/all_namespaces.h"
 #include "cmd/health/from.h"
 #include "cmd/health/output.h"
 #include "cmd/screen/health.h"

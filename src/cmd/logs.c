@@ -4,7 +4,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
-#include "cmd/common/log_lines.h"
+#include "consul/model/logs/merged_log.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/logs/log_patterns.h"
 #include "kube/rest/batch.h"
@@ -49,13 +49,13 @@ struct source {
 	char *pod;
 	char *container;
 	int64_t started_at;
-	struct log_line last; /* The last line that was shown or skipped. Its text is NULL if there is none. */
+	struct merged_line last; /* The last line that was shown or skipped. Its text is NULL if there is none. */
 };
 
 /* Groups the lines of all servers that match the same pattern, for --errors. */
 struct repeated {
 	char *pattern;
-	struct log_line first;
+	struct merged_line first;
 	struct strv pods; /* The pods that logged the message again. */
 	int64_t count;    /* The number of repetitions that have not been reported yet. */
 	int64_t last_s;
@@ -181,10 +181,10 @@ static char *log_path(const struct logs *logs, const struct source *source)
  * Adds the new lines of one server to `lines`. A failed request does not stop the command, so the logs of the other
  * servers are still shown. The error is printed only if no line of this server has been read yet.
  */
-static void take_log(struct logs *logs, size_t index, const struct kube_call *call, struct log_lines *lines)
+static void take_log(struct logs *logs, size_t index, const struct kube_call *call, struct merged_log *lines)
 {
 	struct source *source = &logs->sources[index];
-	const struct log_line *after = source->last.text ? &source->last : NULL;
+	const struct merged_line *after = source->last.text ? &source->last : NULL;
 	const char *text = cJSON_IsString(call->json) ? call->json->valuestring : "";
 	_cleanup_free_ char *unfolded = NULL;
 
@@ -196,7 +196,7 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 		return;
 	}
 	unfolded = logs->options->errors ? log_unfold(text) : NULL;
-	log_lines_add(lines, unfolded ? unfolded : text, index, after);
+	merged_log_add(lines, unfolded ? unfolded : text, index, after);
 }
 
 /*
@@ -212,7 +212,7 @@ static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 	return true;
 }
 
-static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err)
+static int read_logs(struct logs *logs, struct merged_log *lines, struct err *err)
 {
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS);
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(logs->cluster->client, deadline_ms);
@@ -225,13 +225,13 @@ static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err
 		return err_move(err, &batch.calls[0]->err);
 	for (size_t i = 0; i < logs->source_count; i++)
 		take_log(logs, i, batch.calls[i], lines);
-	log_lines_sort(lines);
+	merged_log_sort(lines);
 	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- showing */
 
-static void print_line(const struct logs *logs, const struct log_line *line)
+static void print_line(const struct logs *logs, const struct merged_line *line)
 {
 	static const enum term_style styles[] = { TERM_GREEN, TERM_YELLOW, TERM_BLUE, TERM_MAGENTA, TERM_CYAN };
 	const struct term *term = &logs->context->output_term;
@@ -253,7 +253,7 @@ static void notify_repeats(const struct logs *logs, struct repeated *error)
 }
 
 /* Prints the known cause of a log line. Each cause is printed only once, after the first line that matches it. */
-static void notify_cause(struct logs *logs, const struct log_line *line, int64_t last_s)
+static void notify_cause(struct logs *logs, const struct merged_line *line, int64_t last_s)
 {
 	const struct log_pattern *pattern = log_pattern_of(line->text);
 	const char *cause = pattern && !pattern->cause ? startup_error_text(pattern->startup_error)
@@ -271,7 +271,7 @@ static void notify_cause(struct logs *logs, const struct log_line *line, int64_t
 	        pattern->is_guess ? "guess" : "cause", cause);
 }
 
-static void count_error(struct logs *logs, const struct log_line *line)
+static void count_error(struct logs *logs, const struct merged_line *line)
 {
 	_cleanup_free_ char *words = log_line_words(line->text), *pattern = words ? log_words_pattern(words) : NULL;
 
@@ -287,8 +287,9 @@ static void count_error(struct logs *logs, const struct log_line *line)
 		return;
 	}
 	if (pattern)
-		*ARRAY_PUSH(logs->errors, logs->error_count) =
-		    (struct repeated){ .pattern = TAKE(pattern), .first = log_line_copy(line), .last_s = line->second };
+		*ARRAY_PUSH(logs->errors, logs->error_count) = (struct repeated){ .pattern = TAKE(pattern),
+			                                                          .first = merged_line_copy(line),
+			                                                          .last_s = line->second };
 }
 
 /*
@@ -306,20 +307,20 @@ static void show_errors(struct logs *logs, size_t first, bool only_repeated)
 	}
 }
 
-static void show(struct logs *logs, const struct log_lines *lines)
+static void show(struct logs *logs, const struct merged_log *lines)
 {
 	const bool skips = is_skipping(logs);
 	const size_t shown = logs->error_count;
 
 	for (size_t i = 0; i < lines->count; i++) {
-		struct log_line *last = &logs->sources[lines->items[i].server].last;
+		struct merged_line *last = &logs->sources[lines->items[i].server].last;
 
 		if (!skips && logs->options->errors)
 			count_error(logs, &lines->items[i]);
 		else if (!skips)
 			print_line(logs, &lines->items[i]);
 		free(last->text);
-		*last = log_line_copy(&lines->items[i]);
+		*last = merged_line_copy(&lines->items[i]);
 	}
 	show_errors(logs, shown, false);
 	fflush(logs->context->output);
@@ -332,7 +333,7 @@ static int run(struct logs *logs, struct err *err)
 	if (connect_open(logs->context, &logs->cluster, err) < 0 || find_servers(logs, true, err) < 0)
 		return -1;
 	for (int64_t round = 1;; round++) {
-		_cleanup_(log_lines_release) struct log_lines lines = LOG_LINES_INIT;
+		_cleanup_(merged_log_release) struct merged_log lines = MERGED_LOG_INIT;
 
 		if (read_logs(logs, &lines, err) < 0)
 			return -1;

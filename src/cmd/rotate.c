@@ -5,7 +5,7 @@
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/common/resume.h"
-#include "cmd/deploy/wait.h"
+#include "cmd/common/await_servers.h"
 #include "cmd/rotate.h"
 #include "consul/model/owners/rotation_steps.h"
 #include "consul/rotation/execute.h"
@@ -332,7 +332,7 @@ static int finish(const struct rotate_run *run, int *ret_exit_code, struct err *
 	const struct deploy_wait_options wait = { .deadline_ms = run->kube.deadline_ms };
 
 	if (!run->is_chart)
-		return deploy_wait(run->context, run->cluster, &wait, ret_exit_code, err);
+		return await_servers(run->context, run->cluster, &wait, ret_exit_code, err);
 	print_summary(run, "the rotation is complete, and no server was restarted");
 	return 0;
 }

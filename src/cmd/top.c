@@ -2,8 +2,10 @@
  * Implements `kubectl consul top`, which shows how full the servers are, which data uses the space, and who is writing.
  */
 #include "cmd/cmd.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "snapshot/file.h"
-#include "top/report.h"
+#include "top/screen.h"
 #include "util/clock.h"
 #include "util/json.h"
 
@@ -122,6 +124,32 @@ static int read_files(const struct cmd_context *context, struct top_report *repo
 	return 0;
 }
 
+static void show_step(void *live, const char *line, const char *step)
+{
+	live_show(live, line, step);
+}
+
+static int read_cluster(const struct cmd_context *context, struct top_report *report, struct err *err)
+{
+	const struct top_options *options = context->options;
+	struct consul_cluster *cluster;
+	struct term_live live;
+	int status;
+
+	if (connect_open(context, &cluster, err) < 0)
+		return -1;
+	if (context->global->timeout_ms > 0)
+		cluster->deadline_ms = clock_monotonic_ms() + context->global->timeout_ms;
+	if (top_observe(cluster, &options->request, report, err) < 0)
+		return -1;
+	connect_notify_found(context, &report->state);
+	live_begin(&live, cluster, context->messages, &context->messages_term);
+	status = top_collect(cluster, &options->request, (struct top_progress){ show_step, &live }, report, err);
+	term_live_clear(&live);
+	live_end(&live, cluster);
+	return status;
+}
+
 static void print_report(const struct cmd_context *context, const struct top_report *report)
 {
 	const struct top_options *options = context->options;
@@ -150,7 +178,7 @@ static int run_top(const struct cmd_context *context, int *ret_exit_code, struct
 	if (check_usage(context, err) < 0)
 		return -1;
 	if (context->words->operands.count > 0 ? read_files(context, &report, err) < 0
-	                                       : top_collect(context, &options->request, &report, err) < 0)
+	                                       : read_cluster(context, &report, err) < 0)
 		return -1;
 	space_rank(&report.space);
 	if (!prefix_tree_is_exact(report.space.keys))

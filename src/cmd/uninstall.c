@@ -7,28 +7,17 @@
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
-#include "cmd/common/keep_claims.h"
+#include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/uninstall.h"
-#include "consul/backup/schedule.h"
-#include "consul/deploy/read/record_configmap.h"
 #include "consul/health/remedies/snapshot_advice.h"
-#include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
-#include "consul/model/tls/client_copy.h"
-#include "consul/observe/inventory/inventory.h"
-#include "consul/run/poller.h"
-#include "consul/uninstall/execute.h"
-#include "kube/objects/delete.h"
-#include "kube/rest/batch.h"
-#include "util/clock.h"
-#include "util/format.h"
-#include "util/json.h"
+#include "consul/uninstall/ops_kube.h"
+#include "consul/uninstall/read.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define TIMEOUT_MS  ((int64_t)5 * 60 * 1000)
-#define INTERVAL_MS ((int64_t)500)
+#define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 
 struct uninstall_options {
 	bool yes;
@@ -70,59 +59,6 @@ struct uninstall {
 	struct strv deleted; /* The deleted objects that have not been printed, because the output is brief. */
 };
 
-/* ----------------------------------------------------------------------------------------- what there is */
-
-/* Returns true if the error from listing this kind can be treated as an empty list. */
-static bool may_fail(const struct uninstall_kind *kind, const struct err *err)
-{
-	return (err->kind == ERR_NOT_FOUND && kind->how >= IF_SERVED) ||
-	       (err->kind == ERR_FORBIDDEN && kind->how == IF_POSSIBLE);
-}
-
-/* Lists the cluster's objects. For Secrets, only the metadata is requested. */
-static int find_objects(struct uninstall *uninstall, struct err *err)
-{
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
-
-	for (size_t i = 0; i < uninstall_kind_count; i++)
-		kube_batch_add(&batch, uninstall_list_path(&uninstall->plan.request, &uninstall_kinds[i]),
-		               (struct kube_call){ .wants_metadata = uninstall_kinds[i].part == PART_KEYS });
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	for (size_t i = 0; i < uninstall_kind_count; i++) {
-		if (!may_fail(&uninstall_kinds[i], &batch.calls[i]->err) && err_move(err, &batch.calls[i]->err) < 0)
-			return -1;
-		uninstall_plan_add(&uninstall->plan, &uninstall_kinds[i], batch.calls[i]->json);
-	}
-	return 0;
-}
-
-/*
- * Finds the PersistentVolumes with the reclaim policy Retain. A failed request is not an error, because few users are
- * allowed to read PersistentVolumes.
- */
-static int read_volumes(struct uninstall *uninstall, struct err *err)
-{
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
-
-	for (size_t i = 0; i < uninstall->plan.count; i++)
-		if (uninstall->plan.objects[i].volume && uninstall->plan.objects[i].is_deleted)
-			kube_batch_get(&batch, kube_object_path(KUBE_VOLUMES, NULL, uninstall->plan.objects[i].volume));
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	for (size_t i = 0; i < batch.count; i++) {
-		const char *name = json_string_at(batch.calls[i]->json, "metadata.name");
-
-		uninstall->plan.volumes_unread |= !name;
-		if (name &&
-		    str_equal(json_string_at(batch.calls[i]->json, "spec.persistentVolumeReclaimPolicy"), "Retain"))
-			strv_add(&uninstall->plan.retained, name);
-	}
-	return 0;
-}
-
 /* ------------------------------------------------------------------------------------------- what is done */
 
 static int save(struct uninstall *uninstall, struct err *err)
@@ -143,42 +79,10 @@ static int save(struct uninstall *uninstall, struct err *err)
 	                        base->context->output, err);
 }
 
-static int save_record(void *context, bool has_stopped, struct err *err)
+static void report_deleted(void *context, const char *kind, const char *name)
 {
-	const struct uninstall *uninstall = context;
-	const struct consul_cluster *cluster = uninstall->base.cluster;
-	const int64_t deadline_ms = uninstall->base.deadline_ms;
+	struct uninstall *uninstall = context;
 
-	if (has_stopped)
-		return record_save_stopped(cluster->client, cluster->namespace_name, cluster->name, uninstall->plan.set,
-		                           deadline_ms, err);
-	return record_save(cluster->client, cluster->namespace_name, cluster->name, deadline_ms, NULL, err);
-}
-
-static int save_schedule(void *context, struct err *err)
-{
-	const struct uninstall *uninstall = context;
-
-	return schedule_keep_copy(uninstall->base.cluster, uninstall->plan.schedule, uninstall->base.deadline_ms, err);
-}
-
-static int protect_claims(void *context, struct err *err)
-{
-	const struct uninstall *uninstall = context;
-	const struct change_run *base = &uninstall->base;
-
-	return keep_claims(base->context, base->cluster, uninstall->plan.set, base->deadline_ms, err);
-}
-
-static void warn(void *context, const char *text, const struct err *cause)
-{
-	const struct uninstall *uninstall = context;
-
-	cmd_notify(uninstall->base.context, "Warning: %s: %s", text, cause->message);
-}
-
-static void report_deleted(struct uninstall *uninstall, const char *kind, const char *name)
-{
 	if (uninstall->is_brief)
 		strv_addf(&uninstall->deleted, "%s/%s", kind, name);
 	else
@@ -198,158 +102,24 @@ static void summarize(const struct uninstall *uninstall, bool is_complete)
 		cmd_print(uninstall->base.context, "%s deleted", *object);
 }
 
-static int delete_object(void *context, const struct uninstall_object *object, bool is_alone, struct err *err)
-{
-	struct uninstall *uninstall = context;
-	_cleanup_free_ char *path =
-	    kube_object_path(object->kind->resource, uninstall->base.cluster->namespace_name, object->name);
-	bool deleted = false;
-	int status;
-
-	if (is_alone)
-		status = kube_start_deleting_alone(uninstall->base.cluster->client, path, object->uid,
-		                                   uninstall->base.deadline_ms, err);
-	else
-		status = kube_delete_as_seen(uninstall->base.cluster->client, path, object->uid, NULL,
-		                             uninstall->base.deadline_ms, &deleted, err);
-	if (status < 0)
-		return err_wrap(err, "cannot delete %s/%s", object->kind->shown, object->name);
-	report_deleted(uninstall, object->kind->shown, object->name);
-	return 0;
-}
-
-/*
- * Deletes a pod or ControllerRevision that the plugin created and that no longer has an owner. Other objects are left
- * alone.
- */
-static int delete_orphan(struct uninstall *uninstall, const struct uninstall_kind *kind, const cJSON *item,
-                         struct err *err)
-{
-	const char *name = json_string_at(item, "metadata.name"), *uid = json_string_at(item, "metadata.uid");
-	_cleanup_free_ char *path = NULL;
-	bool deleted = false;
-
-	if (!name || !uid || !manifest_is_ours(item) || json_at(item, "metadata.ownerReferences") ||
-	    json_at(item, "metadata.deletionTimestamp"))
-		return 0;
-	path = kube_object_path(kind->resource, uninstall->base.cluster->namespace_name, name);
-	if (kube_delete_as_seen(uninstall->base.cluster->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
-	                        err) < 0)
-		return err_wrap(err, "cannot delete %s/%s, whose StatefulSet no longer exists", kind->shown, name);
-	return 0;
-}
-
-/* It is not an error if the user's RBAC role does not allow deleting the revisions. */
-static int delete_revisions(void *context, struct err *err)
-{
-	struct uninstall *uninstall = context;
-	const struct uninstall_kind revisions = { KUBE_REVISIONS, "controllerrevision.apps", PART_CLUSTER,
-		                                  IF_POSSIBLE };
-	_cleanup_free_ char *path = uninstall_list_path(&uninstall->plan.request, &revisions);
-	_cleanup_json_ cJSON *list = NULL;
-	_cleanup_err_ struct err failure = ERR_INIT;
-	const cJSON *item;
-
-	if (kube_get_optional(uninstall->base.cluster->client, path, uninstall->base.deadline_ms, &list, err) < 0)
-		return -1;
-	cJSON_ArrayForEach (item, json_get(list, "items"))
-		if (delete_orphan(uninstall, &revisions, item, &failure) < 0)
-			return may_fail(&revisions, &failure) ? 0 : err_move(err, &failure);
-	return 0;
-}
-
-/* Counts the remaining server pods, and deletes the orphaned pods that Kubernetes would not delete. */
-static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *err)
-{
-	const struct uninstall_kind pods = { KUBE_PODS, "pod", PART_CLUSTER, OF_SERVERS };
-	_cleanup_free_ char *path = uninstall_list_path(&uninstall->plan.request, &pods);
-	_cleanup_(kube_call_release) struct kube_call call = { .path = path, .wants_metadata = true };
-
-	const cJSON *item;
-
-	if (kube_client_do(uninstall->base.cluster->client, &call, uninstall->base.deadline_ms, err) < 0)
-		return -1;
-	*ret_count = 0;
-	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
-		const char *name = json_string_at(item, "metadata.name");
-
-		if (!name || kube_ordinal(uninstall->plan.request.name, name) < 0)
-			continue;
-		++*ret_count;
-		if (delete_orphan(uninstall, &pods, item, err) < 0)
-			return -1;
-	}
-	return 0;
-}
-
-static int fail_with_pods(const struct uninstall *uninstall, int count, struct err *err)
-{
-	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s %s still running", count, PLURAL(count),
-	        uninstall->base.cluster->name, count == 1 ? "is" : "are");
-	return printed_hint(err, cluster_target(uninstall->base.cluster),
-	                    "if another tool created these pods, first delete the cluster with that tool; to list the "
-	                    "pods: kubectl get pods {namespace}");
-}
-
-/*
- * Waits until the server pods have terminated. The servers need time to leave the cluster and write their data, and
- * Kubernetes would not remove a PVC before its pod anyway.
- */
-static int wait_for_pods(void *context, struct err *err)
-{
-	struct uninstall *uninstall = context;
-	struct change_run *base = &uninstall->base;
-	_cleanup_(poller_release) struct poller poller =
-	    poller_on(base->cluster, INTERVAL_MS, base->deadline_ms - INTERVAL_MS);
-	int count = 0;
-
-	while (poller_next(&poller, err) && count_pods(uninstall, &count, err) == 0) {
-		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to terminate", count, PLURAL(count));
-
-		if (count == 0)
-			return 0;
-		if (!(uninstall->is_brief && poller.waiting_for) && poller_wait(&poller, line))
-			fprintf(base->context->messages, "%s\n", line);
-		if (poller_is_last(&poller))
-			return fail_with_pods(uninstall, count, err);
-	}
-	return -1;
-}
-
 /* Deletes the objects, and finally the Lease. The caller must hold the Lease. */
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
-	const struct lineage *lineage = &base->cluster->journal.lineage;
-	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
-	_cleanup_free_ char *path = kube_object_path(KUBE_LEASES, base->cluster->namespace_name, name);
-	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
-	const struct uninstall_ops ops = { .context = uninstall,
-		                           .save_record = save_record,
-		                           .save_schedule = save_schedule,
-		                           .keep_claims = protect_claims,
-		                           .delete_object = delete_object,
-		                           .stop_pods = wait_for_pods,
-		                           .delete_revisions = delete_revisions,
-		                           .warn = warn };
+	struct uninstall_kube kube = { .cluster = base->cluster,
+		                       .plan = &uninstall->plan,
+		                       .progress = plain_progress(base->context, base->cluster),
+		                       .is_brief = uninstall->is_brief,
+		                       .deleted = report_deleted,
+		                       .context = uninstall };
+	const struct uninstall_ops ops = uninstall_ops_kube(&kube);
 	int status = uninstall->options->snapshot_path ? save(uninstall, err) : 0;
 
 	change_renew_clock(base, 0);
 	if (status == 0)
 		status = uninstall_execute(&ops, &uninstall->plan, err);
 	change_give_lease_back(base);
-	if (status == 0 && !uninstall->options->data && (lineage->loss.evidence || lineage_has_suspects(lineage))) {
-		cmd_notify(base->context, "lease/%s is kept, because its journal records lost data or unusable PVCs.",
-		           name);
-		return 0;
-	}
-	if (status < 0 || kube_client_try(base->cluster->client, &call, base->deadline_ms, err) < 0)
-		return -1;
-	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
-		return -1;
-	base->cluster->journal.is_open = false;
-	report_deleted(uninstall, "lease.coordination.k8s.io", name);
-	return 0;
+	return status < 0 ? -1 : uninstall_delete_lease(&kube, err);
 }
 
 /* ------------------------------------------------------------------------------------------------ running */
@@ -381,49 +151,23 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 static int make_plan(struct uninstall *uninstall, struct err *err)
 {
 	uninstall_plan_release(&uninstall->plan);
-	if (find_objects(uninstall, err) < 0)
+	if (uninstall_read_objects(uninstall->base.cluster, &uninstall->plan, err) < 0)
 		return -1;
 	if (uninstall_plan_is_empty(&uninstall->plan))
 		return fail_without_objects(uninstall, err);
-	return uninstall_plan_check(&uninstall->plan, err) < 0 ? -1 : read_volumes(uninstall, err);
-}
-
-/* Without the StatefulSet, only the agents of `client agent` can be attributed to the cluster. */
-static int find_own_agents(const struct uninstall *uninstall, struct cluster_state *state, struct err *err)
-{
-	const struct consul_cluster *cluster = uninstall->base.cluster;
-	_cleanup_free_ char *selector =
-	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", cluster->name);
-	_cleanup_free_ char *path = kube_selector_path(KUBE_DAEMONSETS, cluster->namespace_name, selector);
-	_cleanup_collector_ struct collector collector = { 0 };
-	_cleanup_json_ cJSON *list = NULL;
-
-	if (kube_client_get(cluster->client, path, uninstall->base.deadline_ms, &list, err) < 0)
+	if (uninstall_plan_check(&uninstall->plan, err) < 0)
 		return -1;
-	state->namespace_name = xstrdup(cluster->namespace_name);
-	state->set.name = xstrdup(cluster->name);
-	collector_init(&collector, state);
-	collect_controllers(&collector, KUBE_DAEMONSET, list);
-	return 0;
+	return uninstall_read_volumes(uninstall->base.cluster, &uninstall->plan, err);
 }
 
-/* Looks for the clients, and prints the plan. A cluster that cannot be observed can still be deleted. */
+/* Looks for the clients, and prints the plan. */
 static int print_plan(const struct uninstall *uninstall, struct err *err)
 {
 	const struct cmd_context *context = uninstall->base.context;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
-	const int status = uninstall->plan.set ? cluster_observe(uninstall->base.cluster, OBSERVE_INVENTORY,
-	                                                         CLUSTER_OBSERVE_MS, &state, &failure)
-	                                       : find_own_agents(uninstall, &state, &failure);
 
-	if (status < 0 && failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
-	inventory_add_gap(&state.inventory, "client agents and applications", &failure);
-	if (status == 0 &&
-	    inventory_read_holders(uninstall->base.cluster->client, &state, true,
-	                           clock_sooner(uninstall->base.deadline_ms, CLUSTER_OBSERVE_MS), err) < 0)
+	if (uninstall_read_clients(uninstall->base.cluster, &uninstall->plan, &state, err) < 0)
 		return -1;
 	uninstall_screen(&uninstall->plan, &state.inventory, uninstall->is_brief, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);

@@ -15,7 +15,8 @@ static const struct option token_option_table[] = {
 	                      "--read-prefix, only those keys are readable."),
 	CLIENT_OPTION(expires, OPTION_STRING, "expires", .value_name = "DURATION",
 	              .help = "Lifetime of a new token, such as 8h or 30d. The minimum is 1m. Before Consul 1.16, the "
-	                      "maximum is usually 24h. By default, the token does not expire."),
+	                      "maximum is usually 24h. Defaults to the lifetime recorded for this name. Without one, "
+	                      "the token does not expire."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke the token, and forget its options."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },

@@ -14,8 +14,8 @@
 #include "consul/history/collect.h"
 #include "consul/deploy/read/record_configmap.h"
 #include "consul/health/assess.h"
-#include "consul/model/logs/log_lines.h"
 #include "consul/observe/catalog/applications.h"
+#include "consul/plan/preview.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
@@ -46,33 +46,6 @@ int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_
 		return err_set(err, ERR_USAGE, "--older-than \"%s\" is not a valid time or duration", text);
 	*ret_before_s = now_s > age_ms / 1000 ? now_s - age_ms / 1000 : 1;
 	return 0;
-}
-
-/* This struct holds the observed cluster and the plan for it. */
-struct preview {
-	struct cluster_state state;   /* The current state. make_plan advances it to the predicted state. */
-	struct assessment assessment; /* The assessment of the current state, valid until make_plan. */
-	struct strv notes;
-	struct strv application_notes;
-	struct strv owner_notes;
-	struct steps steps;
-	struct decision last;
-};
-
-#define PREVIEW_INIT                                                                                                   \
-	{                                                                                                              \
-		.state = CLUSTER_STATE_INIT, .assessment = ASSESSMENT_INIT, .steps = STEPS_INIT, .last = DECISION_INIT \
-	}
-
-static void preview_release(struct preview *preview)
-{
-	decision_release(&preview->last);
-	steps_release(&preview->steps);
-	strv_release(&preview->notes);
-	strv_release(&preview->application_notes);
-	strv_release(&preview->owner_notes);
-	assessment_release(&preview->assessment);
-	cluster_state_release(&preview->state);
 }
 
 int change_begin(struct change_run *run, struct err *err)
@@ -166,11 +139,6 @@ int change_note_applications(const struct change_run *run, struct cluster_state 
 	return 0;
 }
 
-static bool has_work(const struct preview *preview)
-{
-	return preview->steps.count > 0 || preview->steps.waits_for || preview->last.kind == DECISION_WAIT;
-}
-
 /*
  * Reads the service registrations. Records which servers' registrations can be copied, and which services must be
  * registered again after the change, so that the run can verify both later.
@@ -190,22 +158,10 @@ static int read_registrations(struct change_run *run, struct cluster_state *stat
 
 static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
-	/*
-	 * Adjust the observed state for changes that will happen before the plan's first step. If a restart overrides a
-	 * partition, it first switches the StatefulSet to OnDelete. If this is a dry run of `deploy`, the new pod
-	 * template was not applied, so the plan assumes that it was.
-	 */
-	if (run->change->goal.held_revision)
-		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
-	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before &&
-	         !run->change->goal.old_claims)
-		plan_predict_template(&preview->state);
+	preview_assume_changes(preview, &run->change->goal, run->change->dry_run);
 	if (read_registrations(run, &preview->state, err) < 0)
 		return -1;
-	plan_notes(&preview->state, &run->change->goal, &preview->notes);
-	applications_goal_notes(&preview->state, &run->change->goal, &preview->application_notes,
-	                        &preview->application_notes);
-	plan_forward(&preview->state, &run->change->goal, &preview->steps, &preview->last);
+	preview_plan(preview, &run->change->goal);
 	return 0;
 }
 
@@ -217,14 +173,14 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_free_ char *fit = term_text(term, head);
 
-	if (has_work(preview))
+	if (preview_has_work(preview))
 		buf_adds(&out, fit);
 	else if (preview->last.kind == DECISION_DONE)
 		change_screen_goal(&preview->state, &run->change->goal, true, term, &out);
 	change_screen_plan(&preview->steps, &preview->last, &preview->notes, term, &out);
 	change_screen_notes(&preview->application_notes, term, &out);
 	fputs(buf_text(&out), file);
-	if (has_work(preview))
+	if (preview_has_work(preview))
 		owner_print(&preview->owner_notes, file, term);
 	fflush(file);
 }
@@ -236,7 +192,8 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 static void print_plan(const struct change_run *run, const struct preview *preview, const char *head)
 {
 	const struct cmd_context *context = run->context;
-	bool asks = !run->change->yes && !run->change->dry_run && has_work(preview) && confirm_is_possible(context);
+	bool asks =
+	    !run->change->yes && !run->change->dry_run && preview_has_work(preview) && confirm_is_possible(context);
 
 	if (asks && !context->output_term.is_tty)
 		print(run, context->messages, &context->messages_term, preview, head);
@@ -479,33 +436,6 @@ static int save_snapshot(struct change_run *run, struct err *err)
 	return 0;
 }
 
-static bool was_agreed(const struct preview *agreed, const struct step *step)
-{
-	if (step->kind == STEP_TRANSFER_LEADER) /* Needs no confirmation: the leader can change at any time. */
-		return true;
-	for (size_t i = 0; i < agreed->steps.count; i++)
-		if (step_equal(&agreed->steps.items[i], step))
-			return true;
-	return false;
-}
-
-/*
- * Returns whether the confirmed plan had this note. Numbers are ignored, because ages in a note increase while the user
- * reads the plan.
- */
-static bool was_noted(const struct preview *agreed, const char *note)
-{
-	_cleanup_free_ char *pattern = log_words_pattern(note);
-
-	for (size_t i = 0; i < agreed->notes.count; i++) {
-		_cleanup_free_ char *shown = log_words_pattern(agreed->notes.items[i]);
-
-		if (str_equal(shown, pattern))
-			return true;
-	}
-	return false;
-}
-
 /*
  * Computes the plan again, and compares it with the preview that the user confirmed, which is passed as `context`. Sets
  * run->has_changed if the user must confirm again, for example because the plan has new steps or notes.
@@ -522,21 +452,7 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 	    !str_equal(now.state.set.uid, agreed->state.set.uid) || now.state.set.replicas != run->replicas;
 	if (make_plan(run, &now, err) < 0)
 		return -1;
-	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
-	/*
-	 * A plan that ends in a wait cannot show the steps after that wait. Confirming such a plan therefore also
-	 * approves new steps, except for steps that delete a PVC.
-	 */
-	for (size_t i = 0; i < now.steps.count; i++)
-		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)
-			run->has_changed |= !was_agreed(agreed, &now.steps.items[i]);
-	for (size_t i = 0; i < now.notes.count; i++)
-		run->has_changed |= !was_noted(agreed, now.notes.items[i]);
-	/*
-	 * Sessions and services change constantly, so the names in the notes about applications are not compared. The
-	 * user must confirm again only if the number of these notes has grown.
-	 */
-	run->has_changed |= now.application_notes.count > agreed->application_notes.count;
+	run->has_changed |= run->copied.count < copied || !preview_covers(agreed, &now);
 	return 0;
 }
 
@@ -665,7 +581,7 @@ static int decide(struct change_run *run, struct preview *preview, const char *h
 		fputs("dry run: nothing was changed\n", run->context->output);
 	if (change->dry_run)
 		return 0;
-	if (!has_work(preview))
+	if (!preview_has_work(preview))
 		return finish_only(run, preview, err);
 	return carry_out(run, preview, err);
 }
@@ -712,7 +628,7 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 	change_screen_head(&preview.state, &preview.assessment, &run->context->output_term, &head);
 	if (make_plan(run, &preview, err) < 0)
 		return -1;
-	if (has_work(&preview) && (!run->change->yes || run->change->dry_run) &&
+	if (preview_has_work(&preview) && (!run->change->yes || run->change->dry_run) &&
 	    note_other(run, &preview.notes, err) < 0)
 		return -1;
 	return decide(run, &preview, buf_text(&head), err);

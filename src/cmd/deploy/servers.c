@@ -23,7 +23,7 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 	for (size_t i = 0; i < run->sets.count; i++) {
 		int exit_code = CMD_EXIT_FINE;
 
-		if (deploy_wait(run->context, deploy_cluster(run, run->sets.items[i]), &options, &exit_code, err) < 0)
+		if (await_servers(run->context, deploy_cluster(run, run->sets.items[i]), &options, &exit_code, err) < 0)
 			return -1;
 		if (run->exit_code == CMD_EXIT_FINE || exit_code == CMD_EXIT_CRITICAL)
 			run->exit_code = exit_code;

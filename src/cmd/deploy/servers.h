@@ -2,7 +2,7 @@
 #ifndef CMD_DEPLOY_SERVERS_H
 #define CMD_DEPLOY_SERVERS_H
 
-#include "cmd/deploy/wait.h"
+#include "cmd/common/await_servers.h"
 #include "run.h"
 
 /*

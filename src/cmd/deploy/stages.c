@@ -7,10 +7,10 @@
 #include "check.h"
 #include "clients.h"
 #include "cmd/common/confirm.h"
-#include "cmd/common/keep_claims.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/screen/deploy.h"
+#include "consul/deploy/keep_claims.h"
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/want/exposure.h"
 #include "consul/run/agents_rejoin.h"
@@ -203,9 +203,10 @@ static int delete_set(struct deploy_run *run, const struct deploy_existing *exis
 	const struct apply_object *set = apply_list_find(&existing->objects, "StatefulSet", NULL);
 	const int64_t deadline_ms =
 	    clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+	const struct progress progress = plain_progress(run->context, run->cluster);
 
 	if (claim_retention_is_at_risk(existing->set) &&
-	    keep_claims(run->context, run->cluster, existing->set, deadline_ms, err) < 0)
+	    keep_claims(&progress, run->cluster, existing->set, deadline_ms, err) < 0)
 		return -1;
 	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;

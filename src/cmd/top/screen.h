@@ -2,7 +2,8 @@
 #ifndef CMD_TOP_SCREEN_H
 #define CMD_TOP_SCREEN_H
 
-#include "report.h"
+#include "cmd/cmd.h"
+#include "consul/top/report.h"
 #include "util/table.h"
 
 /* A column of names is never shortened to less than this width. */
@@ -15,6 +16,8 @@ struct top_screen {
 	size_t detail_rows; /* the largest number of names that a list shows */
 	struct buf *out;
 };
+
+void top_render(const struct top_report *report, const struct term *term, bool wide, struct buf *out);
 
 /* Each of these functions appends one table to screen->out, together with any heading and notes. */
 void top_add_servers(const struct top_screen *screen);

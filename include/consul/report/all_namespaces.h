@@ -1,22 +1,20 @@
 /*
- * cmd/health/all_namespaces.h - implements `health -A`, which checks every Consul cluster that the user can read, and
- * lists the least healthy first.
+ * consul/report/all_namespaces.h - checks every Consul cluster that the user can read, for `health -A`, and lists the
+ * least healthy first.
  */
-#ifndef CMD_HEALTH_ALL_NAMESPACES_H
-#define CMD_HEALTH_ALL_NAMESPACES_H
+#ifndef CONSUL_REPORT_ALL_NAMESPACES_H
+#define CONSUL_REPORT_ALL_NAMESPACES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include <cjson/cJSON.h>
 
-#include "cmd/common/connect.h"
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
-#include "util/buf.h"
+#include "consul/observe/cluster.h"
 #include "util/err.h"
 #include "util/str.h"
-#include "util/term.h"
 
 /* Holds the result for one cluster. */
 struct health_one {
@@ -24,6 +22,9 @@ struct health_one {
 	struct assessment assessment;
 	char *failure;              /* The reason why the cluster could not be checked, or NULL. */
 };
+
+/* Returns UNKNOWN for a cluster that could not be checked. */
+enum verdict health_one_verdict(const struct health_one *one);
 
 struct health_all {
 	struct health_one **items; /* Sorted by verdict (worst first), then by namespace and name. */
@@ -46,14 +47,6 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 enum verdict health_all_verdict(const struct health_all *all);
 
 bool health_all_has_client_fault(const struct health_all *all);
-
-/* Appends a table with one row for each cluster. */
-void health_all_screen(const struct health_all *all, bool with_header, const struct term *term, struct buf *out);
-
-/*
- * Returns a summary such as "2 clusters: 1 DEGRADED, 1 HEALTHY; DEGRADED a/consul CON107". The caller frees the result.
- */
-char *health_all_line(const struct health_all *all) __attribute__((warn_unused_result));
 
 /*
  * Returns a JSON object of kind "HealthList", which the caller owns. "items" has an object for each cluster that was

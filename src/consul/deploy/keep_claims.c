@@ -1,4 +1,4 @@
-#include "cmd/common/keep_claims.h"
+#include "consul/deploy/keep_claims.h"
 
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/observe/cluster.h"
@@ -12,13 +12,14 @@ static bool is_rejection(const struct err *failure)
 	return failure->kind == ERR_FORBIDDEN || failure->kind == ERR_INVALID || rejection.name;
 }
 
-int keep_claims(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *set,
-                int64_t deadline_ms, struct err *err)
+int keep_claims(const struct progress *progress, struct consul_cluster *cluster, const cJSON *set, int64_t deadline_ms,
+                struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (claim_retention_deletes(set))
-		cmd_notify(context, "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
+		progress_notify(progress,
+		                "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
 	if (claim_retention_retain(cluster, deadline_ms, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
 		return 0;
 	err_move(err, &failure);

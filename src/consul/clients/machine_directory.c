@@ -1,4 +1,4 @@
-#include "machine_directory.h"
+#include "consul/clients/machine_directory.h"
 
 #include <errno.h>
 #include <sys/stat.h>

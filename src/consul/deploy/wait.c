@@ -1,14 +1,7 @@
-/*
- * This file implements the second half of `deploy`, which waits until all servers are voters and then prints their
- * health.
- */
+#include "consul/deploy/wait.h"
 
 #include <stdlib.h>
 
-#include "cmd/common/examine.h"
-#include "cmd/common/live_progress.h"
-#include "cmd/deploy/wait.h"
-#include "cmd/screen/health.h"
 #include "consul/deploy/progress.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
@@ -36,10 +29,9 @@
 #define SETTLE_MS 10000
 
 struct set_wait {
-	const struct cmd_context *context;
+	const struct deploy_wait_output *output;
 	struct consul_cluster *cluster;
 	const char *name;
-	enum finding_id omitted;
 	bool acls;         /* ACLs still need to be set up. */
 	bool acls_changed; /* The ACL setup has changed something since the last observation. */
 	bool reset_acls;
@@ -52,9 +44,8 @@ struct set_wait {
 	uint64_t least_lag;
 	int64_t stuck_since_ms; /* CLOCK_NEVER if no server is stuck. */
 	int64_t done_since_ms;  /* CLOCK_NEVER if the rollout is not done. */
-	struct term_live live;
-	char *acl_failure; /* Why the ACL setup failed although the servers are ready, or NULL. */
-	char *by_hand;     /* The command that deletes the outdated pods that block the update, or NULL. */
+	char *acl_failure;      /* Why the ACL setup failed although the servers are ready, or NULL. */
+	char *by_hand;          /* The command that deletes the outdated pods that block the update, or NULL. */
 	struct goal unblock;
 	bool was_blocked; /* The update was blocked in the previous observation. */
 };
@@ -103,7 +94,7 @@ static void show_progress(struct set_wait *wait, const struct deploy_progress *p
 		buf_addf(&block, " (%s of %s)\n", passed, allowed);
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		buf_addf(&block, "  %s: %s\n", progress->waiting[i].server, progress->waiting[i].reason);
-	live_show(&wait->live, buf_text(&block), progress->summary);
+	wait->output->show(wait->output->context, buf_text(&block), progress->summary);
 	if (poller_wait(&wait->poller, progress->summary))
 		wait->changed_ms = clock_monotonic_ms();
 	wait->poller.interval_ms = clock_monotonic_ms() - wait->changed_ms < QUIET_MS ? INTERVAL_MS : QUIET_INTERVAL_MS;
@@ -115,19 +106,8 @@ static void show_failure(struct set_wait *wait, const struct err *failure)
 	_cleanup_free_ char *line = str_visible(text, 0);
 	_cleanup_free_ char *block = xasprintf("%s\n", line);
 
-	live_show(&wait->live, block, line);
+	wait->output->show(wait->output->context, block, line);
 	poller_wait(&wait->poller, line);
-}
-
-static void print_health(struct set_wait *wait, const struct observation *observation)
-{
-	const struct cmd_context *context = wait->context;
-	struct health_screen_options options = { .program = context->program->name, .omitted = wait->omitted };
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-
-	term_live_clear(&wait->live);
-	health_screen(&observation->state, &observation->assessment, &options, &context->output_term, &out);
-	fprintf(context->output, "\n%s", buf_text(&out));
 }
 
 /* ------------------------------------------------------------------------------------------ judging */
@@ -181,7 +161,7 @@ static void notify_event(void *context, const struct reconcile_event *event)
 	_cleanup_free_ char *line = str_visible(event->text, 0);
 
 	if (event->kind == RECONCILE_STEP || event->kind == RECONCILE_NOTE)
-		live_log(&wait->live, line);
+		wait->output->log(wait->output->context, line);
 }
 
 /*
@@ -211,7 +191,7 @@ static int unblock(struct set_wait *wait, const struct observation *observation,
 	if (err->kind == ERR_FORBIDDEN && wait->by_hand) {
 		wait->unblock.cannot_delete = true;
 		line = xasprintf("%s; to delete it: %s", err->message, wait->by_hand);
-		live_log(&wait->live, line);
+		wait->output->log(wait->output->context, line);
 	} else if (!err_is_transient(err)) {
 		return -1;
 	}
@@ -224,7 +204,7 @@ static void notify_line(void *context, const char *line)
 	struct set_wait *wait = context;
 
 	wait->acls_changed = true;
-	live_log(&wait->live, line);
+	wait->output->log(wait->output->context, line);
 }
 
 static void notify_acl_failure(struct set_wait *wait, const struct err *failure)
@@ -233,7 +213,7 @@ static void notify_acl_failure(struct set_wait *wait, const struct err *failure)
 	_cleanup_free_ char *line = xasprintf("ACLs were not changed: %s%s%s", shown, failure->hint ? "; " : "",
 	                                      failure->hint ? failure->hint : "");
 
-	live_log(&wait->live, line);
+	wait->output->log(wait->output->context, line);
 }
 
 /*
@@ -312,8 +292,7 @@ static void note_progress(struct set_wait *wait, const struct observation *obser
 }
 
 /* Acts on one observation. Sets *ret_over to true when the wait has finished. */
-static int judge(struct set_wait *wait, const struct observation *observation, bool *ret_over, int *ret_exit_code,
-                 struct err *err)
+static int judge(struct set_wait *wait, const struct observation *observation, bool *ret_over, struct err *err)
 {
 	const struct deploy_progress *progress = &observation->progress;
 	bool is_unknown = observation->assessment.verdict == VERDICT_UNKNOWN;
@@ -332,8 +311,7 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 	/* If the ACL setup has just changed something, the observation is out of date and is not printed. */
 	if (progress->done && !wait->acls && !wait->acls_changed &&
 	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(wait->done_since_ms, SETTLE_MS))) {
-		print_health(wait, observation);
-		*ret_exit_code = health_exit_code(observation->assessment.verdict);
+		wait->output->finished(wait->output->context, &observation->state, &observation->assessment);
 		*ret_over = true;
 		return 0;
 	}
@@ -347,14 +325,14 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
  * Observes the servers once, and acts on the result. A transient failure to observe or to renew the Lease is only
  * displayed, and the next iteration tries again.
  */
-static int take_turn(struct set_wait *wait, bool *ret_over, int *ret_exit_code, struct err *err)
+static int take_turn(struct set_wait *wait, bool *ret_over, struct err *err)
 {
 	_cleanup_(observation_release) struct observation observation = { .state = CLUSTER_STATE_INIT,
 		                                                          .assessment = ASSESSMENT_INIT,
 		                                                          .progress = DEPLOY_PROGRESS_INIT };
 
 	if (poller_next(&wait->poller, err) && observe_set(wait, &observation, err) == 0)
-		return judge(wait, &observation, ret_over, ret_exit_code, err);
+		return judge(wait, &observation, ret_over, err);
 	if (!err_is_transient(err))
 		return -1;
 	show_failure(wait, err);
@@ -386,21 +364,19 @@ static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 	_cleanup_free_ char *again =
 	    printed_command(cluster_target(wait->cluster), wait->acls ? command : "health --wait");
 
-	cmd_end_line(wait->context, err);
 	err_hint(err, "the applied changes remain, and Kubernetes continues the rollout; to resume: %s", again);
 }
 
-int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,
-                const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)
+int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options *options,
+                const struct deploy_wait_output *output, struct err *err)
 {
 	struct set_wait wait = {
-		.context = context,
+		.output = output,
 		.cluster = cluster,
 		.name = cluster->name,
 		.acls = options->acls,
 		.reset_acls = options->reset_acls,
 		.existed = options->exists,
-		.omitted = options->omitted,
 		.started_ms = clock_monotonic_ms(),
 		.poller = poller_on(cluster, INTERVAL_MS, clock_later(options->deadline_ms, cluster->idle_ms)),
 		.stuck_since_ms = CLOCK_NEVER,
@@ -410,17 +386,13 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 	bool over = false;
 	int status;
 
-	live_begin(&wait.live, cluster, context->messages, &context->messages_term);
 	do
-		status = take_turn(&wait, &over, ret_exit_code, err);
+		status = take_turn(&wait, &over, err);
 	while (status == 0 && !over && !poller_is_last(&wait.poller));
 	if (status == 0 && !over)
 		status = time_is_up(&wait, err);
 	if (status < 0 && err->kind == ERR_INTERRUPTED)
 		hint_to_go_on(&wait, err);
-	live_end(&wait.live, cluster);
-	if (status < 0)
-		(void)examine_after_failure(context, cluster, err);
 	poller_release(&wait.poller);
 	free(wait.acl_failure);
 	free(wait.by_hand);

@@ -1,8 +1,7 @@
-/* report.h - the result of `top`, how it is collected from a cluster, and how it is printed. */
-#ifndef CMD_TOP_REPORT_H
-#define CMD_TOP_REPORT_H
+/* consul/top/report.h - the result of `top`, how it is collected from a cluster, and its JSON form. */
+#ifndef CONSUL_TOP_REPORT_H
+#define CONSUL_TOP_REPORT_H
 
-#include "cmd/cmd.h"
 #include "consul/top/cpu.h"
 #include "consul/top/raft_files.h"
 #include "consul/top/space.h"
@@ -46,15 +45,24 @@ struct top_request {
 	int64_t sample_ms; /* how long to watch for writes; 0 skips that step */
 };
 
-/* Observes the cluster, and shows the progress. Parts that cannot be read are listed in report->gaps. */
-int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
+/* This callback receives the current step, and a line that also says how far the step has come. */
+struct top_progress {
+	void (*show)(void *context, const char *line, const char *step);
+	void *context;
+};
+
+/* Fills in report->state, which top_collect needs. */
+int top_observe(struct consul_cluster *cluster, const struct top_request *request, struct top_report *report,
 		struct err *err) __attribute__((warn_unused_result));
+
+/* Measures the observed servers. Parts that cannot be read are listed in report->gaps. This function blocks. */
+int top_collect(struct consul_cluster *cluster, const struct top_request *request, struct top_progress progress,
+		struct top_report *report, struct err *err) __attribute__((warn_unused_result));
 
 /* Returns how many Raft log entries are newer than the snapshot, or 0 if that is unknown. */
 uint64_t top_entries_behind(const struct top_report *report);
 
-/* These functions are pure. */
-void top_render(const struct top_report *report, const struct term *term, bool wide, struct buf *out);
+/* This function is pure. */
 cJSON *top_json(const struct top_report *report) __attribute__((warn_unused_result));
 
 #endif

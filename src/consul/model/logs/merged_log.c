@@ -1,4 +1,4 @@
-#include "cmd/common/log_lines.h"
+#include "consul/model/logs/merged_log.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,19 +28,19 @@ static int32_t read_fraction(const char *time)
 	return number;
 }
 
-static int compare_times(const struct log_line *a, const struct log_line *b)
+static int compare_times(const struct merged_line *a, const struct merged_line *b)
 {
 	if (a->second != b->second)
 		return a->second < b->second ? -1 : 1;
 	return (a->nanosecond > b->nanosecond) - (a->nanosecond < b->nanosecond);
 }
 
-static void add_line(struct log_lines *lines, const char *line, size_t length, size_t server,
-                     const struct log_line *after)
+static void add_line(struct merged_log *lines, const char *line, size_t length, size_t server,
+                     const struct merged_line *after)
 {
 	const char *space = memchr(line, ' ', length);
 	_cleanup_free_ char *time = space ? xstrndup(line, (size_t)(space - line)) : NULL, *text = NULL;
-	struct log_line added = { .server = server };
+	struct merged_line added = { .server = server };
 
 	if (!time || clock_parse_rfc3339(time, &added.second) < 0)
 		return;
@@ -52,7 +52,7 @@ static void add_line(struct log_lines *lines, const char *line, size_t length, s
 	*ARRAY_PUSH(lines->items, lines->count) = added;
 }
 
-void log_lines_add(struct log_lines *lines, const char *text, size_t server, const struct log_line *after)
+void merged_log_add(struct merged_log *lines, const char *text, size_t server, const struct merged_line *after)
 {
 	while (*text) {
 		size_t length = strcspn(text, "\n");
@@ -65,7 +65,7 @@ void log_lines_add(struct log_lines *lines, const char *text, size_t server, con
 /* ---------------------------------------------------------------------------------------------- order */
 
 /* Sorts with merge sort, because lines with equal times must keep their order, and qsort is not stable. */
-static void sort(struct log_line *items, struct log_line *scratch, size_t count)
+static void sort(struct merged_line *items, struct merged_line *scratch, size_t count)
 {
 	size_t half = count / 2, left = 0, right = half;
 
@@ -81,25 +81,25 @@ static void sort(struct log_line *items, struct log_line *scratch, size_t count)
 	memcpy(items, scratch, count * sizeof(*items));
 }
 
-void log_lines_sort(struct log_lines *lines)
+void merged_log_sort(struct merged_log *lines)
 {
-	_cleanup_free_ struct log_line *scratch = xcalloc(lines->count + 1, sizeof(*scratch));
+	_cleanup_free_ struct merged_line *scratch = xcalloc(lines->count + 1, sizeof(*scratch));
 
 	sort(lines->items, scratch, lines->count);
 }
 
-struct log_line log_line_copy(const struct log_line *line)
+struct merged_line merged_line_copy(const struct merged_line *line)
 {
-	struct log_line copy = *line;
+	struct merged_line copy = *line;
 
 	copy.text = xstrdup(line->text);
 	return copy;
 }
 
-void log_lines_release(struct log_lines *lines)
+void merged_log_release(struct merged_log *lines)
 {
 	for (size_t i = 0; i < lines->count; i++)
 		free(lines->items[i].text);
 	free(lines->items);
-	*lines = (struct log_lines)LOG_LINES_INIT;
+	*lines = (struct merged_log)MERGED_LOG_INIT;
 }

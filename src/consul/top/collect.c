@@ -1,8 +1,6 @@
-/* Collects the report of `top` from a cluster, and shows the progress. */
-#include "report.h"
+/* Collects the report of `top` from a cluster. */
+#include "consul/top/report.h"
 
-#include "cmd/common/connect.h"
-#include "cmd/common/live_progress.h"
 #include "consul/agent/acl_rights.h"
 #include "consul/health/conditions.h"
 #include "consul/observe/diagnostics/diagnostics.h"
@@ -28,10 +26,9 @@
 #define LISTED_CHECKS_MAX ((uint64_t)4 * 1024 * 1024)
 
 struct collection {
-	const struct cmd_context *context;
 	struct consul_cluster *cluster;
 	struct top_report *report;
-	struct term_live live;
+	struct top_progress progress;
 	struct loop_timer *redraw;
 
 	/* the current step */
@@ -54,7 +51,7 @@ static void redraw(void *context)
 	else if (run->ends_ms > 0)
 		buf_addf(&block, ": %ds left", (clock_left_ms(run->ends_ms, clock_monotonic_ms()) + 999) / 1000);
 	buf_addc(&block, '\n');
-	live_show(&run->live, buf_text(&block), run->step);
+	run->progress.show(run->progress.context, buf_text(&block), run->step);
 	loop_timer_set(run->redraw, clock_monotonic_ms() + REDRAW_MS);
 }
 
@@ -304,23 +301,24 @@ static int read_load(struct collection *run, int64_t duration_ms, struct err *er
 	return cpu_read(run->cluster, &report->volumes, report->cpu, err);
 }
 
-int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
+int top_observe(struct consul_cluster *cluster, const struct top_request *request, struct top_report *report,
                 struct err *err)
 {
 	const unsigned int wants =
 	    OBSERVE_ANY_WORKLOAD | (request->sample_ms > 0 ? OBSERVE_INVENTORY | OBSERVE_SCHEDULE : 0);
-	struct collection run = { .context = context, .report = report };
+
+	if (cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &report->state, err) < 0)
+		return -1;
+	report->now_s = report->state.taken_at;
+	return 0;
+}
+
+int top_collect(struct consul_cluster *cluster, const struct top_request *request, struct top_progress progress,
+                struct top_report *report, struct err *err)
+{
+	struct collection run = { .cluster = cluster, .report = report, .progress = progress };
 	int status;
 
-	if (connect_open(context, &run.cluster, err) < 0)
-		return -1;
-	if (context->global->timeout_ms > 0)
-		run.cluster->deadline_ms = clock_monotonic_ms() + context->global->timeout_ms;
-	if (cluster_observe(run.cluster, wants, CLUSTER_OBSERVE_MS, &report->state, err) < 0)
-		return -1;
-	connect_notify_found(context, &report->state);
-	report->now_s = report->state.taken_at;
-	live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
 	run.redraw = loop_timer_new(kube_client_loop(run.cluster->client), redraw, &run);
 	status = measure_servers(&run, err);
 	if (status == 0)
@@ -329,8 +327,6 @@ int top_collect(const struct cmd_context *context, const struct top_request *req
 	if (status == 0 && request->sample_ms > 0)
 		status = read_load(&run, request->sample_ms, err);
 	loop_timer_free(run.redraw);
-	term_live_clear(&run.live);
-	live_end(&run.live, run.cluster);
 	free(run.step);
 	return status;
 }
