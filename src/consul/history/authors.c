@@ -71,7 +71,7 @@ void authors_check(struct history *history)
 	strv_add(&history->caveats,
 	         "the log mixes several servers without naming them, so restarts and failures are not shown, and a "
 	         "period without a leader may have affected only one server; export one file for each pod, or each "
-	         "line with its pod's name, which kubectl adds if you pass --prefix");
+	         "line with its pod's name (the option --prefix of kubectl)");
 	ARRAY_FOR_EACH (witness, history->witnesses, history->witness_count)
 		replace_string(&(*witness)->name, xstrdup("some server"));
 	/* A server that is cut off accuses all others. Each server announces an election, and some do so late. */
