@@ -596,6 +596,9 @@ Test(history_files, prints_a_command_that_converts_a_document)
 	         "jq -sc '{data: {resultType: 1, result: map({stream: {pod}, values: [[1, .message]]})}}' records",
 	         "jq -s '{results: map(to_entries | map({field: .key, value}))}' records",
 	         "jq -s '{tables: [{columns: [{name: \"PodName\"}, {name: \"Log\"}], rows: map([.[]])}]}' records",
+	         "jq -c '{resourceLogs: [{resource: {attributes: [{key: \"k8s.pod.name\", value: {stringValue: "
+	         ".pod}}]}, "
+	         "scopeLogs: [{logRecords: [{body: {stringValue: .message}}]}]}]}' records",
 	         "paste -s records", "jq -Rs '{logs: .}' all");
 	     *script; script++) {
 		_cleanup_free_ char *text = xasprintf("%s >export; kubectl consul history export", *script);
@@ -606,6 +609,19 @@ Test(history_files, prints_a_command_that_converts_a_document)
 		cli_assert_contains(result.error_output, "gzip -dcf export |");
 		expect_incidents(strstr(result.error_output, "gzip -dcf"), expected);
 	}
+}
+
+Test(history_files, prints_another_command_if_the_converted_document_is_still_nested)
+{
+	_cleanup_result_ struct run_result first, second, converted;
+
+	write_story();
+	run_script("jq -sc '{batches: [{entries: .}]}' records >FILE; kubectl consul history FILE", "", &first);
+	cli_assert_exit(&first, 1);
+	run_script(strstr(first.error_output, "gzip -dcf"), "", &second);
+	cli_assert_exit(&second, 1);
+	run_script(strstr(second.error_output, "gzip -dcf"), "", &converted);
+	cli_assert_says(&converted, "no leader for");
 }
 
 Test(history_files, prints_a_command_that_converts_the_syslog_format)
@@ -654,6 +670,7 @@ Test(history_files, warns_first_if_much_of_the_input_was_not_read)
 	write_story();
 	expect_warning("(head -n 3 all; seq 20) | kubectl consul history -", "20 of 23 lines were not understood");
 	expect_warning("tr '\\n' ' ' <all | kubectl consul history -", "some entries were not read");
+	expect_warning("cut -c 1-110 all | kubectl consul history -", "cut off or wrapped at a fixed width");
 	expect_warning("tar -cf - all | head -c 900 | kubectl consul history -", "all is damaged or incomplete");
 	expect_warning("mkdir logs; head -n 3 all >logs/a; jq -s . records >logs/b.json; kubectl consul history logs",
 	               "cannot read logs/b.json, because it is a JSON array");

@@ -19,10 +19,11 @@
 #define ADVICE      "export Consul's whole lines with RFC 3339 times, as kubectl logs and journalctl -o short-iso do"
 #define UNZIP       "save a spreadsheet as CSV, or run:\n  unzip %s -d unzipped && kubectl consul history unzipped"
 
-/* These formats need another program. The first match counts. Each filter keeps the names of the pods. */
+/* These formats need another program. The first match counts. The filters keep the names of the pods. */
 static const struct {
 	const char *pattern, *name, *filter;
-	enum { ALWAYS, IF_JOINED, IF_NO_ENTRY } condition; /* Joined: the first line is "{", or has several entries. */
+	/* Joined: the first line is "{", or has several entries. */
+	enum { ALWAYS, IF_JOINED, IF_JOINED_AND_PIPED, IF_NO_ENTRY } condition;
 } formats[] = {
 	{ "PK\3\4*", "a zip archive or a spreadsheet", NULL, ALWAYS },
 	{ "\3757zXZ*", "compressed with xz", "xz -d", ALWAYS },
@@ -35,7 +36,13 @@ static const struct {
 	{ "{*\"results\"*\"field\"*", "AWS's JSON", "jq -c '.results[] | map({(.field): .value}) | add'", IF_JOINED },
 	{ "{*\"hits\"*", "Elasticsearch's JSON", "jq -c '.hits.hits[]'", IF_JOINED },
 	{ "{*\"tables\"*", "Azure's JSON", "jq -r '.tables[] | [.columns[].name], .rows[] | @csv'", IF_JOINED },
+	{ "{*\"resourceLogs\"*", "OpenTelemetry's JSON",
+	  "jq -c '.resourceLogs[] | (.resource.attributes | from_entries | map_values(.stringValue)) + "
+	  "{line: .scopeLogs[].logRecords[].body.stringValue}'",
+	  ALWAYS },
 	{ "*[!\t\n]\t*", "one line with tabs between the entries", "tr '\\t' '\\n'", IF_JOINED },
+	/* This filter loses the pods' names, but it also works for what the next filter could not convert. */
+	{ "{*", "a JSON document", "jq -r '.. | strings'", IF_JOINED_AND_PIPED },
 	{ "{*", "a JSON document", "jq -rc '(.[] | arrays[] | objects) // .logs // .'", IF_JOINED },
 	{ "[12]*T*]: *agent[.:]*", "in Consul's -syslog format, which has no levels",
 	  "sed 's/]: *agent/]: [INFO] agent/; /No cluster leader/s/INFO/WARN/'", IF_NO_ENTRY },
@@ -103,14 +110,17 @@ static int check_format(const char *path, const char *data, size_t length, struc
 	_cleanup_free_ char *first = NULL, *quoted = shell_quote(str_equal(path, "stdin") ? "FILE" : path);
 	const char *text = head;
 	struct log_entry entry;
+	bool is_joined;
 
 	clean(&(struct file){ 0 }, data, length < BLOCK_BYTES ? length : BLOCK_BYTES, head);
 	text += strspn(head, "\xef\xbb\xbf\xfe\xff\n"); /* Skips a byte order mark. */
 	first = xstrndup(text, strcspn(text, "\n"));
+	is_joined = str_equal(first, "{") || log_has_several_entries(first);
 	ARRAY_FOR_EACH (format, formats, ARRAY_SIZE(formats)) {
 		if (fnmatch(format->pattern, text, 0) != 0 ||
 		    (format->condition == IF_NO_ENTRY && log_entry_parse(text, &entry)) ||
-		    (format->condition == IF_JOINED && !str_equal(first, "{") && !log_has_several_entries(first)))
+		    (format->condition == IF_JOINED && !is_joined) ||
+		    (format->condition == IF_JOINED_AND_PIPED && !(is_joined && str_equal(path, "stdin"))))
 			continue;
 		err_set(err, ERR_INVALID, "cannot read %s, because it is %s", path, format->name);
 		if (!format->filter)

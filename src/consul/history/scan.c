@@ -10,6 +10,9 @@
 #define NAMES_MAX        512 /* The limit for the agents in one log, and for the servers that they name. */
 /* After this many lines that only repeat an error, further repetitions extend an earlier clue. */
 #define REPEATS_KEPT 32
+/* If this many different messages are among the longest lines, a pager or a terminal has cut the lines to its width. */
+#define CUT_MESSAGES        3
+#define MESSAGE_START_BYTES 16
 
 /* A stream is the part of the log that one agent wrote. */
 struct stream {
@@ -32,6 +35,8 @@ struct log_scan {
 	size_t stream_count;
 	struct log_column column;
 	int64_t lines_before, not_understood_before; /* The history's counts before this log. */
+	size_t widest;                               /* The length of the longest line. */
+	struct strv widest_messages;                 /* How the messages in the lines of that length start. */
 	size_t length;
 	char line[LINE_BYTES_MAX + 1];
 };
@@ -226,8 +231,25 @@ static void read_event(struct log_scan *scan, const struct log_pattern *sign, co
 
 /* ---------------------------------------------------------------------------------------------- lines */
 
+static void note_width(struct log_scan *scan, size_t width, const struct log_entry *entry)
+{
+	_cleanup_free_ char *start = NULL;
+
+	if (width > scan->widest) {
+		scan->widest = width;
+		strv_release(&scan->widest_messages);
+	}
+	if (width < scan->widest || width == LINE_BYTES_MAX || scan->widest_messages.count == CUT_MESSAGES)
+		return;
+	if (strstr(entry->message, "    ")) /* A table pads its rows to one width. */
+		return;
+	start = xstrndup(entry->message, strnlen(entry->message, MESSAGE_START_BYTES));
+	strv_add_once(&scan->widest_messages, start);
+}
+
 static void read_line(struct log_scan *scan)
 {
+	const size_t width = scan->length;
 	struct history *history = scan->history;
 	const struct log_pattern *sign;
 	struct log_entry entry;
@@ -248,6 +270,7 @@ static void read_line(struct log_scan *scan)
 		history->lines_not_understood++;
 		return;
 	}
+	note_width(scan, width, &entry);
 	stream->has_information |= !entry.is_problem;
 	stream->witness->is_server = stream->witness->is_server || str_starts_with(entry.module, "agent.server");
 	sign = log_event_of(&entry);
@@ -297,6 +320,7 @@ void log_scan_finish(struct log_scan *scan, struct span complete)
 			spans_add(&stream->witness->covered, from, complete.to != 0 ? complete.to : stream->seen.to);
 		free(stream->origin);
 	}
+	strv_release(&scan->widest_messages);
 	free(scan->streams);
 	free(scan->name);
 	free(scan);
@@ -310,6 +334,10 @@ bool log_scan_finish_file(struct log_scan *scan, bool is_cut_off, bool is_option
 		read_line(scan);
 	scan->length = 0;
 	has_entry = scan->stream_count > 0;
+	if (scan->widest_messages.count == CUT_MESSAGES)
+		strv_add_once(&scan->history->caveats,
+		              "the lines seem to be cut off or wrapped at a fixed width, so names and events may be "
+		              "wrong; redirect the log to a file instead of copying it from a pager or a terminal");
 	if (!has_entry && is_optional) {
 		scan->history->lines = scan->lines_before;
 		scan->history->lines_not_understood = scan->not_understood_before;
