@@ -24,6 +24,9 @@ bool choice_is_ambiguous(const struct places *places, struct choice_filter filte
 /* Returns the last match from before a possible data loss for which the jobs hold snapshots, or NULL. */
 const struct stored_snapshot *choice_last_held(const struct places *places, struct choice_filter filter);
 
+/* Returns the newest undo copy that has a later state of the same servers' data than `item`, or NULL. */
+const struct stored_snapshot *choice_later_copy(const struct places *places, const struct stored_snapshot *item);
+
 /* Returns the snapshot's time or, if another snapshot has the same time, its name. The caller frees the string. */
 char *choice_label(const struct places *places, const struct stored_snapshot *item) __attribute__((warn_unused_result));
 

@@ -139,6 +139,9 @@ static int restore(const struct cmd_context *context, struct restore_run *run, i
 		fflush(context->output);
 		status = restore_run_repair(run, &progress, err);
 	}
+	if (status < 0 && run->is_sent && run->leader->view.self.acls_enabled != 0)
+		cmd_notify(context, "Warning: until the restore is finished, ACL tokens that were revoked after the "
+		                    "snapshot may work again.");
 	/* A restore of the same snapshot can safely be repeated. */
 	if (status < 0 && run->is_sent)
 		source_hint(context, run->cluster, "to finish the restore", run->file.label, WORDS("snapshot"), err);

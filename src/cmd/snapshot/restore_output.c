@@ -97,9 +97,9 @@ static void add_undo(const struct cmd_context *context, const struct restore_run
 	else if (run->plan.undo == UNDO_COPY && !run->copy_failure)
 		cmd_add_linef(
 		    out, term, "",
-		    "An undo copy of the current data will be saved beside the scheduled snapshots first. The "
+		    "An undo copy of the current data will be saved beside the scheduled snapshots first%s. The "
 		    "newest %d copies are kept.",
-		    RESTORE_COPIES_MAX);
+		    run->lacks_token ? ", unless the cluster has no keys" : "", RESTORE_COPIES_MAX);
 	else
 		cmd_add_linef(out, term, "",
 		              "The current data will be lost, because no undo copy can be saved: %s. To save a copy "

@@ -37,6 +37,20 @@ static void offer(const struct cmd_context *context, const struct places *places
 	source_hint(context, places->cluster, label, snapshot, NULL, err);
 }
 
+static void mention_later_copy(const struct cmd_context *context, const struct places *places,
+                               const struct stored_snapshot *item)
+{
+	const struct stored_snapshot *copy = choice_later_copy(places, item);
+	_cleanup_free_ char *label = copy ? choice_label(places, copy) : NULL;
+	_cleanup_free_ char *contents = copy ? stored_describe(copy) : NULL;
+
+	if (copy)
+		cmd_notify(context,
+		           "The undo copy %s (%s) is newer, but has data that a restore replaced. To use the copy, "
+		           "specify it instead of latest.",
+		           label, contents);
+}
+
 static int find_latest(const struct cmd_context *context, const struct places *places,
                        const struct cluster_state *state, const struct stored_snapshot **ret_item, struct err *err)
 {
@@ -65,6 +79,8 @@ static int find_latest(const struct cmd_context *context, const struct places *p
 	else if (earlier)
 		cmd_notify(context, "Warning: the earlier snapshot %s is held, because %s.", earlier,
 		           choice.earlier->held_because);
+	if (text)
+		mention_later_copy(context, places, choice.item);
 	*ret_item = choice.item;
 	return 0;
 }

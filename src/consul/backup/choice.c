@@ -59,6 +59,17 @@ const struct stored_snapshot *choice_last_held(const struct places *places, stru
 	return held;
 }
 
+const struct stored_snapshot *choice_later_copy(const struct places *places, const struct stored_snapshot *item)
+{
+	const struct stored_snapshot *newest = NULL;
+
+	ARRAY_FOR_EACH (copy, places->list.copies, places->list.copy_count)
+		if (places_is_own(places, copy) && stored_shares_server(&copy->servers, &item->servers) &&
+		    copy->numbers[STORED_INDEX] > item->numbers[STORED_INDEX])
+			newest = copy;
+	return newest;
+}
+
 char *choice_label(const struct places *places, const struct stored_snapshot *item)
 {
 	const struct choice_filter same_time = { .saved_at = item->saved_at };

@@ -133,6 +133,17 @@ Test(choice, an_undo_copy_is_found_only_by_its_time_or_name)
 	places_release(&places);
 }
 
+#define COPY(day, index, id) "5000 consul-2026-01-0" #day "T000000Z.k9-s3-t5-i" #index "-c" id ".undo.snap\n"
+
+Test(choice, a_later_copy_has_the_same_servers_and_a_higher_index)
+{
+	stored_list_add(&places.list, COPY(1, 400, "aaaaaa") KEPT(2, 50, 500) COPY(4, 900, "bbbbbb"), false);
+	cr_expect_null(choice_later_copy(&places, places.list.items));
+	stored_list_add(&places.list, COPY(3, 600, "aaaaaa"), false);
+	cr_expect_eq(day_of(choice_later_copy(&places, places.list.items)), 3);
+	places_release(&places);
+}
+
 Test(choice, finds_a_loss_without_a_journal_or_holds)
 {
 	expect(KEPT(1, 100, 500) KEPT(2, 100, 600) NEW(3, 0, 20) NEW(4, 2, 900), &none, "doubts 4, names 2");
