@@ -6,6 +6,7 @@ source tests/e2e/lib.sh
 export GIT_CONFIG_GLOBAL=$scratch/gitconfig GIT_CONFIG_NOSYSTEM=1
 export GIT_AUTHOR_NAME='release test' GIT_AUTHOR_EMAIL=release@localhost
 export GIT_COMMITTER_NAME=$GIT_AUTHOR_NAME GIT_COMMITTER_EMAIL=$GIT_AUTHOR_EMAIL
+git config --global safe.directory "$(pwd -P)" # in a container of a workflow, another user owns the clone
 unset MAKEFLAGS MFLAGS MAKELEVEL VERSION HOMEPAGE RELEASE_URL INDEX_URL SIGNING_KEY OLD_SOURCES
 
 # Serves $scratch/page with the certificate $scratch/page.crt, and sets $port.
