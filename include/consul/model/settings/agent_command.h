@@ -33,6 +33,7 @@ struct agent_command {
 	enum agent_entrypoint entrypoint;
 	const char *config_dir; /* The directory where the entrypoint writes configuration from variables, or NULL. Borrowed. */
 	bool has_others;        /* The script has several agent commands, and only running it would show which one starts. */
+	bool is_computed;       /* The flags use variables of the script, whose conditions and loops were not evaluated. */
 	/* The flags of `consul agent`, starting with the entrypoint's. Quotes and known variables are resolved. */
 	struct strv flags;
 	struct strv names;      /* The environment variables: names[i] has values[i], or "$(NAME)" if unknown. */

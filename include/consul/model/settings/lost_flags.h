@@ -11,7 +11,7 @@
 /*
  * Finds mistakes in the container's command that keep flags from reaching Consul, such as a flag without its value.
  * Adds one sentence to `sentences` for each mistake. The sentences name the flags but never contain their values, which
- * can be secrets.
+ * can be secrets. Flags that a script computes are unknown, and are not judged.
  */
 void lost_flags_describe(const struct agent_command *command, struct strv *sentences);
 

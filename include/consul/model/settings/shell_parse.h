@@ -24,6 +24,7 @@ typedef const char *shell_script_variable_fn(void *context, const char *name);
 
 struct shell_script {
 	struct strv *commands; /* The words of each command. No command is empty. */
+	bool *is_computed;     /* For each command, whether it uses a variable that the script has assigned. */
 	size_t count;
 };
 

@@ -277,6 +277,7 @@ static void read_script(const char *text, int depth, struct agent_command *comma
 		}
 		read_words(words->items, depth + 1, command);
 		follows_agent = !was_known && command->start == AGENT_START_KNOWN;
+		command->is_computed |= follows_agent && script.is_computed[words - script.commands];
 	}
 }
 

@@ -71,6 +71,11 @@ static void describe_operand(const struct strv *flags, size_t index, const char 
 	add_lost(flags, index, reason, sentences);
 }
 
+static bool follows_open_word(const struct strv *flags, size_t index)
+{
+	return index > 0 && flags->items[index - 1][0] != '-' && agent_command_is_open(flags->items[index - 1]);
+}
+
 /*
  * Parses the agent's arguments in the same way as Consul, and adds a sentence for each mistake that hides flags from
  * Consul. For example, if a flag lacks its value, Consul reads the next flag as that value.
@@ -83,8 +88,9 @@ static void describe_arguments(const struct strv *flags, struct strv *sentences)
 		const char *word = flags->items[i], *next = i + 1 < flags->count ? flags->items[i + 1] : "";
 		_cleanup_free_ char *next_name = flag_name(next);
 
-		/* Skip a word with an unexpanded variable, because it may turn into a flag or disappear at run time. */
-		if (*word != '-' && agent_command_is_open(word))
+		/* A word with an unexpanded variable may disappear at run time, or turn into a flag that takes a value.
+		 */
+		if (*word != '-' && (agent_command_is_open(word) || follows_open_word(flags, i)))
 			continue;
 		if (*word != '-') {
 			describe_operand(flags, i, previous, sentences);
@@ -119,5 +125,6 @@ void lost_flags_describe(const struct agent_command *command, struct strv *sente
 	         "in the container's script, the `consul agent` command ends on an earlier line; add a backslash to "
 	         "the end of that line",
 	         sentences);
-	describe_arguments(&command->flags, sentences);
+	if (!command->is_computed)
+		describe_arguments(&command->flags, sentences);
 }

@@ -17,9 +17,10 @@ struct reader {
 	struct strv words;     /* The words of the current command. */
 	struct buf word;
 	size_t expanded;
-	bool in_word;   /* A word has started, although it may be empty. */
-	bool is_target; /* the word belongs to a redirection, not to the command */
-	bool is_mark;   /* The word is the delimiter of a here-document. */
+	bool is_computed; /* The current command uses one of `variables`. */
+	bool in_word;     /* A word has started, although it may be empty. */
+	bool is_target;   /* the word belongs to a redirection, not to the command */
+	bool is_mark;     /* The word is the delimiter of a here-document. */
 };
 
 void shell_script_release(struct shell_script *script)
@@ -27,6 +28,7 @@ void shell_script_release(struct shell_script *script)
 	for (size_t i = 0; i < script->count; i++)
 		strv_release(&script->commands[i]);
 	free(script->commands);
+	free(script->is_computed);
 	*script = (struct shell_script)SHELL_SCRIPT_INIT;
 }
 
@@ -65,8 +67,10 @@ static const char *value_of(struct reader *reader, const char *name)
 	for (size_t i = reader->variables.count; i > 0; i--) {
 		const char *set = reader->variables.items[i - 1];
 
-		if (strncmp(set, name, length) == 0 && set[length] == '=')
+		if (strncmp(set, name, length) == 0 && set[length] == '=') {
+			reader->is_computed = true;
 			return set + length + 1;
+		}
 	}
 	return reader->variable(reader->context, name);
 }
@@ -100,20 +104,11 @@ static void end_command(struct reader *reader)
 	if (reader->words.count == 0)
 		return;
 	take_variables(reader);
+	script->is_computed = mem_append_zeroed(script->is_computed, script->count, sizeof(bool));
+	script->is_computed[script->count] = reader->is_computed;
+	reader->is_computed = false;
 	*ARRAY_PUSH(script->commands, script->count) = reader->words;
 	reader->words = (struct strv)STRV_INIT;
-}
-
-/* Appends the value of a variable. If it is not quoted, whitespace splits the value into several words. */
-static void add_value(struct reader *reader, const char *value, bool is_quoted)
-{
-	for (; *value; value++) {
-		if (!is_quoted && strchr(" \t\n", *value))
-			end_word(reader);
-		else
-			add_text(reader, value, 1);
-	}
-	reader->in_word |= is_quoted;
 }
 
 /* ---------------------------------------------------------------------------------------- expansions */
@@ -133,6 +128,22 @@ static size_t bracket_length(const char *text)
 		length++;
 	} while (depth > 0 && text[length]);
 	return length;
+}
+
+/*
+ * Appends the value of a variable. If it is not quoted, whitespace splits the value into several words, except inside
+ * an expansion that was not evaluated.
+ */
+static void add_value(struct reader *reader, const char *value, bool is_quoted)
+{
+	for (size_t length; *value; value += length) {
+		length = *value == '$' && value[1] && strchr("({", value[1]) ? bracket_length(value) : 1;
+		if (!is_quoted && strchr(" \t\n", *value))
+			end_word(reader);
+		else
+			add_text(reader, value, length);
+	}
+	reader->in_word |= is_quoted;
 }
 
 /*

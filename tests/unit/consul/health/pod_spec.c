@@ -137,6 +137,17 @@ Test(pod_spec, finds_flags_that_consul_does_not_parse)
 	       SPEC_FIX_NONE);
 }
 
+Test(pod_spec, does_not_judge_flags_that_a_script_computes)
+{
+	expect(SCRIPT("A=$(hostname -i); J=; for p in a b; do\nJ=${J}${J:+ }-retry-join=$p\ndone\n"
+	              "consul agent -advertise=${A} ${J} -client=0.0.0.0"),
+	       "", "", "", SPEC_FIX_NONE);
+	expect(SCRIPT("A=; if true; then A=10.0.0.1; fi; consul agent -advertise $A -server"), "", "", "",
+	       SPEC_FIX_NONE);
+	expect(SCRIPT("consul agent $(cat /flag) value -server"), "", "", "", SPEC_FIX_NONE);
+	expect(SCRIPT("A=1; echo $A; consul agent -server value -ui"), "", "", "-ui does not reach", SPEC_FIX_TEMPLATE);
+}
+
 Test(pod_spec, finds_variables_that_nothing_expands)
 {
 	expect("args: [agent, -advertise=$(IP)]", "", "invalid ip address: $(IP)", "env does not define IP",
