@@ -15,7 +15,7 @@ struct app_settings {
 	 */
 	const cJSON *container;
 	struct fact is_complete; /* Unknown if the program may have other settings than the following ones. */
-	bool mentions_consul;    /* A command or variable of the pod has the word "consul". */
+	bool mentions_consul;    /* A command, variable or ConfigMap of the pod has the word "consul". */
 	bool is_guess;           /* The plugin does not know the name of the address setting. */
 
 	struct kube_value address; /* Unset if the pod spec contains no address. */

@@ -20,6 +20,7 @@ enum app_line_kind {
 	APP_LINE_TOKEN,
 	APP_LINE_REGISTRATION,
 	APP_LINE_LOOKUP,
+	APP_LINE_MISSING,   /* A key or another object does not exist. Consul does not log that as an error. */
 	APP_LINE_LOCK_LOST, /* This event is only quoted, because it is not a lasting fault. */
 };
 
@@ -30,6 +31,7 @@ struct app_line {
 	char *logger; /* The container of the application, or the pod of the agent. */
 	bool is_of_agent, is_proof;
 	bool is_vague; /* A working application can log such an error too. */
+	bool is_of_consul; /* The line has Consul's address or wording, and not just its name. */
 	/* These parts of "AccessorID 'ACCESSOR' lacks permission 'RESOURCE:ACCESS' on "SEGMENT"" may be NULL. */
 	char *accessor, *resource, *access, *segment;
 };
@@ -62,6 +64,7 @@ struct app_error {
 	bool is_last_word;           /* The application has logged only errors since. */
 	bool has_gone_on;            /* Any line follows the first such error, however soon. */
 	bool was_retried;
+	bool is_recurring; /* Such errors keep appearing, whatever the application logs in between. */
 	bool is_confirmed; /* An agent has logged such an error too. */
 	bool is_overdue; /* The error has not recurred for much longer than its earlier pauses. */
 };

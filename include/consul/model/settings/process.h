@@ -2,8 +2,8 @@
  * consul/model/settings/process.h - looks up a setting of the program in a container: a variable, a flag, or an entry
  * in a mounted configuration file. Pure.
  *
- * kube/objects/pod_spec.h provides what Kubernetes does. This module adds the assignments and expansions of an inline
- * shell script.
+ * kube/objects/pod_spec.h provides what Kubernetes does. This module adds the assignments and expansions of a shell
+ * script, which is inline or in a mounted ConfigMap.
  */
 #ifndef CONSUL_MODEL_SETTINGS_PROCESS_H
 #define CONSUL_MODEL_SETTINGS_PROCESS_H

@@ -28,8 +28,13 @@ static const struct {
 };
 
 /* Returns whether the watched requests, or an open connection, have got past the point at which the error occurred. */
-static bool is_contradicted(const struct app *app, const struct app_line *line)
+static bool is_contradicted(const struct app *app, const struct app_error *error)
 {
+	const struct app_line *line = error->line;
+
+	/* An idle connection can be older than the fault, or can belong to a handshake that fails. */
+	if (fact_is_yes(error->is_current) && app->traffic.succeeded + app->traffic.failed == 0)
+		return false;
 	if (line->kind == APP_LINE_LOOKUP && (app->dns.name || app->dns.has_answer))
 		return false;
 	if (line->kind == APP_LINE_LOOKUP || (line->kind >= APP_LINE_ADDRESS && line->kind <= APP_LINE_TLS) ||
@@ -66,9 +71,12 @@ struct app_error logged_error(const struct judge *judge, enum app_line_kind kind
 		return ended;
 	/* Another process in the pod, or a less frequent request, may still fail, so a recurring error remains a
 	 * warning. */
-	if (is_contradicted(app, error.line)) {
-		if (!is_denied && (error.is_overdue || error.line->is_vague ||
-		                   (kind != APP_LINE_TOKEN && !fact_is_yes(error.is_current))))
+	if (is_contradicted(app, &error)) {
+		const bool repeats = kind == APP_LINE_ERROR && error.is_recurring && error.line->is_of_consul;
+
+		if (!is_denied && !repeats &&
+		    (error.is_overdue || error.line->is_vague ||
+		     (kind != APP_LINE_TOKEN && !fact_is_yes(error.is_current))))
 			return ended;
 		/* Consul logs every request that it rejects. Nomad's client words its errors as Consul's client does.
 		 */
@@ -167,6 +175,25 @@ static struct app_error error_of_step(const struct judge *judge, enum app_step_i
 	return error;
 }
 
+const struct app_line *logged_missing_key(const struct judge *judge)
+{
+	const struct app_error error = app_log_error(&judge->app->log, APP_LINE_MISSING, judge->state->taken_at);
+
+	return error.is_recurring && !fact_is_no(error.is_current) ? error.line : NULL;
+}
+
+/* An application may also poll for a key that is optional, so this is never more than a warning. */
+static void weigh_missing_key(const struct judge *judge)
+{
+	const struct app_line *line = logged_missing_key(judge);
+
+	if (!line || judge->step->result == APP_FAILED)
+		return;
+	step_set(judge, APP_WARNING, "the log keeps reporting that a key or another object does not exist");
+	step_cause(judge, "Container %s logs: %s", line->logger, line->words);
+	judge->step->has_error = true;
+}
+
 void weigh_logs(const struct judge *judge, enum app_step_id id)
 {
 	const struct app_error error = error_of_step(judge, id);
@@ -177,6 +204,8 @@ void weigh_logs(const struct judge *judge, enum app_step_id id)
 	enum app_result result;
 	bool is_past;
 
+	if (id == APP_POD)
+		weigh_missing_key(judge);
 	if (!error.line)
 		weigh_silence(judge, id);
 	if (!error.line || judge->step->result == APP_FAILED || (follows_address && !is_explained))
@@ -252,6 +281,7 @@ void weigh_findings(struct judge judge)
 	ARRAY_FOR_EACH (step, judge.report->steps, APP_STEPS)
 		has_failed |= step->result == APP_FAILED;
 	ARRAY_FOR_EACH (finding, judge.assessment->findings.items, judge.assessment->findings.count) {
+		struct app_step *own = &judge.report->steps[step_of(finding)];
 		const bool is_certain = str_equal(workload, judge.workload) &&
 		                        (finding->workload || finding_is(finding, FINDING_LOGIN_TOKEN_LOST));
 
@@ -265,8 +295,8 @@ void weigh_findings(struct judge judge)
 		if (servers->has_error && finding_is(finding, FINDING_REQUESTS_FAIL)) {
 			judge.step = servers;
 			add_finding(&judge, finding);
-		} else if (!has_failed) {
-			judge.step = &judge.report->steps[step_of(finding)];
+		} else if (!has_failed || (is_certain && step_of(finding) != APP_POD && own->result != APP_FAILED)) {
+			judge.step = own;
 			step_set(&judge, is_certain ? APP_FAILED : APP_WARNING, "%s", finding->kind->title);
 			add_finding(&judge, finding);
 			has_failed = is_certain;

@@ -83,6 +83,9 @@ bool value_is_newer_than_container(const struct judge *judge, const struct kube_
 /* Returns the newest logged error of a kind, unless it has ended. */
 struct app_error logged_error(const struct judge *judge, enum app_line_kind kind);
 
+/* Returns the newest line about a missing key if such lines keep recurring, and otherwise NULL. */
+const struct app_line *logged_missing_key(const struct judge *judge);
+
 /* Returns whether the application has recently logged a successful request. */
 bool has_succeeded(const struct judge *judge);
 

@@ -164,6 +164,13 @@ void judge_login(const struct judge *judge)
 		return;
 	} else if (fact_is_yes(has_login(judge)) && app->status.ready) {
 		step_set(judge, APP_OK, "Consul has a login token that matches the pod");
+	} else if (fact_is_no(has_login(judge)) && !is_rejected) {
+		step_set(judge, APP_FAILED, "Consul has no login token that matches the pod");
+		step_cause(judge,
+		           "The token was deleted, has expired, or was lost in a snapshot restore. The pod logs in "
+		           "only when it starts.");
+		judge->step->is_observed = true;
+		next_restart(judge);
 	} else if (is_rejected) {
 		judge_rejected_login(judge);
 	} else if (denial && strstr(denial->words, "ACL not found")) {

@@ -172,7 +172,7 @@ void app_judge(const struct app *app, const struct cluster_state *state, const s
 	if (severity_of(ret_report) != severity)
 		strv_release(&ret_report->affected);
 	add_pod_counts(app, ret_report);
-	judge_requests(&judge);
+	judge_requests(&shown);
 	ret_report->log_container = shown.app->log_container;
 	choose_log_lines(&shown.app->log, state->taken_at, ret_report);
 }

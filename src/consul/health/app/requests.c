@@ -4,11 +4,20 @@
 #include "consul/model/api_path.h"
 #include "judge.h"
 
+static bool has_logged_failure(const struct app_report *report)
+{
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
+		if (step->result == APP_FAILED && step->has_error)
+			return true;
+	return false;
+}
+
 void judge_requests(const struct judge *judge)
 {
 	const struct app_watch *watch = &judge->app->watch;
 	const struct app_traffic total = app_watch_total(watch);
 	const int64_t count = total.succeeded + total.failed, seconds = (watch->duration_ms + 500) / 1000;
+	const bool has_missing_key = logged_missing_key(judge);
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	size_t unseen = 0;
 
@@ -19,7 +28,8 @@ void judge_requests(const struct judge *judge)
 		          seconds, total.failed);
 	else if (count > 0)
 		strv_addf(&parts, "%" PRId64 " request%s in %" PRId64 "s, %s%s", count, PLURAL(count), seconds,
-		          count > 1 ? "all " : "", total.has_transactions ? "answered" : "successful");
+		          count > 1 ? "all " : "",
+		          total.has_transactions || has_missing_key ? "answered" : "successful");
 	else if (watch->duration_ms > 0 && total.connections == 0)
 		strv_addf(&parts, "saw no request in %" PRId64 "s", seconds);
 	if (total.connections > 0)
@@ -29,13 +39,15 @@ void judge_requests(const struct judge *judge)
 		strv_addf(&parts, "saw nothing from %zu of %zu pods", unseen, watch->count);
 	if (total.has_transactions)
 		strv_add(&parts, "Consul does not log the results of transactions");
+	if (has_missing_key && count > 0)
+		strv_add(&parts, "Consul does not log that a key is missing");
 	strv_add_all(&parts, &watch->gaps);
 	if (!total.agent)
 		strv_add(&parts, "the other steps rely on the spec and the logs");
 	judge->step->detail = strv_join(&parts, "; ", "; ");
 	if (total.failed > 0)
 		judge->step->result = judge->report->verdict == APP_VERDICT_FAILED ? APP_FAILED : APP_WARNING;
-	else if (total.agent)
+	else if (total.agent && (count > 0 || !has_logged_failure(judge->report)))
 		judge->step->result = APP_OK;
 }
 

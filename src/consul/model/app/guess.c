@@ -131,7 +131,7 @@ static void take_prefix(const char *word, struct strv *prefixes)
 		strv_add_once(prefixes, prefix);
 }
 
-static void take_prefixes_in_files(const struct kube_contents *objects, struct strv *prefixes)
+static void search_config_maps(const struct kube_contents *objects, struct app_settings *settings)
 {
 	static const char separators[] = " \t\r\n\"',;";
 
@@ -140,7 +140,8 @@ static void take_prefixes_in_files(const struct kube_contents *objects, struct s
 			for (const char *at = file->valuestring; at && *at; at += strspn(at, separators)) {
 				_cleanup_free_ char *word = xstrndup(at, strcspn(at, separators));
 
-				take_prefix(word, prefixes);
+				settings->mentions_consul |= text_mentions_consul(word);
+				take_prefix(word, &settings->prefixes);
 				at += strlen(word);
 			}
 }
@@ -162,7 +163,7 @@ void app_guess_address_in_commands(const struct kube_spec *spec, struct app_sett
 		settings->is_guess = true;
 		settings->is_complete = fact_unknown("it may have settings that its spec does not show");
 	}
-	take_prefixes_in_files(spec->scopes->contents, &settings->prefixes);
+	search_config_maps(spec->scopes->contents, settings);
 }
 
 void app_take_address_from_log(struct app *app)

@@ -14,7 +14,9 @@ static const struct {
 	enum app_line_kind kind;
 	const char *const *phrases;
 } kinds[] = {
-	{ APP_LINE_PLAIN, WORDS("response code: 404", "No key exists", "context canceled") },
+	{ APP_LINE_PLAIN, WORDS("context canceled") },
+	{ APP_LINE_MISSING,
+	  WORDS("response code: 404", "404 Not Found", "No key exists", "ey not found", "KeyNotFound", "o such key") },
 	{ APP_LINE_TOKEN, WORDS("ACL not found", "Permission denied", "lacks permission", "code: 403", "403 Forbidden",
 	                        "unable to login", "failed to login", "error logging in", "auth method login failed",
 	                        "Error loading token") },
@@ -58,7 +60,8 @@ static bool classify_own(const struct app_log_source *source, const char *text, 
 		line->kind = APP_LINE_LOCK_LOST;
 		return true;
 	}
-	line->is_vague = !is_known || !fact_is_yes(is_about);
+	line->is_of_consul = fact_is_yes(is_about);
+	line->is_vague = !is_known || !line->is_of_consul;
 	/* nslookup prints "can't find" for each search domain, even if a later attempt succeeds. */
 	line->is_vague |= strstr(text, "can't find") && !str_has_any(text, WORDS("consul:", "consul.:"));
 	if (!is_relevant && !(source->has_nameservers && line->kind == APP_LINE_LOOKUP)) {
@@ -124,7 +127,9 @@ static char *classify_of_agent(const struct app_log_source *source, const char *
 	if (!find_kind(request.error, &line->kind) || line->kind == APP_LINE_ADDRESS ||
 	    line->kind == APP_LINE_TIMEOUT || line->kind == APP_LINE_TLS || line->kind == APP_LINE_LOOKUP)
 		line->kind = request.failure == REQUEST_MALFORMED ? APP_LINE_ERROR : APP_LINE_SERVER;
-	return line->kind == APP_LINE_PLAIN ? NULL : xasprintf("%s: %s", request.target, request.error);
+	if (line->kind == APP_LINE_PLAIN || line->kind == APP_LINE_MISSING)
+		return NULL;
+	return xasprintf("%s: %s", request.target, request.error);
 }
 
 /* Returns the text between `start` and the next character of `ends` as a new string, or NULL. */
@@ -203,19 +208,21 @@ struct app_error app_log_error(const struct app_log *log, enum app_line_kind kin
 			has_continued = has_succeeded = false;
 			log_times_add(&times, line->at);
 		} else if (error.line && (error.line->is_of_agent || str_equal(line->logger, error.line->logger))) {
+			const bool is_harmless = line->kind == APP_LINE_PLAIN || line->kind == APP_LINE_MISSING;
+
 			error.has_gone_on = true;
 			has_succeeded |= line->kind == APP_LINE_SUCCESS;
-			has_continued |=
-			    has_succeeded || (line->kind == APP_LINE_PLAIN && line->at > error.line->at + SAME_EVENT_S);
+			has_continued |= has_succeeded || (is_harmless && line->at > error.line->at + SAME_EVENT_S);
 		}
 	}
 	error.is_last_word = !has_continued;
 	error.was_retried = times.bursts > 1;
+	error.is_recurring = log_times_go_on(&times, now_s);
 	error.is_overdue = log_times_are_over(&times, now_s);
 	if (!error.line || (has_succeeded && !has_returned) ||
 	    (has_continued && error.was_retried && log_times_are_over(&times, now_s)))
 		error.is_current = fact_of(false);
-	else if (log_times_go_on(&times, now_s) && (!has_continued || has_returned) && !error.line->is_vague)
+	else if (error.is_recurring && (!has_continued || has_returned) && !error.line->is_vague)
 		error.is_current = fact_of(true);
 	if (is_proven)
 		error.is_current = fact_of(true);

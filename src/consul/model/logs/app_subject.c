@@ -98,7 +98,7 @@ struct fact app_line_is_about_consul(const struct app_log_source *source, const 
 	                            "ACL auth method", "ACL support disabled", "' lacks permission '",
 	                            "token lacks permission '", "No cluster leader", "No known Consul servers",
 	                            "Unexpected response code: ", "connecting to Consul agent", "Error loading CA",
-	                            "Success! Data written", "egistered service: ")))
+	                            "Success! Data written", "egistered service: ", "No key exists at")))
 		return fact_of(true);
 	return has_word ? fact_unknown(NULL) : fact_of(false);
 }

@@ -8,7 +8,7 @@
 #define SEPARATORS   " \t\n;|&<>)"
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 
-enum { REFERENCES_MAX = 8, DEPTH_MAX = 2 };
+enum { REFERENCES_MAX = 8, DEPTH_MAX = 2, SCRIPT_BYTES_MAX = 32 * 1024, SCRIPTS_MAX = 8 };
 
 /* Skips comments. A closing parenthesis belongs to a word only if that word has opened it, as in $(NAME). */
 static void add_words(const char *text, struct strv *words)
@@ -36,12 +36,54 @@ const char *process_host_name(const cJSON *pod)
 	return json_string_at(pod, json_at(pod, "spec.hostname") ? "spec.hostname" : "metadata.name");
 }
 
-void process_add_words(const struct kube_scope *scope, struct strv *words)
+/* Returns whether a shell runs the word as a script. Another program's file could be in any format. */
+static bool is_script(const struct strv *words, size_t index)
 {
+	const char *word = words->items[index], *before = index > 0 ? words->items[index - 1] : "sh";
+	const char *slash = strrchr(before, '/');
+
+	return *word == '/' && (str_ends_with(word, ".sh") ||
+	                        str_is_one_of(slash ? slash + 1 : before, WORDS(".", "source", "sh", "bash", "exec")));
+}
+
+/* Returns the content of a file only if it is in a mounted ConfigMap, so that no unrelated Secret is read. */
+static struct kube_value mounted_script(const struct kube_scope *scope, const char *path)
+{
+	const char *name = json_string_at(kube_mount_of_path(scope->json, path), "name");
+	const cJSON *volume = name ? json_named(json_at(scope->pod, "spec.volumes"), name) : NULL;
+
+	return scope->contents && json_get(volume, "configMap") ? kube_file(scope, path) : (struct kube_value){ 0 };
+}
+
+/* Also sets *ret_source, unless it is NULL, to the first mounted script that contains `wanted`. */
+static void add_all_words(const struct kube_scope *scope, struct strv *words, const char *wanted,
+                          struct kube_source *ret_source)
+{
+	size_t index = words->count;
+
 	ARRAY_FOR_EACH (text, scope->container->command.items, scope->container->command.count)
 		add_words(*text, words);
 	ARRAY_FOR_EACH (text, scope->container->args.items, scope->container->args.count)
 		add_words(*text, words);
+	for (size_t scripts = 0; index < words->count && scripts < SCRIPTS_MAX; index++) {
+		_cleanup_value_ struct kube_value script = { 0 };
+
+		if (is_script(words, index))
+			script = mounted_script(scope, words->items[index]);
+		if (!script.text || strlen(script.text) > SCRIPT_BYTES_MAX)
+			continue;
+		scripts++;
+		add_words(script.text, words);
+		if (ret_source && !ret_source->kind && strstr(script.text, wanted)) {
+			*ret_source = script.source;
+			script.source = (struct kube_source){ 0 };
+		}
+	}
+}
+
+void process_add_words(const struct kube_scope *scope, struct strv *words)
+{
+	add_all_words(scope, words, NULL, NULL);
 }
 
 /* Adds the distinct texts that the command line or script gives to a flag or assigns to a variable. */
@@ -133,6 +175,17 @@ static struct kube_value value_of_word(const struct kube_scope *scope, const cha
 	return value;
 }
 
+/* A literal value in a mounted script must be changed in that script's ConfigMap. */
+static struct kube_value value_in_script(const struct kube_scope *scope, const char *word, int depth)
+{
+	_cleanup_(strv_release_secret) struct strv words = STRV_INIT;
+	struct kube_value value = value_of_word(scope, word, depth);
+
+	if (!value.source.kind && str_equal(value.text, word))
+		add_all_words(scope, &words, word, &value.source);
+	return value;
+}
+
 /* Looks up a flag or a variable. An assignment in a script overrides the container's environment. */
 static struct kube_value look_up(const struct kube_scope *scope, const char *name, int depth)
 {
@@ -143,7 +196,7 @@ static struct kube_value look_up(const struct kube_scope *scope, const char *nam
 	if (*name != '-' && (texts.count == 0 || (depth > 0 && texts.count == 1 && strstr(texts.items[0], name))))
 		return kube_variable(scope, name);
 	if (texts.count == 1 && depth <= DEPTH_MAX)
-		return value_of_word(scope, texts.items[0], depth);
+		return value_in_script(scope, texts.items[0], depth);
 	return (struct kube_value){ .is_set = fact_of(texts.count > 0) };
 }
 

@@ -1022,6 +1022,91 @@ Test(app, tells_a_suspicion_from_the_absence_of_requests)
 	cr_expect(scene->report.is_suspicious);
 }
 
+static void repeat_line(struct scene *scene, const char *line)
+{
+	for (int64_t ago_s = 30; ago_s >= 0; ago_s -= 10)
+		log_line(scene, ago_s, line);
+}
+
+Test(app, is_not_ok_while_the_log_repeats_an_error_that_consul_does_not_log)
+{
+	static const struct {
+		const char *line;
+		enum app_result result;
+	} rows[] = {
+		{ "Error! No key exists at: shop/host", APP_WARNING },
+		{ "consul: key not found: shop/host", APP_WARNING },
+		{ "GET http://consul.consul.svc:8500/v1/kv/shop/host: 404 Not Found", APP_WARNING },
+		{ "ERROR cannot parse http://consul.consul.svc:8500/v1/kv/shop/host", APP_WARNING },
+		{ "GET http://images:8080/logo.png: 404 Not Found", APP_OK },
+		{ "cache: key not found", APP_OK },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+
+		watch_request(scene, OWN, "GET /v1/kv/shop/host", NULL);
+		log_line(scene, 40, row->line);
+		expect_step(scene, APP_POD, APP_OK, "is ready");
+		repeat_line(scene, row->line);
+		expect_step(scene, APP_POD, row->result, row->result == APP_OK ? "is ready" : "shop/host");
+		cr_expect_eq(scene->report.verdict == APP_VERDICT_OK, row->result == APP_OK, "%s", row->line);
+	}
+}
+
+Test(app, a_recurring_error_outweighs_an_idle_connection)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	struct app_watch *watch = &scene->app.watch;
+
+	*ARRAY_PUSH(watch->pods, watch->count) =
+	    (struct app_traffic){ .pod = scene->app.pod, .agent = xstrdup("consul-0"), .connections = 1 };
+	scene->app.traffic = watch->pods[0];
+	repeat_line(scene,
+	            "Get \"https://consul.consul.svc:8501/v1/kv/a\": x509: certificate signed by unknown authority");
+	expect_step(scene, APP_TLS, APP_FAILED, "x509");
+	cr_expect_eq(scene->report.verdict, APP_VERDICT_FAILED);
+	cr_expect_neq(scene->report.requests.result, APP_OK);
+}
+
+#define RUNS_SCRIPT "containers: [{name: app, command: [sh, /c/run], volumeMounts: [{name: c, mountPath: /c}]}], "
+
+Test(app, reads_the_scripts_that_a_config_map_provides)
+{
+	SCENE(.spec = RUNS_SCRIPT CONFIG_VOLUME,
+	      .config_map = "{run: '. /c/env; . /c/run', env: CONSUL_HOST=missing, unused: CONSUL_HOST=other}");
+
+	cr_expect_str_eq(scene->app.settings.host, "missing");
+	cr_expect_str_eq(scene->app.settings.address.source.key, "env");
+}
+
+Test(app, a_config_map_can_show_that_the_pod_refers_to_consul)
+{
+	SCENE(.spec = WITH_CONFIG(""), .config_map = "{app.ini: 'registry = consul'}");
+
+	watch_request(scene, "10.1.0.90:4000", "PUT /v1/kv/a", NULL);
+	expect_step(scene, APP_POD, APP_OK, "");
+	cr_expect_not(scene->report.is_brief, "%s", scene->report.summary);
+}
+
+Test(app, fails_the_token_of_a_pod_whose_login_is_lost_although_another_step_fails)
+{
+	SCENE(.spec = ENV(ADDRESS("missing:8500") ", {name: CONSUL_LOGIN_AUTH_METHOD, value: k8s}"));
+	struct inventory_pod pod = {
+		.name = scene->app.status.name, .uid = scene->app.status.uid, .ip = scene->app.status.ip, .ready = true
+	};
+	struct inventory_workload workload = { .namespace_name = scene->app.reference.namespace_name,
+		                               .credentials.token.kind = CREDENTIAL_LOGIN,
+		                               .pods = &pod,
+		                               .pod_count = 1 };
+
+	scene->server.view.self.acls_enabled = 1;
+	scene->state.inventory = (struct inventory){ .workloads = &workload, .count = 1 };
+	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "auth method k8s");
+	scene->state.diagnostics.tokens.are_logins_known = true;
+	expect_step(scene, APP_TOKEN, APP_FAILED, "kubectl rollout restart deployment/shop");
+}
+
 Test(app, fails_the_token_only_if_acls_hide_all_results_of_an_observed_read)
 {
 	SCENE(.spec = ENV(TO_SERVERS ", " SECRET_TOKEN), .secret = WRITTEN("me", "09:00:00"));
