@@ -105,6 +105,9 @@ struct investigation {
  */
 void template_differences(const cJSON *before, const cJSON *after, struct template_change *change);
 
+/* Returns the first `count` differences as a new string, which says how many more there are. */
+char *template_change_text(const struct template_change *change, size_t count) __attribute__((warn_unused_result));
+
 /* Returns the last change to an object such as "secret/consul-tls", or NULL if it is unknown. */
 const struct object_change *investigation_change_of(const struct investigation *investigation, const char *object);
 

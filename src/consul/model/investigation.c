@@ -138,6 +138,17 @@ static char *text_of(struct value value)
 	return cJSON_IsString(value.shown) ? xstrdup(value.shown->valuestring) : json_text(value.shown);
 }
 
+/* Describes an item of a list without its name, which the path already has. */
+static char *contents_of(struct value item)
+{
+	_cleanup_json_ cJSON *rest = cJSON_Duplicate(item.shown, true);
+
+	json_set(rest, "name", NULL);
+	if (json_string_at(rest, "value") || json_string_at(rest, "image"))
+		return xstrdup(json_string_at(rest, json_get(rest, "value") ? "value" : "image"));
+	return json_text(rest);
+}
+
 static void compare(const char *path, struct value before, struct value after, struct template_change *change)
 {
 	const cJSON *any = after.real ? after.real : before.real, *first = first_of(after);
@@ -146,8 +157,11 @@ static void compare(const char *path, struct value before, struct value after, s
 	if (!any || cJSON_Compare(before.real, after.real, true))
 		return;
 	first = first ? first : first_of(before);
-	if (str_ends_with(path, "]") && (!before.real || !after.real)) {
-		strv_addf(&change->differences, "%s %s", path, after.real ? "added" : "removed");
+	if (str_ends_with(path, "]") && !after.real) {
+		strv_addf(&change->differences, "%s removed", path);
+	} else if (str_ends_with(path, "]") && !before.real) {
+		new = cJSON_IsObject(after.shown) ? contents_of(after) : text_of(after);
+		strv_addf(&change->differences, "%s added: %s", path, new);
 	} else if (cJSON_IsObject(any) || json_string_at(first, "name")) {
 		compare_parts(path, before, after, cJSON_IsArray(any), change);
 		return;
@@ -156,8 +170,10 @@ static void compare(const char *path, struct value before, struct value after, s
 	} else {
 		old = text_of(before);
 		new = text_of(after);
-		if (str_equal(old, new) || first)
+		if (str_equal(old, new))
 			strv_addf(&change->differences, "%s changed", path);
+		else if (first)
+			strv_addf(&change->differences, "%s changed to %s", path, new);
 		else
 			strv_addf(&change->differences, "%s %s -> %s", path, old, new);
 	}
@@ -184,6 +200,18 @@ void template_differences(const cJSON *before, const cJSON *after, struct templa
 	for (size_t i = first; i < change->differences.count; i++)
 		replace_string(&change->differences.items[i], redact_quote(change->differences.items[i]));
 	redactor_release(&redactor);
+}
+
+char *template_change_text(const struct template_change *change, size_t count)
+{
+	struct strv shown = change->differences;
+	char *text;
+
+	shown.count = shown.count > count ? count : shown.count;
+	text = strv_join(&shown, "; ", "; ");
+	if (shown.count < change->differences.count)
+		replace_string(&text, xasprintf("%s; and %zu more", text, change->differences.count - shown.count));
+	return text;
 }
 
 const struct object_change *investigation_change_of(const struct investigation *investigation, const char *object)

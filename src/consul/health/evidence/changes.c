@@ -231,18 +231,6 @@ static bool is_held(const struct comparison *comparison, const struct server *se
 	return cluster_state_is_held(comparison->diagnosis->state, server);
 }
 
-static char *differences_text(const struct template_change *change)
-{
-	struct strv shown = change->differences;
-	char *text;
-
-	shown.count = shown.count > DIFFERENCES_MAX ? DIFFERENCES_MAX : shown.count;
-	text = strv_join(&shown, "; ", "; ");
-	if (shown.count < change->differences.count)
-		replace_string(&text, xasprintf("%s; and %zu more", text, change->differences.count - shown.count));
-	return text;
-}
-
 static void add_new_template(struct comparison *comparison, const char *made, const char *differences)
 {
 	struct group *sound = &comparison->sound;
@@ -316,7 +304,8 @@ static void compare_templates(struct comparison *comparison)
 	const struct template_change *change = &diagnosis->state->diagnostics.investigation.template_change;
 	size_t broken = count_if(comparison, &comparison->broken, has_newest);
 	size_t sound = count_if(comparison, &comparison->sound, has_newest);
-	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made), *differences = differences_text(change);
+	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made),
+	                    *differences = template_change_text(change, DIFFERENCES_MAX);
 	bool is_recent = diagnosis->state->taken_at - change->made.at <= RECENT_CHANGE_S;
 
 	if (change->differences.count == 0 || !can_explain(comparison, change->effects) || blame_old_rule(comparison))

@@ -25,7 +25,7 @@ Test(template_differences, name_the_field_and_hide_secrets)
 		  "containers[consul].args changed" },
 		{ CONSUL("\"env\":[{\"name\":\"PASSWORD\",\"value\":\"one\"}]"),
 		  CONSUL("\"env\":[{\"name\":\"PASSWORD\",\"value\":\"two\"},{\"name\":\"NEW\",\"value\":\"x\"}]"),
-		  "containers[consul].env[PASSWORD].value changed|containers[consul].env[NEW] added" },
+		  "containers[consul].env[PASSWORD].value changed|containers[consul].env[NEW] added: <hidden>" },
 		{ "{}", "{\"metadata\":{\"annotations\":{\"kubectl.kubernetes.io/restartedAt\":\"now\"}}}", "" },
 		{ "{\"metadata\":{\"labels\":{\"a\":\"b\"}}}", "{\"metadata\":{}}", "labels.a b -> none" },
 	};
