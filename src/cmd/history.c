@@ -54,8 +54,8 @@ static int read_cluster(const struct cmd_context *context, int64_t since_ms, str
 	if (connect_open(context, &cluster, err) < 0)
 		return -1;
 	cluster->deadline_ms = deadline_ms;
-	if (cluster_observe(cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_STATUS | OBSERVE_INVENTORY, OBSERVE_MS, &state,
-	                    err) < 0)
+	if (cluster_observe(cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_FOR_LOSS | OBSERVE_LOGS | OBSERVE_INVENTORY,
+	                    OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
 	return history_collect(cluster, &state, since_ms != 0 ? since_ms : HISTORY_DEFAULT_MS, deadline_ms, history,

@@ -162,6 +162,33 @@ Test(history, restart_saves_the_incidents_and_is_not_blocked_by_a_log_that_hangs
 		cr_assert_lt(clock_monotonic_ms(), deadline_ms, "the journal never kept the outage");
 }
 
+static void lost_data(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct buf *log = &answer->scratch;
+
+	(void)context;
+	now_s = now_s != 0 ? now_s : clock_wall_s();
+	log->max = BUF_TEXT_MAX;
+	add_line(log, 900, "[INFO]  " RAFT "snapshot complete up to: index=9");
+	if (strstr(request->path, "consul-0"))
+		add_line(log, 800, "[INFO]  " RAFT "election won: term=7");
+	add_line(log, 300, "[INFO]  " RAFT "initial configuration: index=0");
+	if (strstr(request->path, "consul-0"))
+		add_line(log, 290, "[INFO]  " RAFT "election won: term=2");
+	answer->body = buf_text(log);
+}
+
+Test(history, lost_data_leads_the_headline)
+{
+	static const struct apiserver_route routes[] = { { .path = LOG("*"), .make = lost_data }, { 0 } };
+	_cleanup_cluster_ struct cluster *cluster = start(routes);
+	_cleanup_free_ char *output = cli_output_on(cluster, RUN_ARGV("history"), 0, "the servers lost their data");
+	_cleanup_free_ char *json = cli_output_on(cluster, RUN_ARGV("history", "-o", "json"), 0, "\"data-lost\"");
+
+	cr_assert(str_starts_with(output, "Data was lost"), "%s", output);
+	cli_validate(json, "json", RUN_ARGV("src/consul/history/history.schema.json"));
+}
+
 Test(history, events_and_timeline_suggest_it)
 {
 	for (const char *const *word = RUN_ARGV("events", "timeline"); *word; word++) {

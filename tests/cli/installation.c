@@ -3,6 +3,7 @@
 
 #include "scripted.h"
 #include "support/installation.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/str.h"
 
@@ -98,6 +99,57 @@ Test(installation, gives_new_pods_time_to_start)
 	cli_assert_says(&result, "agents 1/3 ready");
 	run(RUN_ARGV("health", "--wait", "--fail-on=clients", "--timeout=3s"));
 	cli_assert_exit(&result, 124);
+}
+
+/* Returns a fourth pod of the agents. In `status`, ' stands for ", and @ for the time seven minutes ago. */
+static char *agent_pod(const char *status)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(clock_wall_s() - 420);
+	_cleanup_free_ char *pod = xasprintf(
+	    "{'metadata': {'name': 'agents-x7k2p', 'namespace': 'consul', 'uid': 'x', 'creationTimestamp': '%s', "
+	    "'labels': {'chart': 'consul-helm', 'component': 'client', 'release': 'mesh'}, 'ownerReferences': "
+	    "[{'kind': 'DaemonSet', 'name': 'agents', 'controller': true}]}, 'spec': {'nodeName': 'worker-9', "
+	    "'initContainers': [{'name': 'login'}], 'containers': [{'name': 'consul', 'image': 'hashicorp/consul', "
+	    "'args': ['agent'], 'resources': {'limits': {'memory': '100Mi'}}}]}, 'status': {%s}}",
+	    strstr(status, "OOM") ? "2020-01-01T00:00:00Z" : "~", status);
+	_cleanup_free_ char *created = clock_format_rfc3339(clock_wall_s() - 120);
+	struct buf text = BUF_TEXT;
+
+	for (const char *at = pod; *at; at++)
+		if (*at == '@' || *at == '~')
+			buf_adds(&text, *at == '@' ? time : created);
+		else
+			buf_addc(&text, (char)(*at == '\'' ? '"' : *at));
+	return buf_detach(&text);
+}
+
+Test(installation, health_and_history_name_an_agent_that_ran_out_of_memory)
+{
+	_cleanup_free_ char *pod = agent_pod(
+	    "'conditions': [{'type': 'Ready', 'status': 'True'}], 'initContainerStatuses': [{'name': 'login', 'ready': "
+	    "true, 'restartCount': 1, 'lastState': {'terminated': {'exitCode': 3, 'finishedAt': '@'}}}], "
+	    "'containerStatuses': [{'name': 'consul', 'ready': true, 'restartCount': 2, 'state': {'running': "
+	    "{'startedAt': '@'}}, 'lastState': {'terminated': {'reason': 'OOMKilled', 'exitCode': 137, 'finishedAt': "
+	    "'@'}}}]");
+
+	script.workloads = WORKLOADS({ AGENTS });
+	script.pod = pod;
+	for (const char *const *command = RUN_ARGV("health", "history"); *command; command++) {
+		run(RUN_ARGV(*command));
+		cli_assert_says(&result, "ran out of memory (pod agents-x7k2p: exit code 137, OOMKilled, memory limit "
+		                         "100Mi, 2 restarts; see the Helm value client.resources)");
+	}
+	cli_assert_says(&result, "container login of pod agents-x7k2p failed (exit code 3)");
+}
+
+Test(installation, reports_an_agent_whose_init_container_never_ends)
+{
+	_cleanup_free_ char *pod = agent_pod("'phase': 'Pending', 'initContainerStatuses': [{'name': 'login', 'state': "
+	                                     "{'running': {'startedAt': '~'}}}]");
+
+	script.workloads = WORKLOADS({ AGENTS, .missing = 1 });
+	script.pod = pod;
+	expect_fault("init container login has not completed");
 }
 
 Test(installation, restarts_agents_that_have_lost_all_servers)

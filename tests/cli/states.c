@@ -164,6 +164,72 @@ static void assert_screen(const struct state *state)
 	          state->name, state->cause.items[0], state->says.items[1], SCREEN_LINES, result.output);
 }
 
+/* Returns the items of all recorded lists of this kind. */
+static cJSON *recorded_items(const struct state *state, const char *kind)
+{
+	cJSON *items = cJSON_CreateArray();
+
+	JSON_FOR_EACH (answer, json_at(state->recording, "fault.answers"))
+		if (str_equal(json_string_at(answer, "json.kind"), kind))
+			JSON_FOR_EACH (item, json_at(answer, "json.items"))
+				cJSON_AddItemToArray(items, cJSON_Duplicate(item, true));
+	return items;
+}
+
+static void add_container_facts(const char *pod, const cJSON *status, struct strv *facts)
+{
+	const cJSON *const exits[] = { json_at(status, "state.terminated"), json_at(status, "lastState.terminated") };
+	const char *name = json_string_at(status, "name"), *waiting = json_string_at(status, "state.waiting.reason");
+
+	if (waiting)
+		strv_addf(facts, "%s: container %s is waiting in %s", pod, name, waiting);
+	ARRAY_FOR_EACH (exit, exits, ARRAY_SIZE(exits)) {
+		const int code = (int)json_int_at(*exit, "exitCode", 0);
+		const bool is_killed = str_equal(json_string_at(*exit, "reason"), "OOMKilled");
+
+		if (code != 0)
+			strv_addf(facts, "%s: container %s ended with exit code %d%s", pod, name, code,
+			          is_killed ? ", OOMKilled" : "");
+	}
+}
+
+/* Adds what `kubectl describe` shows about a pod that is not ready. */
+static void add_pod_facts(const cJSON *pod, const cJSON *events, struct strv *facts)
+{
+	const char *name = json_string_at(pod, "metadata.name");
+
+	JSON_FOR_EACH (condition, json_at(pod, "status.conditions"))
+		if (str_equal(json_string_at(condition, "type"), "Ready") &&
+		    str_equal(json_string_at(condition, "status"), "True"))
+			return;
+	JSON_FOR_EACH (status, json_at(pod, "status.initContainerStatuses"))
+		add_container_facts(name, status, facts);
+	JSON_FOR_EACH (status, json_at(pod, "status.containerStatuses"))
+		add_container_facts(name, status, facts);
+	JSON_FOR_EACH (event, events)
+		if (str_equal(json_string_at(event, "involvedObject.uid"), json_string_at(pod, "metadata.uid")))
+			strv_addf(facts, "%s: event %s: %.12s", name, json_string_at(event, "reason"),
+			          json_string_at(event, "message"));
+}
+
+static void assert_pod_facts(const struct state *state)
+{
+	_cleanup_json_ cJSON *pods = recorded_items(state, "PodList"), *events = recorded_items(state, "EventList");
+	_cleanup_(run_result_release) struct run_result result = { 0 };
+	_cleanup_strv_ struct strv facts = STRV_INIT;
+	_cleanup_free_ char *screen = NULL;
+
+	JSON_FOR_EACH (pod, pods)
+		add_pod_facts(pod, events, &facts);
+	if (facts.count == 0)
+		return;
+	/* -o wide also sends the requests of --deep, which most recordings do not answer. */
+	free(replay_health(state, "fault", "wide", &result));
+	screen = str_one_line(result.output, result.output_length);
+	ARRAY_FOR_EACH (fact, facts.items, facts.count)
+		cr_expect(strstr(screen, *fact), "%s: no \"%s\" in:\n%s", state->name, *fact, result.output);
+}
+
 ParameterizedTestParameters(states, health_names_the_cause_first)
 {
 	static struct state_name names[STATES_MAX];
@@ -190,6 +256,7 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	read_state(name->text, &state);
 	assert_findings(&state, "fault", (int)strtol(state.says.items[0], NULL, 10));
 	assert_screen(&state);
+	assert_pod_facts(&state);
 	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
 	if (str_equal(state.says.items[0], "0") && !str_equal(getenv("REPLAY_PARTS"), "fault"))
 		assert_findings(&state, "cured", 0);

@@ -46,6 +46,7 @@ struct clue {
 	bool is_restart;     /* The clue is a start, and is known not to be the first one. */
 	size_t order;        /* Orders the clues that have the same time. */
 	char *text;
+	char *detail; /* How a container ended, or NULL. */
 };
 
 /* The leader and Raft's term at one moment. Either can be unknown. */
@@ -89,6 +90,8 @@ struct history {
 	int64_t agents_horizon; /* Like `horizon`, but only for what happened to client agents. */
 	bool is_live;         /* The history is of a cluster, not of files. */
 	bool is_mixed;        /* A file has the lines of several servers, and does not say who wrote which. */
+	bool has_no_volumes;  /* No server keeps its data beyond the life of its pod. */
+	const cJSON *listed;  /* The items of the list from which an object is being read, or NULL. Borrowed. */
 	int64_t no_leader_at; /* When the servers were queried, if they had no leader then. */
 	cJSON *saved;         /* The summary from the journal, or NULL. */
 

@@ -23,6 +23,7 @@ enum incident_kind {
 	INCIDENT_OUT_OF_MEMORY,
 	INCIDENT_CRASHED,
 	INCIDENT_UNREACHABLE,
+	INCIDENT_CUT_OFF,
 	INCIDENT_REPLACED,
 	INCIDENT_RESTARTED,
 	INCIDENT_STOPPED,
@@ -30,6 +31,10 @@ enum incident_kind {
 	INCIDENT_RESTORE,
 	INCIDENT_RECOVERY,
 	INCIDENT_STORAGE,
+	INCIDENT_DATA_LOST,
+	INCIDENT_DATA_MAYBE_LOST,
+	INCIDENT_CRASH_LOOP,
+	INCIDENT_POD_FAULT,
 	INCIDENT_RUN,
 	INCIDENT_HELM,
 	INCIDENT_ROLLOUT,
@@ -56,11 +61,13 @@ struct incident {
 	bool is_ongoing;        /* The incident has not ended yet. */
 	struct strv subjects;   /* Members or nodes. For CLASS_LEADER, the new leader. */
 	char *detail;           /* The whole description for CLASS_CHANGE. Otherwise an addition to it, or NULL. */
+	char *differences;      /* What a rollout changed in the pod template, or NULL. */
 	char *previous_leader;  /* NULL if it is unknown. */
 	char *node;             /* The node on which all subjects ran, or NULL. */
 	bool is_of_agents;      /* The incident is about client agents, not servers. */
 	int64_t agent_count;    /* Can exceed subjects.count, because the journal keeps only a few names. */
 	bool ends_locks;        /* Gossip saw the agents leave or fail. */
+	bool is_first_election; /* The election was the first in a Raft log. */
 	struct quote *quotes;
 	size_t quote_count;
 
@@ -91,6 +98,7 @@ bool incident_overlaps(const struct incident *incident, int64_t from, int64_t to
 bool incident_is_of_server(const struct incident *incident); /* CLASS_MEMBER, and not about client agents. */
 bool incident_is_replacement(const struct incident *incident); /* A pod was stopped, created or both. */
 bool incident_is_partial_outage(const struct incident *incident); /* Requests to one agent failed. */
+bool incident_is_loss(const struct incident *incident);        /* Data was lost, or may have been lost. */
 bool incident_is_planned(const struct incident *incident);     /* A run, a Helm release or a rollout. */
 
 /* Returns true if the incident stands by itself: it is neither a change nor a part of another incident. */

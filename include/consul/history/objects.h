@@ -6,13 +6,10 @@
 #include "consul/model/cluster_state.h"
 
 /*
- * Adds the current leader, the members that are down, and the pods' last starts and exits. Call it after reading
- * the logs, because it replaces the servers' node names in their clues with the names of their pods.
+ * Adds the current leader, a loss of data, the members that are down or cut off, and the pods' last starts and exits.
+ * Call it after reading the logs, because it replaces the servers' node names in their clues with the names of their pods.
  */
 void history_read_state(struct history *history, const struct cluster_state *state);
-
-/* Returns how the container's previous run ended. */
-enum pod_event history_last_exit(const struct kube_container *container);
 
 /* Each of these functions reads one object. Read the pods' events first, because they tell which nodes matter. */
 typedef void history_reader(struct history *history, const struct cluster_state *state, const cJSON *object);

@@ -111,6 +111,8 @@ struct kube_container {
 	char *waiting_reason; /* For example "CrashLoopBackOff", or NULL if the container is not waiting. */
 	char *waiting_message;
 	char *terminated_reason; /* The reason if the container is currently terminated, otherwise NULL. */
+	char *terminated_message;
+	int64_t terminated_code, terminated_at;
 	bool was_terminated;     /* True if the status has lastState.terminated. */
 	int64_t last_exit_code;
 	char *last_reason;
@@ -317,6 +319,9 @@ const struct kube_container *kube_container_find(const struct kube_container *co
 
 /* Returns the pod's container or init container with the given name, or NULL. */
 const struct kube_container *kube_pod_container(const struct kube_pod *pod, const char *name);
+
+/* Returns the regular containers first, then the init containers, and then NULL. */
+const struct kube_container *kube_pod_container_at(const struct kube_pod *pod, size_t index);
 
 /*
  * Returns the literal value of a container's environment variable. Returns NULL if the variable is missing or uses

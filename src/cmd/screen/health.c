@@ -4,8 +4,9 @@
 
 #include "cmd/cmd.h"
 #include "cmd/screen/change.h"
+#include "consul/health/evidence/pod_facts.h"
 #include "consul/model/tls/encryption.h"
-#include "kube/objects/sidecar.h"
+#include "kube/objects/exits.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -197,6 +198,17 @@ static void add_past(const struct cluster_state *state, const struct assessment 
 	change_screen_linef(out, term, "         %s", command);
 }
 
+static void add_pod_facts(const struct cluster_state *state, const struct term *term, struct buf *out)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	pod_facts_describe(state, &lines);
+	if (lines.count > 0)
+		buf_adds(out, "\nKubernetes reports about the unhealthy pods:\n");
+	ARRAY_FOR_EACH (line, lines.items, lines.count)
+		change_screen_line(out, term, *line, "    ");
+}
+
 /* Returns whether `text`, `more` and the shell prompt below them fit on the screen. */
 static bool fits(const struct term *term, const struct buf *text, const struct buf *more)
 {
@@ -246,6 +258,8 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 		health_screen_findings(assessment, options, term, &text);
 	else
 		add_fitting_findings(assessment, options, term, &text);
+	if (options->wide)
+		add_pod_facts(state, term, &text);
 	if (!fits(term, &text, NULL)) {
 		/* The verdict has scrolled off the screen, so repeat it. */
 		buf_addc(&text, '\n');

@@ -80,12 +80,17 @@ static void add_headline(const struct screen *screen, const struct spans *unknow
 	_cleanup_free_ char *gaps = clock_format_age((spans_length(unknown) + 999) / 1000), *outage = NULL;
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 	int64_t shortest_ms = 0, longest_ms = 0;
+	const char *loss = NULL;
 	size_t count = 0;
 
 	ARRAY_FOR_EACH (incident, history->incidents.items, history->incidents.count) {
 		const int64_t limit_ms = incident_longest_ms(incident);
 
 		count += incident_counts(incident);
+		if (incident->kind == INCIDENT_DATA_LOST)
+			loss = "Data was lost";
+		else if (incident->kind == INCIDENT_DATA_MAYBE_LOST && !loss)
+			loss = "Data may have been lost";
 		if (incident_class(incident) != CLASS_LEADER || !incident_counts(incident))
 			continue;
 		shortest_ms += incident->to - incident->from;
@@ -94,6 +99,8 @@ static void add_headline(const struct screen *screen, const struct spans *unknow
 	outage = duration_range_text(shortest_ms, longest_ms);
 	ARRAY_FOR_EACH (caveat, history->caveats.items, history->caveats.count)
 		add_line(screen, "warning", TERM_YELLOW, "%s", *caveat);
+	if (loss)
+		buf_addf(&line, "%s · ", loss);
 	if (count > 0)
 		buf_addf(&line, "%zu incident%s in %s", count, PLURAL(count), period);
 	else if (history->caveats.count > 0)
@@ -218,11 +225,12 @@ static void add_related(const struct screen *screen, const struct incident *inci
 /* Returns how important it is to show the incident. */
 static int rank_of(const struct incident *incident)
 {
-	if (incident->kind == INCIDENT_NO_LEADER || incident->kind == INCIDENT_RESTORE || incident->is_ongoing)
+	if (incident->kind == INCIDENT_NO_LEADER || incident->kind == INCIDENT_RESTORE || incident->is_ongoing ||
+	    incident_is_loss(incident))
 		return 3;
 	if (!incident_counts(incident))
 		return 0;
-	return incident->agent_count == 1 ? 1 : 2;
+	return incident->agent_count == 1 && !incident->detail ? 1 : 2;
 }
 
 static void add_row(const struct screen *screen, const struct row *row)
@@ -273,7 +281,7 @@ static bool repeats(const struct incident *a, const struct incident *b)
 	if (a->kind != b->kind || a->is_ongoing || b->is_ongoing || b->is_cited || incident_class(b) == CLASS_CHANGE ||
 	    (a->related_count > 0) != (b->related_count > 0))
 		return false;
-	if (a->related_count > 0 && a->related[0]->kind != b->related[0]->kind)
+	if (a->kind == INCIDENT_POD_FAULT || (a->related_count > 0 && a->related[0]->kind != b->related[0]->kind))
 		return false;
 	if (incident_class(a) == CLASS_LEADER || (a->kind == INCIDENT_STOPPED && a->is_of_agents && b->is_of_agents))
 		return true;

@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "consul/model/parse.h"
+#include "kube/objects/exits.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -138,10 +139,7 @@ bool server_is_empty(const struct server_info *info)
 
 bool server_is_out_of_memory(const struct server_info *info)
 {
-	const struct kube_container *container = info->server->container;
-
-	return container &&
-	       (str_equal(container->last_reason, "OOMKilled") || str_equal(container->terminated_reason, "OOMKilled"));
+	return info->server->container && kube_container_ran_out_of_memory(info->server->container);
 }
 
 bool server_has_former_entry(const struct server_info *info)

@@ -255,11 +255,12 @@ static char *detail_of(const struct absence *absence, enum incident_kind kind)
 {
 	if (absence->exit && absence->exit->pod_event == POD_VANISHED)
 		return xstrdup("its container ended unnoticed, as in a reboot");
+	if (absence->exit && absence->exit->detail && (kind == INCIDENT_CRASHED || kind == INCIDENT_OUT_OF_MEMORY))
+		return xasprintf("%s%s", absence->failed_start ? "it failed to start; " : "", absence->exit->detail);
 	if (absence->failed_start)
 		return xstrdup("it failed to start");
 	if (kind == INCIDENT_CRASHED && absence->exit)
-		return xasprintf("exit code %" PRId64 "%s", absence->exit->number,
-		                 absence->exit->number == 137 ? ", SIGKILL" : "");
+		return xasprintf("exit code %" PRId64, absence->exit->number);
 	if (absence->stop && absence->stop->pod_event == POD_FAILED_PROBE)
 		return xstrdup("a probe failed");
 	return absence->stop && absence->stop->pod_event == POD_EVICTED ? xstrdup("evicted") : NULL;

@@ -5,6 +5,7 @@
 
 /* A clue takes about 350 bytes. */
 #define CLUES_MAX     ((size_t)24 * 1024)
+#define CLUES_FEW     ((size_t)64)
 #define ADDRESSES_MAX 1024
 
 struct witness *history_witness(const struct history *history, const char *name)
@@ -38,6 +39,7 @@ static void clue_release(struct clue *clue)
 	free(clue->subject);
 	free(clue->place);
 	free(clue->text);
+	free(clue->detail);
 }
 
 void clues_release(struct history *history)
@@ -106,8 +108,9 @@ void history_add_clue(struct history *history, struct clue clue)
 	}
 	if (history->clue_count == CLUES_MAX)
 		drop_oldest(history);
-	if (!history->clues)
-		history->clues = xreallocarray(NULL, CLUES_MAX, sizeof(clue));
+	if (history->clue_count == 0 || history->clue_count == CLUES_FEW)
+		history->clues =
+		    xreallocarray(history->clues, history->clue_count ? CLUES_MAX : CLUES_FEW, sizeof(clue));
 	clue.last_at = clue.at;
 	history->clues[history->clue_count++] = clue;
 }

@@ -3,6 +3,7 @@
 #include "consul/history/objects.h"
 #include "consul/history/scan.h"
 #include "consul/model/tokens/record.h"
+#include "kube/objects/exits.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -98,8 +99,9 @@ static void request_logs(struct collection *run, const struct server *server)
 		request_log(run, server, false, container->running ? INT64_MAX : 0);
 	if (container->was_terminated && SECONDS(container->last_finished_at) > run->history->from - MARGIN_MS)
 		request_log(run, server, true,
-		            history_last_exit(container) == POD_VANISHED ? 0
-		                                                         : SECONDS(container->last_finished_at) + 999);
+		            kube_exit_previous(container).kind == KUBE_EXIT_UNNOTICED
+		                ? 0
+		                : SECONDS(container->last_finished_at) + 999);
 }
 
 /* A quiet server logs nothing for hours, so only the first line tells whether the kubelet has rotated the log. */
@@ -152,7 +154,7 @@ static void request_workload(struct collection *run, const char *namespace_name,
 	/* In a busy namespace, these reasons make up most of the events. */
 	static const char events[] =
 	    "fieldSelector=involvedObject.kind=Pod,reason!=Scheduled,reason!=Pulling,reason!=Pulled,"
-	    "reason!=Created,reason!=Unhealthy,reason!=BackOff&limit=2000";
+	    "reason!=Created,reason!=Unhealthy&limit=2000";
 	const char *flux_namespace = run->state->owner.flux_namespace;
 	_cleanup_free_ char *releases = release ? xasprintf("owner=helm,name=%s", release) : NULL;
 
@@ -217,8 +219,10 @@ static void read_response(struct collection *run, const struct object_request *r
 	if (request->call->err.kind == ERR_NOT_FOUND || has_failed(run, request->call, request->source, NULL))
 		return;
 	read_object(run, request, items ? NULL : json);
+	run->history->listed = items;
 	JSON_FOR_EACH (item, items)
 		read_object(run, request, item);
+	run->history->listed = NULL;
 	if (!str_is_empty(json_string_at(json, "metadata.continue")))
 		strv_addf(&run->history->notes, "there are too many %s, so only a part was read", request->source);
 }

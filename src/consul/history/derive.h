@@ -38,6 +38,12 @@ void absences_find(struct history *history);
 /* Adds the elections and the periods without a leader, and sets history->known. */
 void outages_find(struct history *history);
 
+/* Adds a loss of data for each new, empty cluster that followed an earlier one. */
+void losses_find(struct history *history);
+
+/* Returns whether an empty cluster that began at this time is the one that the loss reports. */
+bool loss_explains(const struct incident *loss, int64_t at);
+
 /* Combines the members that were away together into one incident. */
 void absences_combine(struct history *history);
 

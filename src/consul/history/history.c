@@ -100,11 +100,23 @@ static void drop_earlier_incidents(struct history *history)
 		if (incident->to >= from)
 			continue;
 		if (history->horizon == 0 && incident_counts(incident) &&
-		    (incident->kind == INCIDENT_NO_LEADER || incident->ends_locks))
+		    (incident->kind == INCIDENT_NO_LEADER || incident->ends_locks || incident_is_loss(incident)))
 			strv_add_once(&history->notes, "there were incidents before this period; use a longer --since");
 		incident_drop(incident);
 	}
 	incidents_sort(list);
+}
+
+/* If it is unknown whether there was a leader just before an election, the pause has no upper limit. */
+static void drop_limits_after_gaps(struct history *history)
+{
+	ARRAY_FOR_EACH (incident, history->incidents.items, history->incidents.count) {
+		const int64_t before = incident->earliest - SECONDS(1);
+
+		if (incident->kind == INCIDENT_ELECTION && before > history->from &&
+		    !spans_cover(&history->known, before, incident->earliest))
+			incident->earliest = 0;
+	}
 }
 
 void history_derive(struct history *history, int64_t since_ms)
@@ -112,12 +124,14 @@ void history_derive(struct history *history, int64_t since_ms)
 	clues_prepare(history);
 	absences_find(history);
 	outages_find(history);
+	losses_find(history);
 	add_logged_incidents(history);
 	absences_combine(history);
 	summary_merge(history);
 	drop_earlier_agents(history);
 	choose_period(history, since_ms);
 	reigns_find(history);
+	drop_limits_after_gaps(history);
 	drop_earlier_incidents(history);
 	incidents_relate(&history->incidents);
 }

@@ -23,6 +23,7 @@ static const struct {
 	[INCIDENT_OUT_OF_MEMORY] =    { "out-of-memory", CLASS_MEMBER, "ran out of memory", NULL },
 	[INCIDENT_CRASHED] =          { "crashed", CLASS_MEMBER, "crashed", NULL },
 	[INCIDENT_UNREACHABLE] =      { "unreachable", CLASS_MEMBER, "was unreachable", "were unreachable" },
+	[INCIDENT_CUT_OFF] =          { "cut-off", CLASS_MEMBER, "was cut off from the servers", "were cut off from the servers" },
 	[INCIDENT_REPLACED] =         { "replaced", CLASS_MEMBER, "was replaced", "were replaced" },
 	[INCIDENT_RESTARTED] =        { "restarted", CLASS_MEMBER, "restarted", NULL },
 	[INCIDENT_STOPPED] =          { "stopped", CLASS_MEMBER, "was stopped", "were stopped" },
@@ -30,6 +31,10 @@ static const struct {
 	[INCIDENT_RESTORE] =          { "restore", CLASS_OTHER, "restored a snapshot", NULL },
 	[INCIDENT_RECOVERY] =         { "recovery", CLASS_OTHER, "began a recovery from peers.json", NULL },
 	[INCIDENT_STORAGE] =          { "storage", CLASS_OTHER, "could not write its Raft log", NULL },
+	[INCIDENT_DATA_LOST] =        { "data-lost", CLASS_OTHER, NULL, NULL },
+	[INCIDENT_DATA_MAYBE_LOST] =  { "data-maybe-lost", CLASS_OTHER, NULL, NULL },
+	[INCIDENT_CRASH_LOOP] =       { "crash-loop", CLASS_OTHER, NULL, NULL },
+	[INCIDENT_POD_FAULT] =        { "pod-fault", CLASS_OTHER, NULL, NULL },
 	[INCIDENT_RUN] =              { "run", CLASS_CHANGE, NULL, NULL },
 	[INCIDENT_HELM] =             { "helm", CLASS_CHANGE, NULL, NULL },
 	[INCIDENT_ROLLOUT] =          { "rollout", CLASS_CHANGE, NULL, NULL },
@@ -59,6 +64,7 @@ void incident_drop(struct incident *incident)
 	strv_release(&incident->subjects);
 	free(incident->quotes);
 	free(incident->detail);
+	free(incident->differences);
 	free(incident->previous_leader);
 	free(incident->node);
 	free(incident->related);
@@ -137,6 +143,11 @@ bool incident_is_partial_outage(const struct incident *incident)
 	return incident->kind == INCIDENT_ISOLATED || incident->kind == INCIDENT_NOT_FORWARDING;
 }
 
+bool incident_is_loss(const struct incident *incident)
+{
+	return incident->kind == INCIDENT_DATA_LOST || incident->kind == INCIDENT_DATA_MAYBE_LOST;
+}
+
 bool incident_is_planned(const struct incident *incident)
 {
 	return incident->kind == INCIDENT_RUN || incident->kind == INCIDENT_HELM || incident->kind == INCIDENT_ROLLOUT;
@@ -204,7 +215,7 @@ static void describe_members(const struct incident *incident, size_t times, cons
 	const bool are_several = incident->subjects.count > 1 || incident->agent_count > 1;
 	const char *verb = are_several ? kinds[incident->kind].of_several : NULL;
 	const bool lasts = incident->kind == INCIDENT_UNREACHABLE || incident_is_partial_outage(incident) ||
-	                   incident->kind == INCIDENT_STORAGE;
+	                   incident->kind == INCIDENT_STORAGE || incident->kind == INCIDENT_CUT_OFF;
 	_cleanup_free_ char *names = list_names(&incident->subjects);
 	_cleanup_free_ char *length = clock_format_age((incident->to - incident->from + 999) / 1000);
 
@@ -241,7 +252,11 @@ char *incident_text(const struct incident *incident, size_t times)
 		describe_members(incident, times, duration, &out);
 	else
 		buf_adds(&out, incident->detail ? incident->detail : kinds[incident->kind].name);
-	if (incident->is_ongoing)
-		buf_adds(&out, incident_class(incident) == CLASS_MEMBER ? "; still down" : "; still ongoing");
+	if (incident->differences)
+		buf_addf(&out, ": %s", incident->differences);
+	if (incident->is_ongoing && incident_class(incident) == CLASS_MEMBER && incident->kind != INCIDENT_CUT_OFF)
+		buf_adds(&out, "; still down");
+	else if (incident->is_ongoing)
+		buf_adds(&out, "; still ongoing");
 	return buf_detach(&out);
 }

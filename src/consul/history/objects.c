@@ -2,12 +2,19 @@
 
 #include <inttypes.h>
 
+#include "consul/model/inventory/events.h"
+#include "consul/model/inventory/membership.h"
 #include "consul/model/journal/journal.h"
 #include "consul/model/labels.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/model/tokens/record.h"
+#include "pod_faults.h"
 #include "util/clock.h"
 
-#define RESTARTED_AT "data.spec.template.metadata.annotations|kubectl.kubernetes.io/restartedAt"
+#define AGENT_JOIN_MS   SECONDS(45) /* An agent tries to join every 30 seconds. */
+#define REVISIONS_KEPT  10          /* The default revisionHistoryLimit. */
+#define DIFFERENCES_MAX 2
+#define RESTARTED_AT    "data.spec.template.metadata.annotations|kubectl.kubernetes.io/restartedAt"
 
 static int64_t time_at(const cJSON *object, const char *path)
 {
@@ -61,34 +68,13 @@ static const char *agent_name(const struct cluster_state *state, const struct in
 	return pod->node ? pod->node : pod->name;
 }
 
-enum pod_event history_last_exit(const struct kube_container *container)
-{
-	if (container->last_reason && str_ends_with(container->last_reason, "Unknown"))
-		return POD_VANISHED;
-	return str_equal(container->last_reason, "OOMKilled") ? POD_OUT_OF_MEMORY : POD_EXITED;
-}
-
-static void read_last_exit(struct history *history, const struct server *server)
-{
-	const struct kube_container *container = server->container;
-	struct clue clue = { .at = SECONDS(container->last_finished_at), .number = container->last_exit_code };
-
-	clue.pod_event = history_last_exit(container);
-	add_clue(history, clue, server->name, server->pod.node,
-	         xasprintf("pod/%s: terminated with exit code %" PRId64 " (%s)", server->name,
-	                   container->last_exit_code, container->last_reason ? container->last_reason : "no reason"));
-	if (container->restarts > 1 && clue.at >= history->from)
-		strv_addf(&history->notes,
-		          "%s has restarted %" PRId64 " times, and Kubernetes keeps only its last exit", server->name,
-		          container->restarts);
-}
-
-static void read_server(struct history *history, const struct server *server)
+static void read_server(struct history *history, const struct cluster_state *state, const struct server *server)
 {
 	const struct kube_container *container = server->container;
 	const struct clue created = { .pod_event = POD_CREATED,
 		                      .at = SECONDS(server->pod.created_at),
 		                      .number = container ? container->restarts : 0 };
+	const enum data_volume_kind volume = data_volume_of(state, server).kind;
 	const char *heartbeat = json_string_at(server->view.self.loaded, "ConsulRaftHeartbeatTimeout");
 	_cleanup_err_ struct err invalid = ERR_INIT;
 
@@ -107,26 +93,98 @@ static void read_server(struct history *history, const struct server *server)
 		              "without a valid ACL token, Raft's term and the log_level were not checked");
 	}
 	add_clue(history, created, server->name, server->pod.node, xasprintf("pod/%s: created", server->name));
-	if (container && container->was_terminated)
-		read_last_exit(history, server);
+	pod_faults_read_server(history, server);
+	history->has_no_volumes &= volume == DATA_VOLUME_CONTAINER || volume == DATA_VOLUME_POD;
 	if (container && container->running)
 		add_clue(history, (struct clue){ .pod_event = POD_STARTED, .at = SECONDS(container->started_at) },
 		         server->name, server->pod.ip, xasprintf("pod/%s: started", server->name));
 }
 
-static void read_agent(struct history *history, const struct cluster_state *state, const struct inventory_pod *pod)
+/* Returns since when one of the servers that run now has been running, or 0. */
+static int64_t servers_started_at(const struct cluster_state *state)
+{
+	int64_t oldest = 0;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->container && server->container->running &&
+		    (oldest == 0 || server->container->started_at < oldest))
+			oldest = server->container->started_at;
+	return SECONDS(oldest);
+}
+
+static bool is_listed(const struct agent_view *view, const struct inventory_pod *pod)
+{
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (inventory_pod_is_member(pod, member) || inventory_pod_has_name(pod, member))
+			return true;
+	return false;
+}
+
+/* Returns when a server first met the member after `from`, if its log covers that whole period. Otherwise returns 0. */
+static int64_t first_join_at(const struct history *history, const char *member, int64_t from)
+{
+	const struct clue *first = NULL;
+
+	ARRAY_FOR_EACH (clue, history->clues, history->clue_count)
+		if (clue->event == LOG_EVENT_JOINED && clue->at >= from && (!first || clue->at < first->at) &&
+		    str_equal(clue->subject, member))
+			first = clue;
+	return first && spans_cover(&first->witness->covered, from + SECONDS(10), first->at) ? first->at : 0;
+}
+
+/* Agents use retry_join only when they start, so they can lose servers that all get new addresses. */
+static void read_cut_off(struct history *history, const struct cluster_state *state, const struct inventory_pod *pod,
+                         const char *name)
+{
+	const struct agent_view *view = best_view(state);
+	const int64_t servers_at = servers_started_at(state), from = later(servers_at, SECONDS(pod->started_at));
+	const bool is_ongoing = view && membership_is_complete(state, view) && !is_listed(view, pod);
+	/* The agents of a new installation normally wait for its servers. */
+	const bool are_first = state->set.generation <= 1 && servers_at < history->created_at + MINUTES(5);
+	const bool is_older = from == servers_at && from >= history->from && !are_first;
+	const int64_t to = is_ongoing ? history->to : is_older ? first_join_at(history, name, from) : 0;
+	struct incident *incident;
+
+	if (servers_at == 0 || to - (is_ongoing && !pod->ready ? SECONDS(pod->started_at) : from) < AGENT_JOIN_MS)
+		return;
+	incident = incidents_add(&history->incidents, INCIDENT_CUT_OFF, from, name);
+	incident->earliest = 0;
+	incident->to = to;
+	incident->is_open = incident->is_ongoing = is_ongoing;
+	incident->is_of_agents = true;
+	incident->agent_count = 1;
+}
+
+static void read_agent(struct history *history, const struct cluster_state *state,
+                       const struct inventory_workload *workload, const struct inventory_pod *pod)
 {
 	const char *name = agent_name(state, pod);
+	const struct clue started = { .pod_event = POD_STARTED,
+		                      .at = SECONDS(pod->agent ? pod->agent->started_at : pod->started_at),
+		                      .is_restart = pod->agent && pod->agent->restarts > 0 };
 
 	if (!pod->ready)
 		strv_add(&history->down, name);
-	if (!pod->node || SECONDS(pod->created_at) < history->from)
-		return;
-	add_clue(history,
-	         (struct clue){ .pod_event = POD_CREATED, .at = SECONDS(pod->created_at), .number = pod->restarts },
-	         name, NULL, xasprintf("pod/%s: created", pod->name));
-	add_clue(history, (struct clue){ .pod_event = POD_STARTED, .at = SECONDS(pod->started_at) }, name, NULL,
-	         xasprintf("pod/%s: started", pod->name));
+	if (membership_is_expected(workload, pod))
+		read_cut_off(history, state, pod, name);
+	pod_faults_read_client(history, workload, pod, name);
+	if (pod->node && SECONDS(pod->created_at) >= history->from)
+		add_clue(
+		    history,
+		    (struct clue){ .pod_event = POD_CREATED, .at = SECONDS(pod->created_at), .number = pod->restarts },
+		    name, NULL, xasprintf("pod/%s: created", pod->name));
+	if (started.at >= history->from)
+		add_clue(history, started, name, NULL, xasprintf("pod/%s: started", pod->name));
+}
+
+static void read_loss(struct history *history, const struct data_loss *loss)
+{
+	_cleanup_free_ char *text = loss->evidence ? data_loss_describe(loss) : NULL;
+
+	if (text)
+		add_change(history, loss->is_proven ? INCIDENT_DATA_LOST : INCIDENT_DATA_MAYBE_LOST,
+		           SECONDS(loss->before), NULL, "%s (%s)", text, loss->evidence)
+		    ->earliest = SECONDS(earlier(loss->after, loss->before));
 }
 
 /* A server that did not respond could be a part of a quorum. */
@@ -149,6 +207,9 @@ void history_read_state(struct history *history, const struct cluster_state *sta
 	const struct server *leader = cluster_state_claimed_leader(state);
 	const struct agent_view *view = best_view(state);
 	const struct inventory_workload *agents = inventory_first(&state->inventory, COMPONENT_AGENT);
+	/* Nodes come and go, so an agent that has left is missed only if its workload is incomplete or gone. */
+	const bool misses_agents =
+	    (agents && agents->ready < agents->desired) || (view && membership_count_removed(state, view) > 0);
 
 	history->size = later(cluster_state_size(state), view ? (int64_t)view->peer_count : 0);
 	history->created_at = SECONDS(state->set.created_at);
@@ -157,17 +218,20 @@ void history_read_state(struct history *history, const struct cluster_state *sta
 	if (leader)
 		history_add_sighting(history, SECONDS(state->taken_at) + 999, (int64_t)leader->view.self.term,
 		                     leader->name);
+	history->has_no_volumes = true;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		read_server(history, server);
-	/* An agent that has left is missed only if its workload is incomplete, because nodes come and go. */
+		read_server(history, state, server);
+	read_loss(history, &state->lineage.loss);
 	for (size_t i = 0; view && i < view->member_count; i++)
 		if (view->members[i].status == MEMBER_FAILED ||
-		    (view->members[i].status == MEMBER_LEFT && !view->members[i].is_server && agents &&
-		     agents->ready < agents->desired))
+		    (view->members[i].status == MEMBER_LEFT && !view->members[i].is_server && misses_agents))
 			strv_add(&history->down, view->members[i].name);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
-		for (size_t i = 0; workload->component == COMPONENT_AGENT && i < workload->pod_count; i++)
-			read_agent(history, state, &workload->pods[i]);
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (workload->component == COMPONENT_AGENT)
+				read_agent(history, state, workload, pod);
+			else
+				pod_faults_read_client(history, workload, pod, NULL);
 }
 
 /* --------------------------------------------------------------------------------------------- events */
@@ -183,7 +247,7 @@ static const char *member_of(const struct cluster_state *state, const char *pod_
 	const char *suffix = strrchr(pod_name, '-');
 	_cleanup_free_ char *owner = xasprintf("daemonset/%.*s", suffix ? (int)(suffix - pod_name) : 0, pod_name);
 
-	if (cluster_state_set_of_name(state, pod_name) || cluster_state_server_by_name(state, pod_name))
+	if (pod_name_is_of_server(state, pod_name))
 		return pod_name;
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		for (size_t i = 0;
@@ -218,7 +282,7 @@ static struct span times_of(const cJSON *event)
 {
 	const int64_t first = later(time_at(event, "firstTimestamp"), time_at(event, "eventTime"));
 
-	return (struct span){ first, later(first, time_at(event, "lastTimestamp")) };
+	return (struct span){ first, later(first, SECONDS(event_time(event))) };
 }
 
 void history_read_pod_event(struct history *history, const struct cluster_state *state, const cJSON *object)
@@ -230,9 +294,11 @@ void history_read_pod_event(struct history *history, const struct cluster_state 
 	struct clue clue = { .pod_event = member ? pod_event_of(state, object, message) : POD_NO_EVENT,
 		             .at = times.from };
 
-	if (clue.pod_event == POD_NO_EVENT)
+	if (clue.pod_event == POD_NO_EVENT) {
+		pod_faults_read_event(history, state, object, times);
 		return;
-	if (cluster_state_set_of_name(state, pod))
+	}
+	if (pod_name_is_of_server(state, pod))
 		strv_add_once(&history->servers, pod);
 	add_clue(history, clue, member, node, xasprintf("pod/%s: %s", pod, message));
 	clue.at = times.to;
@@ -319,13 +385,53 @@ static char *workload_of(const struct cluster_state *state, const char *uid, boo
 	return NULL;
 }
 
+static const char *owner_of(const cJSON *revision)
+{
+	return json_string_at(json_first(json_at(revision, "metadata.ownerReferences")), "uid");
+}
+
+/*
+ * Returns the revision that a rollout at this time replaced, or NULL. If a rollback has since reused that revision, it
+ * is the only older one with a higher number.
+ */
+static const cJSON *replaced_revision(const cJSON *items, const cJSON *revision, int64_t at)
+{
+	const int64_t number = json_int_at(revision, "revision", 0);
+	const cJSON *reused = NULL;
+	size_t count = 0, reused_count = 0;
+
+	JSON_FOR_EACH (item, items) {
+		if (!str_equal(owner_of(item), owner_of(revision)))
+			continue;
+		count++;
+		if (json_int_at(item, "revision", 0) == number - 1)
+			return item;
+		if (json_int_at(item, "revision", 0) > number && time_at(item, "metadata.creationTimestamp") < at) {
+			reused = item;
+			reused_count++;
+		}
+	}
+	return reused_count == 1 && count < REVISIONS_KEPT ? reused : NULL;
+}
+
+static char *differences_of(const cJSON *replaced, const cJSON *revision)
+{
+	struct template_change change = { 0 };
+	char *text;
+
+	template_differences(json_at(replaced, "data.spec.template"), json_at(revision, "data.spec.template"), &change);
+	text = change.differences.count > 0 ? template_change_text(&change, DIFFERENCES_MAX) : NULL;
+	strv_release(&change.differences);
+	return text;
+}
+
 void history_read_revision(struct history *history, const struct cluster_state *state, const cJSON *object)
 {
-	const char *owner = json_string_at(json_first(json_at(object, "metadata.ownerReferences")), "uid");
 	const int64_t revision = json_int_at(object, "revision", 0);
 	int64_t at = time_at(object, "metadata.creationTimestamp");
 	bool is_of_agents, is_restart;
-	_cleanup_free_ char *name = workload_of(state, owner, &is_of_agents);
+	_cleanup_free_ char *name = workload_of(state, owner_of(object), &is_of_agents);
+	struct incident *rollout;
 
 	if (!name || revision <= 1)
 		return;
@@ -334,9 +440,10 @@ void history_read_revision(struct history *history, const struct cluster_state *
 		if (json_at(write, "fieldsV1.f:revision"))
 			at = later(at, time_at(write, "time"));
 	is_restart = llabs(time_at(object, RESTARTED_AT) - at) < SECONDS(10);
-	add_change(history, INCIDENT_ROLLOUT, at, name, "%s of %s, revision %" PRId64,
-	           is_restart ? "rollout restart" : "rollout", name, revision)
-	    ->is_of_agents = is_of_agents;
+	rollout = add_change(history, INCIDENT_ROLLOUT, at, name, "%s of %s, revision %" PRId64,
+	                     is_restart ? "rollout restart" : "rollout", name, revision);
+	rollout->is_of_agents = is_of_agents;
+	rollout->differences = differences_of(replaced_revision(history->listed, object, at), object);
 }
 
 void history_read_release(struct history *history, const struct cluster_state *state, const cJSON *object)

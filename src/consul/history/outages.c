@@ -434,8 +434,11 @@ static void add_outage(struct outage *outage)
 	incident->is_open = incident->is_ongoing = !election->winner;
 	if (!is_brief && outage->down && outage->down->event == LOG_EVENT_DEPOSED && outage->down->at == from)
 		replace_string(&incident->detail, xstrdup("a server with a newer Raft term made the leader step down"));
-	if (election->term == FIRST_TERM)
+	incident->is_first_election = election->term == FIRST_TERM;
+	if (incident->is_first_election) {
+		incident->earliest = 0;
 		replace_string(&incident->detail, xstrdup("the first election of a new, empty cluster"));
+	}
 	incident->previous_leader = xstrdup_null(outage->old);
 	clue_quote(sign, incident);
 	clue_quote(outage->quorum ? outage->contact : NULL, incident);

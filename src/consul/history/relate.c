@@ -36,6 +36,8 @@ static void extend_rollout(const struct incidents *list, struct incident *rollou
 /* A rollout that began during a run or just after a Helm release is a part of that change. */
 static void merge_rollout(struct incidents *list, struct incident *rollout)
 {
+	_cleanup_free_ char *text = incident_text(rollout, 1);
+
 	for (size_t i = list->count; i-- > 0;) {
 		struct incident *change = &list->items[i];
 		const int64_t until = change->kind == INCIDENT_HELM ? change->from + SECONDS(20) : change->to;
@@ -45,7 +47,9 @@ static void merge_rollout(struct incidents *list, struct incident *rollout)
 			continue;
 		if (change->kind == INCIDENT_HELM)
 			change->to = later(change->to, rollout->to);
-		incident_quote(change, rollout->from, "Kubernetes", rollout->detail);
+		incident_quote(change, rollout->from, "Kubernetes", text);
+		if (change->kind == INCIDENT_HELM && !change->differences)
+			change->differences = TAKE(rollout->differences);
 		incident_drop(rollout);
 		return;
 	}

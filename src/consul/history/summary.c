@@ -164,6 +164,8 @@ static bool is_same(const struct incident *saved, const struct incident *found)
 {
 	const bool is_of_leader = incident_class(saved) == CLASS_LEADER;
 
+	if (incident_is_loss(saved) && incident_is_loss(found))
+		return loss_explains(found, saved->from);
 	if (incident_class(saved) != incident_class(found) ||
 	    !incident_overlaps(found, saved->from - SECONDS(2), saved->to + SECONDS(2)))
 		return false;

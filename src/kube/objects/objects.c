@@ -265,6 +265,9 @@ static const struct json_field status_fields[] = {
 	JSON_FIELD(struct kube_container, waiting_reason, JSON_STRING, "state.waiting.reason", false),
 	JSON_FIELD(struct kube_container, waiting_message, JSON_STRING, "state.waiting.message", false),
 	JSON_FIELD(struct kube_container, terminated_reason, JSON_STRING, "state.terminated.reason", false),
+	JSON_FIELD(struct kube_container, terminated_message, JSON_STRING, "state.terminated.message", false),
+	JSON_FIELD(struct kube_container, terminated_code, JSON_INT, "state.terminated.exitCode", false),
+	JSON_FIELD(struct kube_container, terminated_at, JSON_TIME, "state.terminated.finishedAt", false),
 	JSON_FIELD(struct kube_container, last_exit_code, JSON_INT, "lastState.terminated.exitCode", false),
 	JSON_FIELD(struct kube_container, last_reason, JSON_STRING, "lastState.terminated.reason", false),
 	JSON_FIELD(struct kube_container, last_message, JSON_STRING, "lastState.terminated.message", false),
@@ -590,6 +593,14 @@ const struct kube_container *kube_pod_container(const struct kube_pod *pod, cons
 	const struct kube_container *container = kube_container_find(pod->containers, pod->container_count, name);
 
 	return container ? container : kube_container_find(pod->init_containers, pod->init_count, name);
+}
+
+const struct kube_container *kube_pod_container_at(const struct kube_pod *pod, size_t index)
+{
+	if (index < pod->container_count)
+		return &pod->containers[index];
+	index -= pod->container_count;
+	return index < pod->init_count ? &pod->init_containers[index] : NULL;
 }
 
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod)

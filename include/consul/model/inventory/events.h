@@ -22,7 +22,7 @@ int64_t event_time(const cJSON *event);
  */
 char *event_quote(const char *message) __attribute__((warn_unused_result));
 
-/* Sets workload->event from a list of the warning events in the workload's namespace. list may be NULL. */
+/* Sets workload->event and the pods' warnings from a list of the namespace's warning events. list may be NULL. */
 void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s);
 
 /* This struct describes a workload whose pod was rejected because a webhook was unreachable. */

@@ -59,6 +59,13 @@ struct inventory_pod {
 	 */
 	char *problem;
 	char *crashes; /* Describes the container that is crashing, or NULL. */
+	/*
+	 * The whole pod if it is not ready or has restarted, and otherwise NULL. It is also NULL for applications, and
+	 * for mesh pods outside the servers' namespace.
+	 */
+	struct kube_pod *details;
+	const struct kube_container *agent; /* The client agent's container in `details`, or NULL. */
+	struct strv warnings; /* The events of an unready pod as "REASON: MESSAGE". Set by inventory_investigate. */
 	const char *ca_pem; /* The CA in the pod's spec, or NULL. Borrowed from inventory.copied_cas. */
 	int64_t created_at;
 	int64_t started_at;     /* when its oldest running container started; 0 if no container runs */
@@ -66,7 +73,7 @@ struct inventory_pod {
 	int64_t restarts;       /* The total for all of the pod's containers. */
 	bool keeps_restarting;
 	bool ready;
-	bool is_initializing; /* The pod is waiting for an init container that the injector added. */
+	bool is_initializing; /* The pod waits for an init container; in an application, for one of the injector. */
 	bool deleting;
 	bool node_lost;
 	bool has_node_address; /* The agent has a host port, so it can advertise the node's address. */

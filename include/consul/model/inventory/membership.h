@@ -2,7 +2,16 @@
 #ifndef CONSUL_MODEL_MEMBERSHIP_H
 #define CONSUL_MODEL_MEMBERSHIP_H
 
-#include "consul/model/inventory/inventory.h"
+#include "consul/model/cluster_state.h"
+
+/*
+ * Returns whether the member list of `view` is known to be complete. ACLs can hide members, and Consul Enterprise lists
+ * only one network segment and one partition.
+ */
+bool membership_is_complete(const struct cluster_state *state, const struct agent_view *view);
+
+/* If the installation has no client agents any more, returns how many `view` lists as left. Otherwise returns 0. */
+size_t membership_count_removed(const struct cluster_state *state, const struct agent_view *view);
 
 /* Returns whether the pod runs a client agent that is configured to join these servers. */
 bool membership_is_expected(const struct inventory_workload *workload, const struct inventory_pod *pod);

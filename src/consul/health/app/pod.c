@@ -5,6 +5,7 @@
 #include "consul/model/redact.h"
 #include "consul/model/inventory/events.h"
 #include "judge.h"
+#include "kube/objects/exits.h"
 
 static void quote_event(const struct judge *judge)
 {
@@ -26,18 +27,6 @@ static void judge_missing_pods(const struct judge *judge)
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 	else
 		step_next(judge, judge->own, "kubectl describe %s {namespace}", judge->workload);
-}
-
-/* Returns the status of the container's most recent termination, or NULL if it has never terminated. */
-static const cJSON *termination_of(const struct app *app, const struct kube_container *container)
-{
-	const cJSON *status = json_named(json_at(app->pod, "status.initContainerStatuses"), container->name);
-	const cJSON *current;
-
-	if (!status)
-		status = json_named(json_at(app->pod, "status.containerStatuses"), container->name);
-	current = json_at(status, "state.terminated");
-	return current ? current : json_at(status, "lastState.terminated");
 }
 
 static void quote_last_words(const struct judge *judge)
@@ -83,14 +72,15 @@ static void explain_out_of_memory(const struct judge *judge, const struct kube_c
 static void judge_stopped_container(const struct judge *judge, const struct kube_container *container)
 {
 	const struct app *app = judge->app;
-	const cJSON *end = termination_of(app, container);
+	const struct kube_exit end = kube_exit_last(container);
 	const char *reason = container->waiting_reason ? container->waiting_reason : container->terminated_reason;
-	const char *end_reason = json_string_at(end, "reason"), *end_message = json_string_at(end, "message");
 	const bool cannot_start = container->waiting_reason && !str_equal(reason, "CrashLoopBackOff");
 	_cleanup_free_ char *pod = shell_quote(app->status.name), *name = shell_quote(container->name);
 	_cleanup_free_ char *message = NULL;
 
-	step_set(judge, container->running && !end && !app->last_words.states_error ? APP_WARNING : APP_FAILED,
+	step_set(judge,
+	         container->running && end.kind == KUBE_EXIT_NONE && !app->last_words.states_error ? APP_WARNING
+	                                                                                           : APP_FAILED,
 	         "%s: container %s %s%s", app->status.name, container->name,
 	         reason ? "is in state " : "has not completed", reason ? reason : "");
 	if (cannot_start || !kube_container_has_run(container)) {
@@ -103,20 +93,20 @@ static void judge_stopped_container(const struct judge *judge, const struct kube
 		step_next(judge, judge->own, "kubectl describe pod %s {namespace}", pod);
 		return;
 	}
-	if (str_equal(end_reason, "OOMKilled")) {
+	if (end.kind == KUBE_EXIT_OUT_OF_MEMORY) {
 		explain_out_of_memory(judge, container);
 		quote_last_words(judge);
 		return;
 	}
-	if (str_equal(end_reason, "StartError") && end_message) {
+	if (str_equal(end.reason, "StartError") && end.message) {
 		judge->step->is_independent = true;
-		message = redact_quote(end_message);
+		message = redact_quote(end.message);
 		step_cause(judge, "The container's command could not be started: %s", message);
 		next_edit(judge, NULL);
 		return;
 	}
-	if (end)
-		step_cause(judge, "The container last exited with code %" PRId64 ".", json_int_at(end, "exitCode", 0));
+	if (end.kind != KUBE_EXIT_NONE)
+		step_cause(judge, "The container last exited with code %" PRId64 ".", end.code);
 	else if (container->running)
 		step_cause(judge,
 		           "This init container is still running, so the pod's other containers cannot start yet.");

@@ -374,7 +374,7 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 		finding_guess(finding, "%s", silent_guess(err));
 	if (err && is_refused(err) && !has_just_ended(err) && info->server->container)
 		explain_long_start(diagnosis, info->server->container, finding);
-	if (has_just_ended(err))
+	if (has_just_ended(err) && !(info->server->container && info->server->container->restarts > 1))
 		remedy_health("--wait", finding);
 	else if (is_out_of_reach(info, err))
 		remedy_describe_node(info, finding);

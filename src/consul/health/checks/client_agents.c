@@ -9,6 +9,7 @@
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/inventory/client_modes.h"
+#include "consul/model/inventory/membership.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/ports.h"
 #include "consul/model/redact.h"
@@ -368,18 +369,6 @@ static void find_outsiders(const struct diagnosis *diagnosis, struct agents *age
 	}
 }
 
-/*
- * Returns whether the member list is known to be complete. ACLs can hide members, and Consul Enterprise lists only one
- * network segment and one partition.
- */
-static bool lists_all_members(const struct diagnosis *diagnosis)
-{
-	const struct self *self = &diagnosis->members_of->view.self;
-
-	return (self->acls_enabled == 0 || diagnosis->state->token.source == TOKEN_FOUND) &&
-	       !(self->version && strstr(self->version, "ent"));
-}
-
 static bool has_namesakes(const struct diagnosis *diagnosis, const struct agents *agents)
 {
 	const struct agent_view *view = &diagnosis->members_of->view;
@@ -401,7 +390,8 @@ static bool should_be_members(const struct diagnosis *diagnosis, const struct ag
 {
 	const struct inventory_workload *workload = agents->workload;
 
-	return workload && agents->outside.count > 0 && lists_all_members(diagnosis) &&
+	return workload && agents->outside.count > 0 &&
+	       membership_is_complete(diagnosis->state, &diagnosis->members_of->view) &&
 	       !has_namesakes(diagnosis, agents) &&
 	       (fact_is_yes(workload->uses_servers) || workload->is_ours ||
 	        (workload->release && fact_is_unknown(workload->uses_servers)));

@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#include "util/clock.h"
+#include "kube/objects/exits.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -398,42 +398,25 @@ static void check_image(struct diagnosis *diagnosis)
 	}
 }
 
-/*
- * Describes the container's last termination, for example "exit code 137, OOMKilled, 40s ago". The caller frees the
- * string.
- */
+/* Returns a new string such as "exit code 1, 40s ago" for the container's last exit. */
 static char *last_end(const struct diagnosis *diagnosis, const struct kube_container *container)
 {
-	_cleanup_strv_ struct strv parts = STRV_INIT;
+	const struct kube_exit last = kube_exit_last(container);
+	_cleanup_free_ char *text = kube_exit_text(last), *age = diagnosis_age(diagnosis, last.at);
 
-	if (container->was_terminated) {
-		strv_addf(&parts, "exit code %" PRId64, container->last_exit_code);
-		if (!str_is_empty(container->last_reason) && !str_equal(container->last_reason, "Error"))
-			strv_add(&parts, container->last_reason);
-		if (container->last_finished_at > 0) {
-			_cleanup_free_ char *age =
-			    clock_format_age(diagnosis->state->taken_at - container->last_finished_at);
-
-			strv_addf(&parts, "%s ago", age);
-		}
-	} else if (!str_is_empty(container->terminated_reason)) {
-		strv_add(&parts, container->terminated_reason);
-	}
-	if (parts.count == 0)
-		strv_add(&parts, "Kubernetes does not report how it exited");
-	return strv_join(&parts, ", ", ", ");
+	if (last.kind == KUBE_EXIT_NONE)
+		return xstrdup("Kubernetes does not report how it exited");
+	return last.at > 0 ? xasprintf("%s, %s ago", text, age) : TAKE(text);
 }
 
-/* Returns the probable cause that the last exit code indicates, or NULL if the code indicates none. */
-static const char *guess_of_end(const struct kube_container *container)
+/* Returns the probable cause that the exit code indicates, or NULL if the code indicates none. */
+static const char *guess_of_end(struct kube_exit last)
 {
-	if (container->was_terminated && container->last_exit_code == 137)
+	if (last.code == 137)
 		return "it was killed (SIGKILL) for lack of memory, by a liveness probe, or by a user";
-	if (container->was_terminated && (container->last_exit_code == 126 || container->last_exit_code == 127))
+	if (last.code == 126 || last.code == 127)
 		return "the command is not in the image, or is not executable";
-	if (container->was_terminated && container->last_exit_code == 0)
-		return "it exited normally, after `consul leave` or a signal";
-	return NULL;
+	return last.kind == KUBE_EXIT_NORMAL ? "it exited normally, after `consul leave` or a signal" : NULL;
 }
 
 /*
@@ -444,7 +427,7 @@ static void explain_end(const struct diagnosis *diagnosis, const struct server_i
                         struct finding *finding)
 {
 	const struct server *server = info->server;
-	const char *guess = guess_of_end(server->container);
+	const char *guess = guess_of_end(kube_exit_last(server->container));
 
 	if (server_is_out_of_memory(info)) {
 		const char *limit = server->container->memory_limit;

@@ -11,7 +11,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/settings/leave_on_terminate.h"
 #include "consul/model/parse.h"
-#include "kube/objects/sidecar.h"
+#include "kube/objects/exits.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -3,6 +3,7 @@
 
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/node_addresses.h"
+#include "kube/objects/exits.h"
 #include "kube/objects/sidecar.h"
 
 static void check_crashing(struct diagnosis *diagnosis)

@@ -4,8 +4,11 @@
 #include <inttypes.h>
 
 #include "consul/health/conditions.h"
+#include "consul/history/objects.h"
+#include "consul/model/inventory/membership.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/settings/leave_on_terminate.h"
+#include "kube/objects/exits.h"
 #include "kube/objects/lease.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -148,11 +151,61 @@ static void note(const struct diagnosis *diagnosis, const struct tally *tally, c
 		          PLURAL(tally->count), verb, age);
 }
 
+static bool has_restarts(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (kube_pod_restarts(&server->pod) > 0)
+			return true;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (pod->restarts > 0)
+				return true;
+	return false;
+}
+
+/* Notes the exits that `history` finds in the pods' status, the worst kind first, and the newest of each kind. */
+static void note_exits(const struct diagnosis *diagnosis)
+{
+	static const enum incident_kind kinds[] = { INCIDENT_OUT_OF_MEMORY, INCIDENT_CRASHED, INCIDENT_UNREACHABLE,
+		                                    INCIDENT_POD_FAULT, INCIDENT_RESTARTED };
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_(history_release) struct history history = { .is_live = true,
+		                                              .from = SECONDS(state->taken_at - RECENT_S),
+		                                              .to = SECONDS(state->taken_at) + 999 };
+
+	history_read_state(&history, state);
+	history_derive(&history, SECONDS(RECENT_S));
+	ARRAY_FOR_EACH (kind, kinds, ARRAY_SIZE(kinds)) {
+		const struct incident *newest = NULL;
+		_cleanup_free_ char *text = NULL, *age = NULL;
+
+		ARRAY_FOR_EACH (incident, history.incidents.items, history.incidents.count)
+			if (incident->kind == *kind && is_news(state, incident->from / 1000))
+				newest = incident;
+		if (!newest)
+			continue;
+		text = incident_text(newest, 1);
+		age = diagnosis_age(diagnosis, newest->from / 1000);
+		strv_addf(&diagnosis->assessment->recent, "%s ago, %s", age, text);
+	}
+}
+
+/* Gossip lists an agent that has left for about a day, but not when it left. */
+static void note_removed_agents(const struct diagnosis *diagnosis)
+{
+	const struct server *server = diagnosis->members_of;
+	const size_t count = server ? membership_count_removed(diagnosis->state, &server->view) : 0;
+
+	if (count > 0)
+		strv_addf(&diagnosis->assessment->recent, "%zu client agent%s left the cluster, and none remains",
+		          count, PLURAL(count));
+}
+
 /* Returns when the newest server started. */
 static int64_t note_servers(const struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
-	struct tally replaced = { 0 }, restarted = { 0 };
+	struct tally replaced = { 0 };
 	int64_t started_at = 0;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
@@ -160,12 +213,10 @@ static int64_t note_servers(const struct diagnosis *diagnosis)
 			continue;
 		if (has_later_pod(state, server))
 			count_if_news(state, server->pod.created_at, &replaced);
-		count_if_news(state, server->container->last_finished_at, &restarted);
 		if (server->container->started_at > started_at)
 			started_at = server->container->started_at;
 	}
 	note(diagnosis, &replaced, "server pod", state->claim_count > 0 ? "replaced" : "created");
-	note(diagnosis, &restarted, "server", "restarted");
 	return started_at;
 }
 
@@ -186,7 +237,7 @@ static bool is_replacement(const struct cluster_state *state, const struct inven
 static void note_agents(const struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
-	struct tally replaced = { 0 }, restarted = { 0 }, changed = { 0 };
+	struct tally replaced = { 0 }, changed = { 0 };
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		if (workload->component != COMPONENT_AGENT)
@@ -194,13 +245,10 @@ static void note_agents(const struct diagnosis *diagnosis)
 		if (!workload->pods_known)
 			count_if_news(state, workload->owner.changed_at, &changed);
 		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-			if (pod->restarts > 0 && pod->started_at > pod->created_at + STARTING_S)
-				count_if_news(state, pod->started_at, &restarted);
-			else if (is_replacement(state, workload, pod))
+			if (is_replacement(state, workload, pod))
 				count_if_news(state, pod->created_at, &replaced);
 	}
 	note(diagnosis, &replaced, "agent", "replaced");
-	note(diagnosis, &restarted, "agent", "restarted");
 	note(diagnosis, &changed, "agent workload", "changed");
 }
 
@@ -229,7 +277,10 @@ static void note_elections(const struct diagnosis *diagnosis, int64_t started_at
 {
 	const struct cluster_state *state = diagnosis->state;
 	const struct server *leader = diagnosis->assessment->leader;
-	const struct log_error_count *logged = condition_elections(state);
+	/* A follower can hear of an election minutes late. */
+	const struct log_error_count *logged = leader && leader->diagnostics.log.known
+	                                           ? &leader->diagnostics.log.of[LOG_ERROR_ELECTION]
+	                                           : condition_elections(state);
 	const int64_t since = state->recorded_term > 0 ? state->recorded_term_at : state->set.created_at;
 	const int64_t count = leader ? count_elections(state, &leader->view.self) : 0;
 	_cleanup_free_ char *age = diagnosis_age(diagnosis, since);
@@ -249,6 +300,9 @@ void evidence_of_past(struct diagnosis *diagnosis)
 	name_changes(diagnosis);
 	count_if_news(diagnosis->state, diagnosis->state->recorded_outage_at, &outage);
 	note(diagnosis, &outage, "outage", "ended");
+	note_removed_agents(diagnosis);
+	if (has_restarts(diagnosis->state))
+		note_exits(diagnosis);
 	note_elections(diagnosis, note_servers(diagnosis));
 	note_agents(diagnosis);
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "util/clock.h"
+#include "consul/model/inventory/events.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -11,7 +11,7 @@
 /* Longer reasons are truncated. */
 #define REASON_SHOWN ((size_t)300)
 /* Older events are ignored, because they probably describe an earlier problem. */
-#define EVENT_AGE_MAX_S 600
+#define REASON_AGE_MAX_S 600
 /*
  * Some events also occur in a normal start or stop. Such an event is ignored until it is ROUTINE_AGE_S old, or has
  * occurred ROUTINE_COUNT times.
@@ -182,23 +182,6 @@ void not_ready_release(struct not_ready *not_ready)
 
 /* --------------------------------------------------------------------------------------- from events */
 
-/* Returns the time of an event as an RFC 3339 string. Such strings can be compared as text. */
-static const char *event_time(const cJSON *event)
-{
-	const char *last = json_string_at(event, "lastTimestamp");
-
-	if (!last)
-		last = json_string_at(event, "eventTime");
-	return last ? last : "";
-}
-
-static bool is_recent(const cJSON *event, int64_t now_s)
-{
-	int64_t when_s;
-
-	return clock_parse_rfc3339(event_time(event), &when_s) == 0 && now_s - when_s <= EVENT_AGE_MAX_S;
-}
-
 /*
  * Returns true for a warning that does not indicate a problem yet. During a normal stop, the container runtime can
  * report an error because the process has already exited. During a normal start, the kubelet's first attempt to mount a
@@ -206,14 +189,13 @@ static bool is_recent(const cJSON *event, int64_t now_s)
  */
 static bool is_routine(const cJSON *event, const char *reason, const char *message, int64_t now_s)
 {
-	const char *first = json_string_at(event, "firstTimestamp");
-	int64_t first_s;
+	const int64_t first_s = json_time_at(event, "firstTimestamp");
 
 	if (!str_equal(reason, "FailedKillPod") && !str_equal(reason, "FailedPreStopHook") &&
 	    !(str_equal(reason, "FailedMount") && strstr(message, "failed to sync ")))
 		return false;
 	return json_int_at(event, "count", json_int_at(event, "series.count", 1)) < ROUTINE_COUNT &&
-	       clock_parse_rfc3339(first ? first : event_time(event), &first_s) == 0 && now_s - first_s < ROUTINE_AGE_S;
+	       now_s - (first_s != 0 ? first_s : event_time(event)) < ROUTINE_AGE_S;
 }
 
 /* Events with these reasons are ignored, because the pod status has the same information and is more recent. */
@@ -282,8 +264,8 @@ static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fit
 
 		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
 			continue;
-		if (fits(reason, message) && is_recent(event, now_s) && !is_routine(event, reason, message, now_s) &&
-		    (!newest || strcmp(event_time(event), event_time(newest)) > 0))
+		if (fits(reason, message) && now_s - event_time(event) <= REASON_AGE_MAX_S &&
+		    !is_routine(event, reason, message, now_s) && (!newest || event_time(event) > event_time(newest)))
 			newest = event;
 	}
 	return newest;

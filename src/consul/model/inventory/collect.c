@@ -6,7 +6,7 @@
 #include "consul/model/owners/injector.h"
 #include "consul/model/redact.h"
 #include "consul/model/tls/client_copy.h"
-#include "kube/objects/sidecar.h"
+#include "kube/objects/exits.h"
 #include "util/json.h"
 
 #define LABEL(name) "metadata.labels|" name
@@ -310,18 +310,43 @@ static char *problem_of(const struct kube_pod *pod)
 
 	if (pod->unscheduled_message)
 		text = xasprintf("is Pending: %s", pod->unscheduled_message);
-	else if (container && !container->running && str_equal(container->last_reason, "OOMKilled"))
+	else if (container && !container->running && kube_container_ran_out_of_memory(container))
 		text = xasprintf("exceeded the memory limit of container %s (OOMKilled)", container->name);
 	else if (container && container->waiting_message && !str_equal(container->waiting_reason, "CrashLoopBackOff"))
 		text = xasprintf("cannot start container %s: %s", container->name, container->waiting_message);
 	return text ? redact_quote(text) : NULL;
 }
 
-static bool waits_for_injected_container(const struct kube_pod *pod)
+/* Returns the init container that has run without completing, or NULL. An application's own ones do not count. */
+static const struct kube_container *unfinished_init_container(const struct kube_pod *pod, enum component component)
 {
 	const struct kube_container *blocker = kube_pod_blocker(pod);
 
-	return blocker && str_starts_with(blocker->name, "consul-") && kube_container_has_run(blocker);
+	if (!blocker || !kube_container_has_run(blocker))
+		return NULL;
+	return component < COMPONENT_MESH || str_starts_with(blocker->name, "consul-") ? blocker : NULL;
+}
+
+static char *crashes_of(const struct kube_container *crashing, const struct kube_container *initializing)
+{
+	if (initializing && initializing->restarts == 0)
+		return xasprintf("init container %s has not completed", initializing->name);
+	return crashing || initializing ? kube_container_restarts_text(initializing ? initializing : crashing) : NULL;
+}
+
+/* Takes ownership of the contents of `pod` if they are worth keeping. */
+static void keep_details(const struct cluster_state *state, const struct inventory_workload *workload,
+                         struct kube_pod *pod, const char *agent)
+{
+	struct inventory_pod *added = &workload->pods[workload->pod_count - 1];
+
+	if ((added->ready && added->restarts == 0) || workload->component == COMPONENT_APPLICATION ||
+	    (workload->component == COMPONENT_MESH && !str_equal(workload->namespace_name, state->namespace_name)))
+		return;
+	added->details = xcalloc(1, sizeof(*pod));
+	*added->details = *pod;
+	*pod = (struct kube_pod)KUBE_POD_INIT;
+	added->agent = agent ? kube_pod_container(added->details, agent) : NULL;
 }
 
 static char *pinned_node(const cJSON *pod)
@@ -332,9 +357,10 @@ static char *pinned_node(const cJSON *pod)
 	return xstrdup_null(cJSON_GetStringValue(json_first(json_get(field, "values"))));
 }
 
-static void add_to_workload(struct cluster_state *state, struct inventory_workload *workload,
-                            const struct kube_pod *pod, const cJSON *json)
+static void add_to_workload(struct cluster_state *state, struct inventory_workload *workload, struct kube_pod *pod,
+                            const cJSON *json)
 {
+	const struct kube_container *initializing = unfinished_init_container(pod, workload->component);
 	const struct kube_container *crashing = kube_pod_crashing(pod, NULL, state->taken_at);
 	const cJSON *agent = pod_agent_container(json);
 
@@ -355,10 +381,10 @@ static void add_to_workload(struct cluster_state *state, struct inventory_worklo
 		.started_at = oldest_start(pod),
 		.ready_since_at = json_time_at(condition_of(json, "Ready"), "lastTransitionTime"),
 		.restarts = kube_pod_restarts(pod),
-		.crashes = crashing ? kube_container_restarts_text(crashing) : NULL,
+		.crashes = crashes_of(crashing, initializing),
 		.keeps_restarting = crashing && crashing->running,
 		.ready = pod->ready,
-		.is_initializing = waits_for_injected_container(pod),
+		.is_initializing = initializing,
 		.deleting = pod->deleting,
 		.node_lost = pod->node_lost,
 		.has_node_address = pod_agent_has_host_port(json),
@@ -368,6 +394,7 @@ static void add_to_workload(struct cluster_state *state, struct inventory_worklo
 		workload->desired++;
 		workload->ready += pod->ready;
 	}
+	keep_details(state, workload, pod, json_string_at(agent, "name"));
 }
 
 static bool uses_known_source(const struct collector *collector, const cJSON *pod, const char *namespace_name)

@@ -65,28 +65,48 @@ static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
 
 /* ------------------------------------------------------------------------------------- of one workload */
 
+static struct inventory_pod *unready_pod_of(const struct inventory_workload *workload, const cJSON *event)
+{
+	const char *uid = json_string_at(event, "involvedObject.uid");
+
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (uid && !pod->ready && !pod->deleting && str_equal(pod->uid, uid))
+			return pod;
+	return NULL;
+}
+
+static void add_warning(struct inventory_pod *pod, const cJSON *event)
+{
+	_cleanup_(inventory_event_release) struct inventory_event shown = event_of(event, NULL);
+	_cleanup_free_ char *text = xasprintf("%s: %s", shown.reason, shown.message);
+
+	strv_add_once(&pod->warnings, text);
+}
+
 /*
  * If the event is about a current problem of the workload, returns the name of the event's object as a new string, such
  * as "pod/shop-x7k2p". Otherwise returns NULL.
  */
 static char *object_in(const struct inventory_workload *workload, const cJSON *event)
 {
-	const char *uid = json_string_at(event, "involvedObject.uid");
+	const struct inventory_pod *pod = unready_pod_of(workload, event);
 	enum kube_workload kind = KUBE_DEPLOYMENT;
 	_cleanup_free_ char *controller = controller_of(event, &kind);
 	_cleanup_free_ char *name = controller ? xasprintf("%s/%s", kube_workload_word(kind), controller) : NULL;
 
-	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-		if (uid && !pod->ready && !pod->deleting && str_equal(pod->uid, uid))
-			return xasprintf("pod/%s", pod->name);
+	if (pod)
+		return xasprintf("pod/%s", pod->name);
 	return str_equal(name, workload->name) && inventory_missing_pods(workload) > 0 ? TAKE(name) : NULL;
 }
 
 void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s)
 {
 	JSON_FOR_EACH (event, json_get(list, "items")) {
+		struct inventory_pod *pod = unready_pod_of(workload, event);
 		char *object;
 
+		if (pod && is_usable(event, now_s))
+			add_warning(pod, event);
 		if (!is_usable(event, now_s) || event_time(event) < workload->event.last_at)
 			continue;
 		object = object_in(workload, event);

@@ -208,6 +208,10 @@ static void workload_release(struct inventory_workload *workload)
 		free(pod->member_name);
 		free(pod->problem);
 		free(pod->crashes);
+		if (pod->details)
+			kube_pod_release(pod->details);
+		free(pod->details);
+		strv_release(&pod->warnings);
 	}
 	free(workload->pods);
 	free(workload->namespace_name);

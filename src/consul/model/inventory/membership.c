@@ -3,6 +3,25 @@
 #include "util/format.h"
 #include "util/mem.h"
 
+bool membership_is_complete(const struct cluster_state *state, const struct agent_view *view)
+{
+	return (view->self.acls_enabled == 0 || state->token.source == TOKEN_FOUND) &&
+	       !(view->self.version && strstr(view->self.version, "ent"));
+}
+
+size_t membership_count_removed(const struct cluster_state *state, const struct agent_view *view)
+{
+	const struct inventory_workload *agents = inventory_first(&state->inventory, COMPONENT_AGENT);
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (member, view->members, view->member_count) {
+		if (!member->is_server && member->status == MEMBER_ALIVE)
+			return 0;
+		count += !member->is_server && member->status == MEMBER_LEFT;
+	}
+	return agents && agents->desired > 0 ? 0 : count;
+}
+
 bool membership_is_expected(const struct inventory_workload *workload, const struct inventory_pod *pod)
 {
 	return workload->component == COMPONENT_AGENT && (workload->is_ours || fact_is_yes(workload->uses_servers)) &&

@@ -11,7 +11,7 @@
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics/diagnostics.h"
-#include "kube/objects/sidecar.h"
+#include "kube/objects/exits.h"
 #include "kube/rest/batch.h"
 #include "../template/settings.h"
 #include "util/clock.h"

@@ -2,7 +2,7 @@
 
 #include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics/diagnostics.h"
-#include "kube/objects/sidecar.h"
+#include "kube/objects/exits.h"
 #include "util/json.h"
 
 #define LOG_LINES 500

@@ -132,6 +132,25 @@ Test(past, counts_elections_that_no_log_shows)
 	expect_lines(&assessment.recent, "1 election in the last 20m");
 }
 
+Test(past, a_followers_late_announcement_does_not_date_an_election)
+{
+	for (size_t i = 0; i < 2; i++) {
+		state.servers[i].diagnostics.log.known = true;
+		state.servers[i].diagnostics.log.of[LOG_ERROR_ELECTION] =
+		    (struct log_error_count){ .count = 1 + (int64_t)i, .last_at = SAMPLE_NOW - (i == 0 ? 113 : 15) };
+	}
+	expect_lines(&assessment.recent, "1 new leader elected 113s ago");
+}
+
+Test(past, a_server_that_has_just_exited_again_is_not_waited_for)
+{
+	sample_silence(&state, 2, ERR_UNREACHABLE, "container not found");
+	sample_check_finding(&state, "agent-silent", NULL, NULL, "kubectl consul health --wait -n ns");
+	state.servers[2].pod.containers[0].restarts = 4;
+	expect_lines(&assessment.changes, NULL);
+	cr_expect(strstr(sample_finding(&assessment, "agent-silent")->command, "logs"));
+}
+
 Test(past, an_outage_names_the_rollout_instead_of_the_network)
 {
 	change_by("kubectl-rollout", &state.owner);
@@ -173,14 +192,38 @@ Test(past, a_crash_loop_is_reported_while_the_container_is_up)
 	struct kube_container *container = &state.servers[1].pod.containers[0];
 
 	container->restarts = 5;
+	container->was_terminated = true;
+	container->last_exit_code = 2;
 	container->started_at = container->last_finished_at = SAMPLE_NOW - 1800;
 	container->last_started_at = SAMPLE_NOW - 1860;
 	sample_check(&state, "HEALTHY");
 	container->last_started_at = SAMPLE_NOW - 5400;
-	expect_lines(&assessment.recent, "1 server restarted 30m ago");
+	expect_lines(&assessment.recent, "30m ago, consul-1 crashed (exit code 2)");
 	cr_expect(strstr(sample_finding(&assessment, "pod-restarted")->message, "restarts repeatedly"));
 	add_agent()->pods[0].keeps_restarting = true;
 	sample_check_finding(&state, "fails-repeatedly", NULL, NULL, NULL);
+}
+
+Test(past, agents_that_have_all_left_are_noted_unless_their_workload_remains)
+{
+	sample_add_member(&state, "node-1", "10.1.0.1", MEMBER_LEFT, false);
+	sample_add_member(&state, "node-2", "10.1.0.2", MEMBER_LEFT, false);
+	expect_lines(&assessment.recent, "2 client agents left the cluster, and none remains");
+	add_agent();
+	expect_lines(&assessment.recent, NULL);
+}
+
+Test(past, an_exit_precedes_a_replacement)
+{
+	struct kube_container *container = &state.servers[1].pod.containers[0];
+
+	replace_pod(2, 60);
+	container->restarts = 1;
+	container->was_terminated = true;
+	container->last_reason = xstrdup("OOMKilled");
+	container->started_at = container->last_finished_at = SAMPLE_NOW - 1800;
+	expect_lines(&assessment.recent, "1 server pod");
+	cr_expect(strstr(assessment.recent.items[0], "consul-1 ran out of memory"));
 }
 
 Test(past, a_member_fails_repeatedly_only_if_all_other_servers_saw_it)

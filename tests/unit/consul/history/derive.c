@@ -38,7 +38,8 @@ Test(history, the_leaders_exit_gives_the_exact_start)
 {
 	exits(1, 100, "OOMKilled");
 	LOG(0, { 0, QUIET }, { 112, TIMED_OUT(1) }, { 115.5, WON(3) });
-	story_expect("100 no leader for 15s, until consul-0 was elected\n  100 consul-1 ran out of memory\n");
+	story_expect("100 no leader for 15s, until consul-0 was elected\n  100 consul-1 ran out of memory (exit code "
+	             "137, OOMKilled)\n");
 }
 
 Test(history, a_followers_crash_is_no_outage)
@@ -125,7 +126,7 @@ static void lose_the_successors_log(void)
 
 static const char two_outages[] = "50 consul-0 was elected, after at most 15s without a leader\n"
                                   "100 no leader for at least 5s; no log shows the end\n"
-                                  "  100 consul-0 ran out of memory\n"
+                                  "  100 consul-0 ran out of memory (exit code 137, OOMKilled)\n"
                                   "161 consul-1 was elected, after at most 15s without a leader\n"
                                   "  150 consul-1 and consul-2 were replaced, both on node-9\n"
                                   "unknown 105 to 145\n";
@@ -151,7 +152,8 @@ Test(history, a_restarted_server_that_keeps_campaigning_shows_one_outage)
 	LOG(0, { 0, QUIET }, { 50, WON(3) }, { 99, QUIET }, { 120, STARTED(50) }, { 126, NEVER_LED }, { 135, RETRIES },
 	    { 144, RETRIES }, { 153, RETRIES }, { 161, ANNOUNCED(1) });
 	story_expect("50 consul-0 was elected, after at most 15s without a leader\n"
-	             "100 no leader for 61s, until consul-1 was elected\n  100 consul-0 ran out of memory\n"
+	             "100 no leader for 61s, until consul-1 was elected\n  100 consul-0 ran out of memory (exit code "
+	             "137, OOMKilled)\n"
 	             "  150 consul-1 and consul-2 were replaced, both on node-9\n");
 }
 
@@ -232,8 +234,8 @@ static void begin_again_with_summary(void)
 
 Test(history, the_summary_replaces_lost_logs_and_repeats_nothing_from_remaining_logs)
 {
-	static const char expected[] =
-	    "100 no leader for 15s, until consul-0 was elected\n  100 consul-1 ran out of memory\n" AGENTS_REPLACED;
+	static const char expected[] = "100 no leader for 15s, until consul-0 was elected\n  100 consul-1 ran out of "
+	                               "memory (exit code 137, OOMKilled)\n" AGENTS_REPLACED;
 
 	exits(1, 100, "OOMKilled");
 	for (int round = 0; round < 2; round++) {
@@ -371,7 +373,8 @@ Test(history, a_failed_start_is_a_crash_although_the_server_shuts_down)
 	LOG(0, { 0, QUIET });
 	LOG(1, { 100.1, "[INFO] agent.server: shutting down server" },
 	    { 100.2, "[ERROR] agent: Error starting agent: error=a" });
-	story_expect("100 consul-1 crashed (it failed to start)\n");
+	story_state.servers[1].exit_message = xstrdup("no node ID");
+	story_expect("100 consul-1 crashed (it failed to start; exit code 137, SIGKILL: no node ID)\n");
 }
 
 Test(history, a_failure_just_after_a_return_is_the_same_incident)

@@ -9,7 +9,12 @@ struct history story;
 
 void story_begin(void)
 {
-	sample_init(&story_state, 3);
+	story_begin_with(3);
+}
+
+void story_begin_with(size_t servers)
+{
+	sample_init(&story_state, servers);
 	story_state.set.created_at = SAMPLE_NOW - 100000;
 	replace_string(&story_state.set.uid, xstrdup("set"));
 	ARRAY_FOR_EACH (server, story_state.servers, story_state.server_count) {
@@ -80,6 +85,7 @@ void story_expect(const char *expected)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_(spans_release) struct spans unknown = { 0 };
 
+	story.from = STORY_MS(0);
 	history_read_state(&story, &story_state);
 	history_derive(&story, SECONDS(STORY_END));
 	ARRAY_FOR_EACH (incident, story.incidents.items, story.incidents.count) {

@@ -38,6 +38,7 @@ extern struct cluster_state story_state;
 extern struct history story;
 
 void story_begin(void);
+void story_begin_with(size_t servers);
 void story_end(void);
 
 /* Adds the log of consul-N, which covers the time from its first line to the end of the story. */

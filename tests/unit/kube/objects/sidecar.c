@@ -1,4 +1,5 @@
 /* kube/objects/sidecar.h: which container is a proxy, and which is crashing. */
+#include "kube/objects/exits.h"
 #include "kube/objects/sidecar.h"
 
 #include <criterion/criterion.h>
