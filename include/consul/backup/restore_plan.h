@@ -18,7 +18,7 @@ struct restore_request {
 	const struct snapshot_info *snapshot;
 	bool is_latest;     /* The user did not name the snapshot. */
 	bool has_own_copy;  /* The user saves the current data to a file. */
-	bool followed_loss; /* A loss was reported when the snapshot was selected, and nobody has confirmed a later plan. */
+	bool followed_loss; /* A loss was reported when the snapshot was selected, and no user has confirmed a later plan. */
 };
 
 enum restore_undo {

@@ -53,8 +53,8 @@ int restore_run_plan(struct restore_run *run, struct err *err) __attribute__((wa
 int restore_run_list_losses(struct restore_run *run, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Works like restore_run_plan, and sets *ret_has_changed if the user must see the new plan, for example because somebody
- * else has restored the data. `is_unattended` means that nobody will read it.
+ * Works like restore_run_plan, and sets *ret_has_changed if the user must see the new plan, for example because another
+ * user has restored the data. `is_unattended` means that no user will read the plan.
  */
 int restore_run_plan_again(struct restore_run *run, bool is_unattended, bool *ret_has_changed, struct err *err)
 	__attribute__((warn_unused_result));
