@@ -1,6 +1,7 @@
 /* This file opens connections for WebSockets in advance, and keeps them until they are needed. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
@@ -75,6 +76,15 @@ static bool claim(struct connection *connection, CURLcode *ret_code)
 	return false;
 }
 
+/*
+ * This clock stands still while the plugin computes. With a slow key exchange such as P-384, the first handshakes need
+ * about FAR_MS of CPU time, which must not count as latency.
+ */
+static int64_t waited_ms(void)
+{
+	return clock_monotonic_ms() - (int64_t)clock() / (CLOCKS_PER_SEC / 1000);
+}
+
 static void on_connected(void *context, CURL *easy, CURLcode code);
 
 static void begin(struct connection *connection)
@@ -89,8 +99,10 @@ static void begin(struct connection *connection)
 	connection->easy = easy;
 	connection->generation = kube_transport_generation(pool->transport);
 	connection->state = IS_CONNECTING;
-	if (pool->connecting_count++ == 0 && !connection->on_ready && !pool->is_far)
+	if (pool->connecting_count++ == 0 && !connection->on_ready && !pool->is_far) {
+		pool->far_at_ms = waited_ms() + FAR_MS;
 		loop_timer_set(pool->far_timer, clock_monotonic_ms() + FAR_MS);
+	}
 	kube_multi_add(pool->multi, easy, on_connected, connection);
 }
 
@@ -271,7 +283,12 @@ static void add_warm(struct kube_websocket_pool *pool, size_t count)
 static void on_far(void *context)
 {
 	struct kube_websocket_pool *pool = context;
+	const int64_t left_ms = pool->far_at_ms - waited_ms();
 
+	if (left_ms > 0) {
+		loop_timer_set(pool->far_timer, clock_monotonic_ms() + left_ms);
+		return;
+	}
 	pool->is_far = true;
 	add_warm(pool, pool->far_count);
 }

@@ -34,6 +34,7 @@ struct kube_websocket_pool {
 	size_t opened_count;             /* The number of WebSockets opened since the last kube_tunnel_warm. */
 	size_t far_count;                /* The number of additional connections to open if latency is high. */
 	struct loop_timer *far_timer;    /* Fires if the first connection opened in advance is slow. */
+	int64_t far_at_ms;               /* When that is the case, not counting the plugin's CPU time. */
 	bool is_far;
 	char scratch[16 * 1024];         /* A read buffer with the size of one TLS record. */
 };
