@@ -101,11 +101,7 @@ static int run_reap(const struct cmd_context *context, int *ret_exit_code, struc
 		return -1;
 	if (is_for_catalog(options))
 		return reap_catalog(context, &change, err);
-	if (change_run(context, &change, err) < 0)
-		return -1;
-	fflush(context->output);
-	cmd_notify(context, "To remove entries left by dead pods, add --services, --agents or --tokens.");
-	return 0;
+	return change_run(context, &change, err);
 }
 
 static const struct option_group option_groups[] = {
