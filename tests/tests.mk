@@ -69,6 +69,11 @@ screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/support/screens/screens.sh tests/e2e/backup/top.sh'
 	$(Q)tests/tools/quotations --update
 
+# Delays, and then fails, each request of the recorded unhealthy states. `cli` does so for only one request of each state.
+.PHONY: withheld
+withheld: $(BINARY) $(BUILD)/suites/cli
+	$(Q)REPLAY_REQUESTS=all $(MAKE) --no-print-directory cli ONLY='states/a_withheld*'
+
 # Creates fault states on the lab, and records what the cluster returns to `health`. STATES: names of tests/e2e/states/faults, or all.
 .PHONY: record
 record: $(BUILD)/suites/cli

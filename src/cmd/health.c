@@ -22,10 +22,8 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* This is the default of --timeout for a single check. */
-#define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
 /*
- * The diagnostics get this much time in addition to the default timeout, so that an unresponsive server cannot use up
+ * The diagnostics get this much time in addition to CLUSTER_OBSERVE_MS, so that an unresponsive server cannot use up
  * the time for the other checks. An explicit --timeout is not extended.
  */
 #define DIAGNOSTICS_MS ((int64_t)15 * 1000)
@@ -90,7 +88,7 @@ static const struct option health_option_table[] = {
 	       .default_text = "table",
 	       .help = "Output format. One of: (table, wide, name, json, yaml, jsonpath, nagios, openmetrics). wide "
 	               "also shows notes. nagios uses the exit codes of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 "
-	               "CRITICAL or UNKNOWN, 3 the cluster could not be checked."),
+	               "CRITICAL or no response, 3 the cluster could not be checked completely."),
 	OPTION(struct health_options, template, OPTION_STRING, "template", .value_name = "TEMPLATE",
 	       .help = "Template string to use with -o=jsonpath. Equivalent to -o=jsonpath=TEMPLATE. The template "
 	               "format is the same as in kubectl [https://kubernetes.io/docs/reference/kubectl/jsonpath/]."),
@@ -169,8 +167,11 @@ static int compare_gossip_key(const struct consul_cluster *cluster, struct clust
 static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
 {
-	health->cluster->deadline_ms =
-	    clock_sooner(deadline_ms, health->options->all ? grace_ms : grace_ms + DIAGNOSTICS_MS);
+	health->cluster->judges_clients = health->options->fail_on == FAIL_ON_CLIENTS;
+	health->cluster->deadline_ms = deadline_ms;
+	if (health->cluster->is_polling || health->context->global->timeout_ms == 0)
+		health->cluster->deadline_ms =
+		    clock_sooner(deadline_ms, health->options->all ? grace_ms : grace_ms + DIAGNOSTICS_MS);
 	if (health->options->all) {
 		if (health_all_observe(health->cluster, &ret_check->all, err) < 0)
 			return -1;
@@ -222,13 +223,19 @@ static bool has_arrived(const struct health *health, const struct check *check)
 	return effective_verdict(health, check) == VERDICT_HEALTHY;
 }
 
+static bool may_hide(const struct check *check, enum gap_effect effect)
+{
+	return check->assessment.hidden >= effect || check->all.hidden >= effect;
+}
+
 static int exit_code_of(const struct health *health, const struct check *check)
 {
 	const enum verdict verdict = effective_verdict(health, check);
 
 	if (health->output.format == HEALTH_NAGIOS)
 		return (int)nagios_status_of(verdict);
-	if (verdict == VERDICT_DEGRADED && health->options->fail_on == FAIL_ON_CRITICAL)
+	if (verdict <= VERDICT_DEGRADED && health->options->fail_on == FAIL_ON_CRITICAL &&
+	    !may_hide(check, GAP_HIDES_CRITICAL))
 		return CMD_EXIT_FINE;
 	return health_exit_code(verdict);
 }
@@ -243,7 +250,6 @@ static void render(const struct health *health, const struct check *check, const
 		.no_headers = options->no_headers,
 		.shows_past = true,
 		.shows_no_backup = true,
-		.points_to_from = !options->watch,
 		.program = health->context->program->name,
 	};
 
@@ -364,9 +370,11 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 	struct health *health = run->health;
 	_cleanup_(check_release) struct check check = CHECK_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
-	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CLUSTER_OBSERVE_MS;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
+	/* A stuck request is abandoned once. The next check gets the time that --timeout allows. */
+	health->cluster->is_polling = failure.kind != ERR_TIMEOUT && !may_hide(&check, GAP_HIDES_CLIENTS);
 	/* If the deadline cut this check short, keep the result of the previous check, which is more informative. */
 	if (run->has_checked && clock_monotonic_ms() >= deadline_ms - INTERVAL_MS / 10 &&
 	    (status == 0 ? check.verdict != VERDICT_HEALTHY : failure.kind == ERR_TIMEOUT))
@@ -394,6 +402,7 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 	const struct progress progress = plain_progress(context, health->cluster);
 	struct watch_run run = { .health = health };
 
+	health->cluster->is_polling = true;
 	live_begin(&run.live, health->cluster, context->output, &context->output_term);
 	while (poller_next(&poller, err) && watch_once(&run, deadline_ms, err) == 0) {
 		if ((health->options->wait && run.healthy) || ferror(context->output) || run.live.failed)
@@ -406,6 +415,7 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 			break;
 		}
 	}
+	health->cluster->is_polling = false;
 	live_end(&run.live, health->cluster);
 	free(run.last);
 	*ret_exit_code = run.exit_code;
@@ -421,7 +431,7 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 {
 	const struct cmd_context *context = health->context;
 	int64_t timeout_ms =
-	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS);
+	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CLUSTER_OBSERVE_MS);
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + DIAGNOSTICS_MS);
 	_cleanup_(check_release) struct check check = CHECK_INIT;
 

@@ -9,7 +9,6 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
 #include "cmd/screen/recover.h"
-#include "consul/history/collect.h"
 #include "consul/health/diagnosis.h"
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
@@ -327,7 +326,7 @@ static int carry_out(struct recover_run *run, struct err *err)
 	if (status == 0)
 		status = save_snapshot(run, err);
 	if (status == 0 && !tidy)
-		status = history_save(base->cluster, err);
+		status = change_save_history(base->context, base->cluster, err);
 	renew_clock(run);
 	options = options_of(run);
 	if (status == 0)

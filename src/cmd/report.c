@@ -20,8 +20,6 @@
 #include "util/private_file.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
-#define OBSERVE_MS ((int64_t)30 * 1000)
-#define VERSION_MS ((int64_t)10 * 1000)
 
 enum { MISSING_SHOWN = 5 };
 
@@ -98,8 +96,8 @@ static int add_history(struct report_run *run, struct err *err)
 	_cleanup_(history_release) struct history history = { 0 };
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	if (history_collect(run->cluster, &run->state, HISTORY_DEFAULT_MS, cluster_deadline(run->cluster, OBSERVE_MS),
-	                    &history, err) < 0)
+	if (history_collect(run->cluster, &run->state, HISTORY_DEFAULT_MS,
+	                    cluster_deadline(run->cluster, REQUEST_REQUIRED), &history, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (incident, history.incidents.items, history.incidents.count)
 		ARRAY_FOR_EACH (quote, incident->quotes, incident->quote_count)
@@ -119,8 +117,8 @@ static int observe_cluster(struct report_run *run, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	run->is_observed =
-	    cluster_observe(run->cluster, OBSERVE_FOR_HEALTH | OBSERVE_DEEP, OBSERVE_MS, &run->state, &failure) == 0;
+	run->is_observed = cluster_observe(run->cluster, OBSERVE_FOR_HEALTH | OBSERVE_DEEP, CLUSTER_OBSERVE_MS,
+	                                   &run->state, &failure) == 0;
 	if (run->is_observed)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED || !run->state.set.name)
@@ -138,7 +136,8 @@ static int collect_versions(struct report_run *run, struct err *err)
 	const char *kubernetes;
 	size_t length;
 
-	if (kube_get_optional(cluster->client, "/version", cluster_deadline(cluster, VERSION_MS), &server, err) < 0)
+	if (kube_get_optional(cluster->client, "/version", cluster_deadline(cluster, REQUEST_VERDICT), &server, err) <
+	    0)
 		return -1;
 	kubernetes = json_string_at(server, "gitVersion");
 	context.output = open_memstream(&own, &length);

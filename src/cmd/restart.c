@@ -90,7 +90,7 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 	if (!image || !runs_other_image(state, image))
 		return 0;
 	if (applications_read_proxies(cluster->client, &cluster->access, state,
-	                              cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
+	                              cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	upgrade_judge(state, image, &upgrade);
 	if (!upgrade.refusal || options->force) {
@@ -103,7 +103,7 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 			cmd_notify(context, "Warning: %s", warnings.items[i]);
 		return 0;
 	}
-	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0)
+	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (upgrade.images.count == 0)
 		strv_add(&way, upgrade.advice);

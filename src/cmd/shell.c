@@ -8,10 +8,7 @@
 #include "cmd/common/live_progress.h"
 #include "consul/agent/cli.h"
 #include "kube/stream/terminal.h"
-#include "util/clock.h"
 #include "util/mem.h"
-
-#define PREPARE_MS ((int64_t)15 * 1000)
 
 /* In this script, $0 is the file with the environment variables. The file is deleted after it has been read. */
 static const char start_shell[] = ". \"$0\"; rm -f \"$0\"\n"
@@ -44,8 +41,8 @@ static int open_shell(const struct cmd_context *context, struct consul_cluster *
 	};
 	int status;
 
-	if (cli_write_environment(cluster->client, server, &cluster->access, clock_monotonic_ms() + PREPARE_MS, &file,
-	                          err) < 0)
+	if (cli_write_environment(cluster->client, server, &cluster->access,
+	                          cluster_deadline(cluster, REQUEST_REQUIRED), &file, err) < 0)
 		return -1;
 	argv[3] = file;
 	fprintf(context->messages, "Opening a shell in %s, with `consul` configured. Type `exit` to quit.\n",
@@ -53,7 +50,7 @@ static int open_shell(const struct cmd_context *context, struct consul_cluster *
 	fflush(context->messages);
 	status = kube_terminal_run(cluster->client, &options, ret_exit_code, err);
 	if (status < 0)
-		cli_remove_environment(cluster->client, server, file, clock_monotonic_ms() + PREPARE_MS);
+		cli_remove_environment(cluster->client, server, file, cluster_deadline(cluster, REQUEST_VERDICT));
 	return status;
 }
 

@@ -124,7 +124,7 @@ static int read_previous_image(struct consul_cluster *cluster, const struct clus
                                struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS));
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT));
 	const struct kube_call *set =
 	    kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, state->namespace_name, state->set.name));
 	const struct kube_call *revisions =

@@ -76,24 +76,18 @@ void cli_run_on(struct cluster *cluster, const char *const *words, struct run_re
 	assert_no_complaints(cluster);
 }
 
-void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, const char *const *words,
-                     struct run_result *ret_result)
+void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, enum cli_waits waits,
+                     const char *const *words, struct run_result *ret_result)
 {
 	_cleanup_free_ char *port = xasprintf("APISERVER_PORT=%u", apiserver_port(api));
-	const struct run_options options = {
-		.program = UNTIMED_PLUGIN, .argv = words, .kubeconfig = kubeconfig, .environment = RUN_ARGV(port)
-	};
+	const struct run_options options = { .program = UNTIMED_PLUGIN,
+		                             .argv = words,
+		                             .kubeconfig = kubeconfig,
+		                             .environment = RUN_ARGV(
+		                                 port, waits == CLI_SKIPS_WAITS ? "IDLE_CLOCK_SKIPS=1" : NULL) };
 
 	run_program(&options, ret_result);
 	cli_assert_harmless(ret_result);
-}
-
-void cli_run_untimed_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result)
-{
-	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-
-	cli_run_untimed(cluster_api(cluster), kubeconfig, words, ret_result);
-	assert_no_complaints(cluster);
 }
 
 char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text)

@@ -35,12 +35,12 @@ void cli_run(const char *kubeconfig, const char *const *words, struct run_result
 void cli_run_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result);
 
 /*
- * Like cli_run and cli_run_on, but computing takes no time on the plugin's clock: see tests/tools/idle_clock.h. Use
- * them for large responses, because --timeout does not extend the time limits of single steps.
+ * Like cli_run, but computing takes no time on the plugin's clock: see tests/tools/idle_clock.h. Use it for recordings,
+ * whose requests must not depend on the machine's speed, and for timeouts. For large responses, pass --timeout instead.
  */
-void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, const char *const *words,
+enum cli_waits { CLI_WAITS, CLI_SKIPS_WAITS };
+void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, enum cli_waits waits, const char *const *words,
                      struct run_result *ret_result);
-void cli_run_untimed_on(struct cluster *cluster, const char *const *words, struct run_result *ret_result);
 
 /* Like cli_run_on, and asserts the exit code and a text. cli_output_on returns standard output as a new string. */
 char *cli_output_on(struct cluster *cluster, const char *const *words, int exit_code, const char *text);

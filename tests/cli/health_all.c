@@ -34,3 +34,18 @@ Test(health_all, the_worst_comes_first)
 	cli_assert_says(&result, "1 namespace was not checked: you do not have permission to read it.");
 	cr_expect_null(strstr(result.output, "gone"));
 }
+
+Test(health_all, a_cluster_with_an_incomplete_result_is_not_healthy)
+{
+	static const struct apiserver_route failing[] = {
+		{ .path = "/apis/apps/v1/statefulsets", .answer = { .body = "{\"items\":[" SET("consul") "]}" } },
+		{ .path = "*/log", .answer = { .status = 503 } },
+		{ 0 },
+	};
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run_with(&(struct cluster_options){ .count = 3, .api.routes = failing }, RUN_ARGV("health", "-A"), &result);
+	cli_assert_exit(&result, 3);
+	cli_assert_contains(result.output, "\nUNKNOWN ");
+	cli_assert_says(&result, "result incomplete");
+}

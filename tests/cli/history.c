@@ -189,6 +189,29 @@ Test(history, lost_data_leads_the_headline)
 	cli_validate(json, "json", RUN_ARGV("src/consul/history/history.schema.json"));
 }
 
+Test(history, restart_warns_before_it_deletes_logs_that_it_could_not_save)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/version", .answer = { .body = "{}" } },
+		{ .path = LOG("consul-2"), .query = "tailLines=20000", .answer = { .status = 500 } },
+		{ .path = LOG("*"), .answer = { .body = "" } },
+		{ 0 },
+	};
+	struct cluster *cluster = start(routes);
+	struct cluster_changes changes = { .cluster = cluster };
+	struct cluster_rollout rollout = { .cluster = cluster };
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cluster_changes_begin(&changes);
+	cluster_rollout_begin(&rollout);
+	cli_run_on(cluster, RUN_ARGV("restart", "consul-2", "--yes"), &result);
+	cli_assert_says(&result, "Warning: could not save the history");
+	cli_assert_contains(strstr(result.error_output, "Warning: could not save"), "step 1: replace consul-2");
+	cluster_stop(cluster);
+	cluster_rollout_end(&rollout);
+	cluster_changes_end(&changes);
+}
+
 Test(history, events_and_timeline_suggest_it)
 {
 	for (const char *const *word = RUN_ARGV("events", "timeline"); *word; word++) {

@@ -46,7 +46,7 @@ static void run(const char *const *words)
 static void expect_no_fault(const char *option)
 {
 	run_result_release(&result);
-	cli_run_untimed_on(cluster, RUN_ARGV("health", "--fail-on=clients", option), &result);
+	cli_run_on(cluster, RUN_ARGV("health", "--fail-on=clients", "--timeout=5m", option), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_null(strstr(result.output, "fault"), "%s", result.output);
 }

@@ -83,7 +83,7 @@ static size_t plan_restart(struct store *store, struct run_result *ret_result)
 
 	store->big_listing = big_listing;
 	cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
-	cli_run_untimed_on(cluster, RUN_ARGV("restart", "--dry-run"), ret_result);
+	cli_run_on(cluster, RUN_ARGV("restart", "--dry-run", "--timeout=5m"), ret_result);
 	cr_assert_eq(ret_result->exit_code, 0, "%s", ret_result->error_output);
 	listings = apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*");
 	cluster_stop(cluster);

@@ -129,15 +129,15 @@ Test(servers, values_of_megabytes_are_cut)
 	static const struct apiserver_route routes[] = {
 		{ .pod = "consul-0", .path = "/v1/agent/members", .make = make_long_member }, { 0 }
 	};
-	static const char *const commands[][5] = { { "health", "--via", "tunnel", NULL },
-		                                   { "health", "--members", NULL } };
+	static const char *const commands[][5] = { { "health", "--via", "tunnel", "--timeout=5m", NULL },
+		                                   { "health", "--members", "--timeout=5m", NULL } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
 		struct cluster_options options = { .count = 3, .api = { .routes = routes } };
 		_cleanup_cluster_ struct cluster *cluster = cluster_start(&options);
 		_cleanup_result_ struct run_result result = { 0 };
 
-		cli_run_untimed_on(cluster, commands[i], &result);
+		cli_run_on(cluster, commands[i], &result);
 		cli_assert_verdict(&result, "DEGRADED", 3);
 		cr_assert_lt(result.output_length, 100000);
 	}

@@ -3,6 +3,7 @@
  * tests/e2e/states/states.sh describes what a state's file expects. REPLAY_STATE=NAME selects one state.
  * The cure is replayed only if the fault leaves the exit code 0. Only states.sh checks the other cures.
  * REPLAY_PARTS=fault omits the cure, for a recording that is still being made.
+ * REPLAY_REQUESTS=all withholds each request of a state in turn, instead of one.
  */
 #include <glob.h>
 #include <regex.h>
@@ -72,18 +73,25 @@ static void read_state(const char *name, struct state *ret_state)
 	cr_assert(ret_state->cause.count == 1 && ret_state->says.count > 1, "%s must set cause and says", file);
 }
 
-/* Runs `health` against one part of the recording. Returns the result of replay_stop. */
-static char *replay_health(const struct state *state, const char *part, const char *output,
-                           struct run_result *ret_result)
+static void run_on_replay(const struct state *state, struct replay *replay, enum cli_waits waits, const char *output,
+                          struct run_result *ret_result)
 {
-	struct replay *replay = replay_start(state->recording, part);
 	_cleanup_free_ char *kubeconfig =
 	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(replay_api(replay)) });
 	const char *words[16] = { "health", "-n", json_string_at(state->recording, "namespace"), "-o", output };
 
 	for (size_t i = 0; i < state->options.count; i++)
 		words[5 + i] = state->options.items[i];
-	cli_run_untimed(replay_api(replay), kubeconfig, words, ret_result);
+	cli_run_untimed(replay_api(replay), kubeconfig, waits, words, ret_result);
+}
+
+/* Runs `health` against one part of the recording. Returns the result of replay_stop. */
+static char *replay_health(const struct state *state, const char *part, const char *output,
+                           struct run_result *ret_result)
+{
+	struct replay *replay = replay_start(state->recording, part);
+
+	run_on_replay(state, replay, CLI_WAITS, output, ret_result);
 	return replay_stop(replay);
 }
 
@@ -230,7 +238,7 @@ static void assert_pod_facts(const struct state *state)
 		cr_expect(strstr(screen, *fact), "%s: no \"%s\" in:\n%s", state->name, *fact, result.output);
 }
 
-ParameterizedTestParameters(states, health_names_the_cause_first)
+static struct criterion_test_params list_states(void)
 {
 	static struct state_name names[STATES_MAX];
 	_cleanup_free_ char *pattern =
@@ -249,6 +257,11 @@ ParameterizedTestParameters(states, health_names_the_cause_first)
 	return cr_make_param_array(struct state_name, names, count);
 }
 
+ParameterizedTestParameters(states, health_names_the_cause_first)
+{
+	return list_states();
+}
+
 ParameterizedTest(const struct state_name *name, states, health_names_the_cause_first)
 {
 	_cleanup_(state_release) struct state state;
@@ -260,6 +273,55 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
 	if (str_equal(state.says.items[0], "0") && !str_equal(getenv("REPLAY_PARTS"), "fault"))
 		assert_findings(&state, "cured", 0);
+}
+
+/*
+ * Asserts that the run does not report success. With --fail-on=clients, the servers may be HEALTHY, but only next to
+ * the clients' fault. Returns whether `health` has sent the request.
+ */
+static bool assert_unhealthy_without(const struct state *state, size_t index, enum replay_fault fault)
+{
+	struct replay *replay = replay_start(state->recording, "fault");
+	_cleanup_free_ char *request = replay_withhold(replay, index, fault);
+	_cleanup_(run_result_release) struct run_result result;
+	bool was_sent, is_qualified;
+
+	run_on_replay(state, replay, CLI_SKIPS_WAITS, "table", &result);
+	was_sent = replay_has_withheld(replay);
+	free(replay_stop(replay));
+	is_qualified = strv_contains(&state->options, "--fail-on=clients") && strstr(result.output, "\nfault CON");
+	cr_expect(result.exit_code > 0 && (!str_starts_with(result.output, "HEALTHY") || is_qualified),
+	          "%s: exit code %d after %s of %s:\n%s%s", state->name, result.exit_code,
+	          fault == REPLAY_DELAYS ? "a delay" : "a failure", request, result.output, result.error_output);
+	return was_sent;
+}
+
+ParameterizedTestParameters(states, a_withheld_response_never_makes_a_fault_healthy)
+{
+	return list_states();
+}
+
+ParameterizedTest(const struct state_name *name, states, a_withheld_response_never_makes_a_fault_healthy)
+{
+	const bool is_complete = str_equal(getenv("REPLAY_REQUESTS"), "all");
+	const size_t chosen = crc32(0, (const Bytef *)name->text, (uInt)strlen(name->text));
+	_cleanup_(state_release) struct state state;
+	size_t count, runs = 0;
+
+	read_state(name->text, &state);
+	if (str_equal(state.says.items[0], "0"))
+		return;
+	count = (size_t)cJSON_GetArraySize(json_at(state.recording, "fault.answers"));
+	for (size_t i = 0; i < count; i++) {
+		if (!is_complete && i != chosen % count)
+			continue;
+		runs += assert_unhealthy_without(&state, i, REPLAY_DELAYS);
+		runs += assert_unhealthy_without(&state, i, REPLAY_FAILS);
+	}
+	if (!is_complete)
+		return;
+	cr_assert_geq(runs, count, "%s: most requests were not sent", state.name);
+	fprintf(stderr, "# %s: %zu runs with a withheld response\n", state.name, runs);
 }
 
 static cJSON *answer_to(struct state *state, const char *request_start)

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,6 +33,10 @@ struct replay {
 		char bytes[BYTES_MAX];
 	} port_data[PORTS_MAX];
 	struct strv mismatches;
+	const cJSON *_Atomic withheld; /* The recorded answer that replay_withhold has selected, or NULL. */
+	enum replay_fault fault;
+	atomic_bool has_withheld;
+	cJSON *faults; /* The answers that replace it. */
 };
 
 /* A recording has no private keys, so all of its certificates are signed again for one new key. */
@@ -182,7 +187,10 @@ static const cJSON *find_answer(struct replay *replay, const char *name)
 		add_mismatch(replay, "no response was recorded", name);
 	if (json_get(answer, "stall_ms"))
 		poll(NULL, 0, (int)json_int_at(answer, "stall_ms", 0));
-	return answer;
+	if (!answer || answer != replay->withheld)
+		return answer;
+	replay->has_withheld = true;
+	return json_get(replay->faults, replay->fault == REPLAY_DELAYS ? "delay" : "failure");
 }
 
 /* Copies the text, which may be NULL, into an answer's buffer. */
@@ -259,7 +267,7 @@ static void answer_exec(void *context, const struct exec_request *request, struc
 	for (const char *const *word = request->argv; *word; word++)
 		buf_addf(&name, " %.*s", (int)strcspn(*word, "\n"), *word == boundary ? BOUNDARY : *word);
 	recorded = find_answer(context, buf_text(&name));
-	if (cJSON_IsObject(recorded) && !has_same_script(recorded, request->argv))
+	if (cJSON_IsObject(recorded) && !json_get(recorded, "status") && !has_same_script(recorded, request->argv))
 		add_mismatch(context, "the script has changed since its output was recorded", buf_text(&name));
 	output = xstrdup_null(json_string_at(recorded, "stdout"));
 	if (output && boundary)
@@ -329,6 +337,25 @@ struct replay *replay_start(const cJSON *recording, const char *part)
 	return replay;
 }
 
+char *replay_withhold(struct replay *replay, size_t index, enum replay_fault fault)
+{
+	static const char failure[] = STATUS_FAILURE(500, "InternalError", "the test has failed this request");
+
+	replay->withheld = cJSON_GetArrayItem(json_get(replay->part, "answers"), (int)index);
+	replay->fault = fault;
+	replay->faults = json_object(
+	    "delay", cJSON_CreateNull(), "failure",
+	    json_object("status", json_int(500), "text", json_string(failure), "failure", json_string(failure), NULL),
+	    NULL);
+	assert(replay->withheld);
+	return xstrdup(replay->withheld->string);
+}
+
+bool replay_has_withheld(const struct replay *replay)
+{
+	return replay->has_withheld;
+}
+
 struct apiserver *replay_api(struct replay *replay)
 {
 	return replay->api;
@@ -343,6 +370,7 @@ char *replay_stop(struct replay *replay)
 	strv_release(&replay->mismatches);
 	cJSON_Delete(replay->part);
 	cJSON_Delete(replay->texts);
+	cJSON_Delete(replay->faults);
 	free(replay->date_header);
 	free(replay);
 	return mismatches;

@@ -17,6 +17,16 @@ struct replay;
 /* Serves one part of the recording, such as "fault". The recording is copied. */
 struct replay *replay_start(const cJSON *recording, const char *part);
 
+/*
+ * Withholds the part's answer with this index: the request is either never answered, or fails with HTTP 500. Call it
+ * before the first request. Returns the request's name as a new string.
+ */
+enum replay_fault { REPLAY_DELAYS, REPLAY_FAILS };
+char *replay_withhold(struct replay *replay, size_t index, enum replay_fault fault);
+
+/* Returns whether that request has arrived. */
+bool replay_has_withheld(const struct replay *replay);
+
 struct apiserver *replay_api(struct replay *replay);
 
 /* Frees the replay. Returns a new string with a line for each request that is not recorded, or whose script has changed. */

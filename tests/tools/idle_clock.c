@@ -2,6 +2,7 @@
 #include "idle_clock.h"
 
 #include <arpa/inet.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +15,19 @@
 /* The server has one thread, which works in rounds. It needs up to one round each to accept, read and write. */
 #define ROUNDS 3
 
-static int64_t now_ms = 1000000;
+/* A tunnel needs more rounds. They are worth their cost before the clock makes a large step. */
+#define LONG_ROUNDS  12
+#define LONG_WAIT_MS 200
+
+#define START_MS 1000000
+
+static int64_t now_ms = START_MS;
+
+static void __attribute__((destructor)) report_elapsed_time(void)
+{
+	if (getenv("IDLE_CLOCK_SKIPS"))
+		fprintf(stderr, "idle clock: %ld s\n", (long)((now_ms - START_MS) / 1000));
+}
 
 int idle_clock_gettime(clockid_t clock, struct timespec *ret_now)
 {
@@ -44,9 +57,11 @@ static void wait_for_round(void)
 
 int idle_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
-	int ready = poll(fds, count, timeout_ms);
+	const bool skips = getenv("IDLE_CLOCK_SKIPS") != NULL;
+	const int rounds = skips && timeout_ms > LONG_WAIT_MS ? LONG_ROUNDS : ROUNDS;
+	int ready = poll(fds, count, skips ? 0 : timeout_ms);
 
-	for (int i = 0; i < ROUNDS && ready == 0 && timeout_ms > 0; i++) {
+	for (int i = 0; i < rounds && ready == 0 && timeout_ms > 0; i++) {
 		wait_for_round();
 		ready = poll(fds, count, 0);
 	}

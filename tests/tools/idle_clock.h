@@ -6,6 +6,9 @@
  * expires for a response that the server withholds, but not because the machine is slow. With the real clock, a pause
  * of 25 ms while connecting also looks like a distant API server, to which the plugin sends additional requests.
  * $APISERVER_PORT is the port of the server on the loopback address.
+ *
+ * If $IDLE_CLOCK_SKIPS is set, waiting takes no real time, so the server must not delay a response by a timer. The
+ * plugin then prints the time that has passed on this clock to standard error when it exits: "idle clock: 15 s".
  */
 #ifndef TOOLS_IDLE_CLOCK_H
 #define TOOLS_IDLE_CLOCK_H

@@ -133,6 +133,10 @@ typedef int change_read_again(struct change_run *run, void *context, struct err 
 int change_approve(struct change_run *run, change_read_again *read_again, void *context, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Calls history_save, and warns if the history was not saved. Call it before the first server is stopped. */
+int change_save_history(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Adds a hint to run `health` if `err` is a timeout. Use it for failures before the first change. Always returns -1. */
 int change_hint_health(const struct change_run *run, struct err *err);
 

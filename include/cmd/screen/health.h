@@ -20,7 +20,6 @@ struct health_screen_options {
 	bool no_headers;
 	bool shows_past;     /* Name recent changes and trouble below the verdict. */
 	bool shows_no_backup; /* Print HEALTH_NO_BACKUP if a HEALTHY cluster has no snapshot schedule. */
-	bool points_to_from; /* On a terminal, end a HEALTHY screen with a line about `health --from`, if it fits. */
 	/* Unless `wide` is set, omit informational findings and those about the configuration (CLASS_STANDING). */
 	bool only_faults;
 	enum finding_id omitted; /* A finding to omit, because the command reports it separately. */

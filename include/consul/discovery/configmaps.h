@@ -20,6 +20,7 @@
 struct config_maps {
 	cJSON *list;       /* A JSON array of the ConfigMaps, or NULL if none was read. */
 	struct strv asked; /* The names of all requested ConfigMaps, including unreadable ones. */
+	struct err failure; /* The first transient error, if there was one. */
 };
 
 #define CONFIG_MAPS_INIT { 0 }

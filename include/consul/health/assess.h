@@ -16,6 +16,8 @@
  * The verdict is DEGRADED or CRITICAL if the worst finding has that severity. Less severe findings leave it HEALTHY.
  *
  * HEALTHY: Every replica is a live voter, and there is an agreed leader. There may be warnings.
+ * INCOMPLETE: No fault was found, but a request that could have revealed one has failed. Its name is "UNKNOWN", and its
+ *   exit code is the same as for DEGRADED.
  * DEGRADED: There is a leader and a quorum, but something is broken or missing.
  * CRITICAL: There is no quorum or no leader, or writes do not commit.
  * UNKNOWN: No server responded. The exit code is the same as for CRITICAL.
@@ -25,7 +27,7 @@
  * with a follower in the last ten seconds. Third, the voters still form a quorum without the voters that know of no
  * leader.
  */
-enum verdict { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
+enum verdict { VERDICT_HEALTHY, VERDICT_INCOMPLETE, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
 
 const char *verdict_name(enum verdict verdict); /* "HEALTHY" … */
 
@@ -82,6 +84,8 @@ struct assessment {
 	struct server_status *servers; /* The servers, in the same order as state->servers. */
 	size_t server_count;
 	struct findings findings;
+	struct gaps gaps;      /* Everything that was not read. */
+	enum gap_effect hidden; /* The worst problem that a failed request could hide. If any, the result is incomplete. */
 	/* Whether all member lists that were read have the same servers, addresses and statuses. */
 	bool views_agree;
 	/* A status line, for example "3/3 voters · leader consul-0 · tolerates 1 failure". The separator is " · ". */

@@ -109,6 +109,7 @@ extern const struct diagnosis_check ca_holder_checks[];
 extern const struct diagnosis_check client_mode_checks[];
 extern const struct diagnosis_check job_checks[]; /* These checks depend on all findings about clients. */
 extern const struct diagnosis_check agent_api_checks[];
+extern const struct diagnosis_check not_read_checks[];
 extern const struct diagnosis_check join_checks[];
 extern const struct diagnosis_check namesake_checks[];
 extern const struct diagnosis_check network_checks[];

@@ -16,9 +16,11 @@ int history_collect(const struct consul_cluster *cluster, const struct cluster_s
 		    int64_t deadline_ms, struct history *ret, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Saves a summary of the history in the journal, because the logs will be deleted with the pods. Blocks for at most
- * five seconds. Does nothing unless the Lease is held.
+ * Saves a summary of the history in the journal, because the logs will be deleted with the pods. The requests are
+ * optional: if a part was not saved, ret_unsaved says why. Does nothing unless the Lease is held. Fails only when
+ * interrupted.
  */
-int history_save(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
+int history_save(struct consul_cluster *cluster, struct err *ret_unsaved, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -81,6 +81,7 @@ struct history {
 	struct strv servers;  /* The names of current and former servers. */
 	struct strv down;     /* The members that are down now. */
 	struct strv notes;    /* What could not be read, and other limits. Safe to print. */
+	struct err unread_log; /* The first request for a log that has failed. */
 	struct strv caveats;  /* Like `notes`, but so serious that the result must not be read without them. */
 	int64_t lines, lines_not_understood;
 	int64_t size;         /* The number of servers, or 0 if it is unknown. */

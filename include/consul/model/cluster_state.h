@@ -201,6 +201,7 @@ struct cluster_state {
 	int64_t recorded_outage_at; /* See journal_last_outage. */
 	int64_t recorded_term, recorded_term_at; /* The Raft term that a run last saw, or 0. */
 	bool is_journal_unread; /* The Lease was requested, and could not be read. */
+	struct gaps gaps;       /* The failed requests whose error no other member holds. */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */

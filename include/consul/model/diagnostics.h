@@ -3,7 +3,7 @@
  * a leader. These structs contain only data, and are part of the cluster state.
  *
  * A struct is all zeros if its data was not read. If requested data could not be read, the struct's `err` field is set.
- * Such an error never changes the verdict on the cluster's health.
+ * consul/health/checks/not_read.c decides what such an error means for the verdict.
  */
 #ifndef CONSUL_MODEL_DIAGNOSTICS_H
 #define CONSUL_MODEL_DIAGNOSTICS_H

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/model/gaps.h"
 #include "util/str.h"
 
 enum start_blocker_kind {
@@ -47,8 +48,7 @@ struct start_blocker {
 struct start_blockers {
 	struct start_blocker *items;
 	size_t count;
-	struct strv not_allowed; /* The missing permissions that prevented checks, such as "list nodes". */
-	struct strv failed;      /* The other errors that prevented checks. */
+	struct gaps gaps;        /* The requests that were denied or have failed. */
 	bool is_key_unchecked;   /* The gossip key in the Secret could not be compared with the keys in use. */
 };
 

@@ -23,7 +23,7 @@
 #include "kube/objects/lease.h"
 #include "kube/rest/client.h"
 
-/* This is the default timeout for one observation of the cluster. */
+/* A server that has not responded after this time counts as down. */
 #define CLUSTER_OBSERVE_MS ((int64_t)15 * 1000)
 
 /* This is the value of cluster.idle_ms unless the user has specified a timeout. */
@@ -38,6 +38,8 @@ struct consul_cluster {
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
 	/* How long a transfer or a wait in deploy may go without progress. 0 for no limit. */
 	int64_t idle_ms;
+	bool is_polling;            /* Whether the command repeats its observation, and can give up on a stuck request. */
+	bool judges_clients;        /* Whether the state of the clients affects the command's exit code. */
 	bool is_changing;           /* Whether the command has attempted a change through struct cluster_ops. */
 	bool is_watch_forbidden;    /* Whether the API server has denied a watch of a pod (consul/observe/pod_wait.h). */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
@@ -71,6 +73,9 @@ struct consul_cluster {
 struct consul_cluster cluster_make(struct kube_client *client, const char *namespace_name, const char *name,
 				   const struct access *like);
 
+/* Returns a handle for another cluster, with the transport, the user's token and the time limits of `like`. */
+struct consul_cluster cluster_make_like(const struct consul_cluster *like, const char *namespace_name, const char *name);
+
 /* Releases the Lease, and then frees the handle's contents. */
 void cluster_release(struct consul_cluster *cluster);
 
@@ -80,8 +85,14 @@ const char *cluster_name(const struct consul_cluster *cluster);
 /* Returns the connection options, namespace and StatefulSet name that select this cluster in printed commands. */
 struct command_target cluster_target(const struct consul_cluster *cluster);
 
-/* Returns the time that is `milliseconds` from now, or the cluster's deadline if that is earlier. */
-int64_t cluster_deadline(const struct consul_cluster *cluster, int64_t milliseconds);
+/*
+ * Returns the kube_deadline for a request, within the cluster's deadline. While the command holds the Lease or polls,
+ * it needs current data, so REQUEST_VERDICT counts as REQUEST_LEASED.
+ */
+int64_t cluster_deadline(const struct consul_cluster *cluster, enum request_class request);
+
+/* Returns the end of a wait of `milliseconds` from now, or the cluster's deadline if that is earlier. */
+int64_t cluster_wait_end(const struct consul_cluster *cluster, int64_t milliseconds);
 
 /*
  * Sleeps, and renews the Lease in the meantime. If the user's Kubernetes credentials have expired, also waits until the
@@ -94,8 +105,8 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
 
 /*
  * Observes the cluster (consul/observe/observe.h) within timeout_ms. `wants` is a combination of enum observe_wants.
- * Follow-up requests that need the servers' responses get a few more seconds, because an unresponsive server can use up
- * timeout_ms.
+ * An explicit --timeout extends that time for the Kubernetes API, unless the command holds the Lease or polls. It does not
+ * extend the time for the servers. Follow-up requests that need the servers' responses have their own deadlines.
  *
  * Fails with ERR_TIMEOUT if the overall deadline in `cluster` ends the queries early, because a missing response would
  * then not mean that a server is down. ret_state must be initialized with CLUSTER_STATE_INIT, and the caller releases
@@ -170,8 +181,8 @@ int cluster_check_lease(const struct consul_cluster *cluster, struct err *err) _
  */
 void cluster_unlock(struct consul_cluster *cluster);
 
-/* Reads who holds the Lease, or NULL, into *ret_holder. Fails if the Lease cannot be read within timeout_ms. */
-int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms, char **ret_holder, struct err *err)
+/* Reads who holds the Lease, or NULL, into *ret_holder. Fails if the Lease cannot be read. */
+int cluster_peek_lease(const struct consul_cluster *cluster, enum request_class request, char **ret_holder, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

@@ -88,6 +88,8 @@ struct observe_options {
 	unsigned wants;        /* A combination of enum observe_wants. */
 	struct access *access; /* Stores the ACL token if one is found. If NULL, any transport and no token are used. */
 	int64_t deadline_ms;   /* The monotonic deadline for the whole observation. */
+	int64_t answer_ms;     /* How long the servers get to respond. If 0, they have until deadline_ms. */
+	bool judges_clients;   /* The requests about clients are not optional. */
 };
 
 /*

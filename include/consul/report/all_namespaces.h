@@ -30,6 +30,7 @@ struct health_all {
 	struct health_one **items; /* Sorted by verdict (worst first), then by namespace and name. */
 	size_t count;
 	struct strv unread;        /* The namespaces that the user has no permission to read. */
+	enum gap_effect hidden;    /* The worst value of assessment.hidden. */
 };
 
 #define HEALTH_ALL_INIT { 0 }

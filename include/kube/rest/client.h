@@ -16,6 +16,7 @@
 
 #include "kube/config/config.h"
 #include "kube/config/printed_command.h"
+#include "kube/rest/deadline.h"
 #include "kube/rest/sink.h"
 #include "util/err.h"
 #include "util/loop.h"
@@ -35,6 +36,7 @@ struct kube_client;
 struct kube_client_options {
 	const char *command;                /* The Kubectl-Command header for audit logs, or NULL. */
 	int64_t request_timeout_ms;         /* --request-timeout. If 0, only the call's deadline applies. */
+	int64_t timeout_ms;                 /* --timeout, or 0 if the user has not given it. */
 	bool disable_compression;           /* If false, responses may be compressed with gzip. */
 	int verbosity;                      /* -v. Level 6 and above logs the method, URL, status and duration. */
 	struct connection_flags connection; /* Options such as --context, to repeat in printed commands. */
@@ -47,6 +49,8 @@ struct kube_client_options {
 int kube_client_new(struct loop *loop, const struct kube_config *config, const struct kube_client_options *options,
 		    struct kube_client **ret_client, struct err *err) __attribute__((warn_unused_result));
 void kube_client_free(struct kube_client *client);
+
+int64_t kube_client_timeout_ms(const struct kube_client *client);
 
 enum kube_method { KUBE_GET, KUBE_POST, KUBE_PUT, KUBE_PATCH, KUBE_DELETE };
 

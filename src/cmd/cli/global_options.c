@@ -53,16 +53,16 @@ const struct option global_option_table[] = {
 	       .complete = COMPLETE_NAMESPACE, .help = "If present, the namespace scope for this CLI request"),
 	GLOBAL(password, OPTION_STRING, "password", .value_name = "PASSWORD",
 	       .help = "Password for basic authentication to the API server"),
-	GLOBAL(
-	    request_timeout_ms, OPTION_DURATION, "request-timeout",
-	    .help =
-	        "The length of time to wait before giving up on a single server request. Non-zero values should "
-	        "contain a corresponding time unit (e.g. 1s, 2m, 3h). A value of zero means don't timeout requests."),
+	GLOBAL(request_timeout_ms, OPTION_DURATION, "request-timeout",
+	       .help = "The length of time to wait before giving up on a single server request. Non-zero values should "
+	               "contain a corresponding time unit (e.g. 1s, 2m, 3h). A value of zero means that only the "
+	               "plugin's own limits apply. To extend those limits, use --timeout."),
 	GLOBAL(server, OPTION_STRING, "server", .letter = 's', .value_name = "URL",
 	       .help = "The address and port of the Kubernetes API server"),
 	GLOBAL(timeout_ms, OPTION_DURATION, "timeout",
-	       .help = "The length of time to wait before giving up on the whole command. Zero means the command's "
-	               "default. Any other values should contain a corresponding time unit (e.g. 1s, 2m, 3h)."),
+	       .help = "The length of time to wait before giving up on the whole command. Also lets slow requests take "
+	               "longer, unless they are optional or part of a change. Zero means the command's default. Any "
+	               "other values should contain a corresponding time unit (e.g. 1s, 2m, 3h)."),
 	GLOBAL(tls_server_name, OPTION_STRING, "tls-server-name", .value_name = "NAME",
 	       .help =
 	           "Server name to use for server certificate validation. If it is not provided, the hostname used to "

@@ -112,7 +112,7 @@ static int check_member_has_no_pod(const struct machine_run *run, const struct m
 		        run->name);
 		return err_hint(err, "choose another name for the machine");
 	}
-	if (member->status == MEMBER_LEFT || (inventory_knows_agent_pods(inventory) && inventory->gap_count == 0))
+	if (member->status == MEMBER_LEFT || (inventory_knows_agent_pods(inventory) && inventory->gaps.count == 0))
 		return 0;
 	inventory_describe_gaps(inventory, &gaps);
 	reasons = strv_join(&gaps, "\n", "\n");

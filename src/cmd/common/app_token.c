@@ -4,8 +4,7 @@
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 
-#define READ_TIMEOUT_MS ((int64_t)60 * 1000)
-#define NAME_LETTERS    "abcdefghijklmnopqrstuvwxyz0123456789-_"
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-_"
 
 static bool is_name(const char *text)
 {
@@ -17,8 +16,8 @@ static int read_secret(struct consul_cluster *cluster, const char *namespace_nam
 {
 	_cleanup_free_ char *name = client_secret_app_name(cluster->name, application);
 
-	if (secret_read(cluster->client, namespace_name, name, clock_monotonic_ms() + READ_TIMEOUT_MS, ret_secret,
-	                err) < 0)
+	if (secret_read(cluster->client, namespace_name, name,
+	                kube_deadline(cluster->client, REQUEST_REQUIRED, CLOCK_NEVER), ret_secret, err) < 0)
 		return -1;
 	if (client_secret_is_of_app(*ret_secret, cluster->namespace_name, cluster->name, application))
 		return 0;

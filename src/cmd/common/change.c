@@ -117,6 +117,20 @@ int change_approve(struct change_run *run, change_read_again *read_again, void *
 	return 0;
 }
 
+int change_save_history(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+{
+	_cleanup_err_ struct err unsaved = ERR_INIT;
+
+	if (history_save(cluster, &unsaved, err) < 0)
+		return -1;
+	if (err_is_set(&unsaved))
+		cmd_notify(
+		    context,
+		    "Warning: could not save the history, so incidents in the servers' current logs can be lost: %s",
+		    unsaved.message);
+	return 0;
+}
+
 int change_hint_health(const struct change_run *run, struct err *err)
 {
 	if (err->kind != ERR_TIMEOUT)
@@ -131,7 +145,7 @@ int change_note_applications(const struct change_run *run, struct cluster_state 
 	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
 
 	if (applications_read(cluster->client, &cluster->access, false, state,
-	                      cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
+	                      cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	for (size_t i = 0; i < state->server_count; i++)
 		fates[i] = !pods || strv_contains(pods, state->servers[i].name) ? fate : AGENT_STAYS;
@@ -388,7 +402,7 @@ static int check_services(const struct change_run *run, struct cluster_state *st
 	if (run->services.count == 0)
 		return 0;
 	if (applications_read(cluster->client, &cluster->access, true, state,
-	                      cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
+	                      cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	applications_list(state, NULL, &present);
 	strv_add_except(&missing, &run->services, &present);
@@ -538,7 +552,7 @@ static int carry_out(struct change_run *run, struct preview *agreed, struct err 
 	if (!run->is_confirmed || (status == 0 && run->has_changed))
 		return status;
 	if (status == 0 && run->change->goal.kind == GOAL_ROLLOUT)
-		status = history_save(run->cluster, err);
+		status = change_save_history(context, run->cluster, err);
 	if (status == 0)
 		status = prepare(run, err);
 	if (status < 0)
@@ -644,7 +658,7 @@ static void record_size(const struct consul_cluster *cluster)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
 	if (record_save(cluster->client, cluster->namespace_name, cluster->name,
-	                cluster_deadline(cluster, CLUSTER_OBSERVE_MS), NULL, &ignored) < 0)
+	                cluster_deadline(cluster, REQUEST_VERDICT), NULL, &ignored) < 0)
 		err_release(&ignored);
 }
 

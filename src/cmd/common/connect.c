@@ -165,6 +165,7 @@ static int open_client(const struct cmd_context *context, struct connection *con
 	connection->client_options = (struct kube_client_options){
 		.command = context->title,
 		.request_timeout_ms = global->request_timeout_ms,
+		.timeout_ms = global->timeout_ms,
 		.disable_compression = global->disable_compression,
 		.verbosity = (int)global->verbosity,
 		.connection = { context->program->name, connection->options, connection->as_options,

@@ -21,7 +21,7 @@ static bool is_wrong(const struct assessment *assessment)
 		if (finding_is(&assessment->findings.items[i], FINDING_POD_RESTARTED) ||
 		    finding_is(&assessment->findings.items[i], FINDING_SIDECAR_CRASHING))
 			return true;
-	return assessment->verdict != VERDICT_HEALTHY;
+	return assessment->verdict >= VERDICT_DEGRADED;
 }
 
 /*
@@ -76,7 +76,7 @@ int examine(struct consul_cluster *cluster, struct cluster_state *state, struct 
 	if (status == 0 && of_clients)
 		status = cluster_investigate_clients(cluster, &questions, state, err);
 	if (status == 0 && of_release)
-		status = helm_release_read(cluster->client, state, cluster_deadline(cluster, ANSWERS_MS), err);
+		status = helm_release_read(cluster->client, state, cluster_deadline(cluster, REQUEST_OPTIONAL), err);
 	if (status == 0)
 		assess(state, ret_assessment);
 	strv_release(&questions.addresses);

@@ -6,7 +6,6 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-#define ASK_TIMEOUT_MS ((int64_t)10 * 1000)
 /*
  * This is the interval for polling the pod and for trying to find another server. A server that is leaving keeps
  * responding for 5 more seconds, so this interval leaves time to switch before the server stops.
@@ -17,7 +16,8 @@ static int ask(struct forward *forward, const struct server *server, const struc
                struct agent_call *call, struct err *err)
 {
 	call->endpoint = forward->endpoint = agent_endpoint_of(agent);
-	return agent_call(forward->cluster->client, server, NULL, call, clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
+	return agent_call(forward->cluster->client, server, NULL, call,
+	                  kube_deadline(forward->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), err);
 }
 
 int forward_choose(struct forward *forward, struct agent_call *call, struct cluster_state *ret_state,
@@ -76,7 +76,8 @@ static bool is_going(const struct forward *forward)
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_json_ cJSON *pod = NULL;
 
-	if (kube_client_get(forward->cluster->client, path, clock_monotonic_ms() + ASK_TIMEOUT_MS, &pod, &failure) < 0)
+	if (kube_client_get(forward->cluster->client, path,
+	                    kube_deadline(forward->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), &pod, &failure) < 0)
 		return failure.kind == ERR_NOT_FOUND;
 	return json_at(pod, "metadata.deletionTimestamp") != NULL;
 }

@@ -13,7 +13,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-#define READ_MS   ((int64_t)10 * 1000)
 #define ANSWER_MS ((int64_t)15 * 60 * 1000)
 
 /* ------------------------------------------------------------------------------------------ a change */
@@ -48,7 +47,7 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 		                "and without --older-than");
 	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
-	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0 ||
+	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0 ||
 	    add_inventory(cluster, state, err) < 0)
 		return -1;
 	owner_advice_scale(state, goal->replicas, lines);
@@ -189,7 +188,7 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	if (connect_open(context, &cluster, err) < 0)
 		return -1;
 	path = kube_list_path(KUBE_STATEFULSETS, cluster->namespace_name, NULL);
-	if (kube_get_optional(cluster->client, path, cluster_deadline(cluster, READ_MS), &list, err) < 0)
+	if (kube_get_optional(cluster->client, path, cluster_deadline(cluster, REQUEST_VERDICT), &list, err) < 0)
 		return -1;
 	JSON_FOR_EACH (item, json_get(list, "items")) {
 		if (!str_equal(json_string_at(item, "metadata.name"), cluster_name(cluster)))

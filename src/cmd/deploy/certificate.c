@@ -244,7 +244,7 @@ static int read_issuer(const struct deploy_run *run, const cJSON *certificate, s
                        struct err *err)
 {
 	return issuer_read_progress(run->cluster->client, run->cluster->namespace_name, certificate,
-	                            clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_status, err);
+	                            kube_deadline(run->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), ret_status, err);
 }
 
 /* Prints the reasons why the certificate has not been issued yet. Each reason is printed only once per run. */
@@ -330,7 +330,8 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 	while (poller_next(&poller, err)) {
 		_cleanup_json_secret_ cJSON *secret = NULL;
 
-		if (kube_get_optional(run->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &secret,
+		if (kube_get_optional(run->cluster->client, path,
+		                      kube_deadline(run->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), &secret,
 		                      err) < 0)
 			return -1;
 		if (!str_is_empty(json_string_at(secret, "data|" MANIFEST_KEY_CERTIFICATE)))

@@ -5,8 +5,6 @@
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
 
-#define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
-
 static cJSON *annotations_of(const struct apply_object *set)
 {
 	return json_member(json_member(set->json, "metadata"), "annotations");
@@ -55,7 +53,7 @@ static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migr
 
 	if (status == 0 && leader && is_enterprise(leader))
 		status = autopilot_read(run->cluster->client, leader, &run->cluster->access,
-		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &state.autopilot, err);
+		                        cluster_deadline(run->cluster, REQUEST_REQUIRED), &state.autopilot, err);
 	*ret_migrates = state.autopilot.known && state.autopilot.migrates;
 	return status;
 }
@@ -92,7 +90,7 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 		status = state_annotations_adopt(run->cluster->client, set->path, deploy_deadline_ms(run), err);
 	if (status == 0)
 		status = operation_send(run->cluster->client, leader, &order, &run->cluster->access,
-		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, err);
+		                        cluster_deadline(run->cluster, REQUEST_REQUIRED), err);
 	if (status == 0 && on)
 		status = state_annotation_set(run->cluster->client, set->path, MANIFEST_ANNOTATION_MIGRATION, NULL,
 		                              deploy_deadline_ms(run), err);

@@ -115,8 +115,9 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 		strv_addf(&objects, "secret/%s", wanted->tls_secret);
 	if (wanted->settings.acls)
 		strv_addf(&objects, "secret/%s-acl", run->request.name);
-	if (startcheck(run->cluster->client, &planned, adds_servers, clock_monotonic_ms() + CLUSTER_OBSERVE_MS,
-	               &round->observed.servers, err) < 0)
+	if (startcheck(run->cluster->client, &planned, adds_servers,
+	               kube_deadline(run->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), &round->observed.servers,
+	               err) < 0)
 		return -1;
 	return startcheck_gossip_key(run->cluster, &round->observed.servers, NULL, err);
 }

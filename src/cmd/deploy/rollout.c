@@ -4,7 +4,6 @@
 #include "cmd/common/change.h"
 #include "consul/deploy/read/last_run.h"
 #include "consul/deploy/restore_template.h"
-#include "consul/history/collect.h"
 #include "consul/run/poller.h"
 #include "migration.h"
 #include "new_ca.h"
@@ -63,7 +62,7 @@ int deploy_apply_stage(void *context, struct deploy_objects *objects, bool begin
 	const bool changes_values = set->live && values != last_run_checksum(set->live);
 
 	/* Without a rollout of the plugin, Kubernetes replaces the pods as soon as the template is applied. */
-	if (run->replaces_pods && !begins_rollout && history_save(run->cluster, err) < 0)
+	if (run->replaces_pods && !begins_rollout && change_save_history(run->context, run->cluster, err) < 0)
 		return -1;
 	if ((begins_rollout && prepare_rollout(run, objects, err) < 0) || deploy_renew_license(run, err) < 0 ||
 	    deploy_distribute_ca(run, objects, err) < 0 || deploy_apply(run, objects, err) < 0)

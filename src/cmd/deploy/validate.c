@@ -5,9 +5,6 @@
 
 /* Pulling an image may take minutes. */
 #define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
-/* The timeout for deleting the pod is short, because the user is waiting for the command to continue. */
-#define DELETE_TIMEOUT_MS ((int64_t)3 * 1000)
-#define SERVER_TIMEOUT_MS ((int64_t)15 * 1000)
 /* A progress line is shown if the check takes longer than this. */
 #define QUIET_MS 3000
 
@@ -85,7 +82,7 @@ static int ask_server(struct deploy_run *run, const struct apply_object *set, st
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	server = find_server(&state, image_of(set));
 	if (server && validate_in_server(run->cluster->client, server, set->json,
-	                                 clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err) < 0)
+	                                 cluster_deadline(run->cluster, REQUEST_VERDICT), &validation, err) < 0)
 		return -1;
 	return conclude(run, set, &validation, err);
 }
@@ -180,7 +177,7 @@ static int ask_pod(struct deploy_run *run, const struct apply_list *objects, con
 	status = validate_in_pod(cluster->client, &options, &path, &validation, err);
 	/* Interrupts are disabled here so that the pod is deleted even after Ctrl-C. */
 	loop_set_interrupt(kube_client_loop(cluster->client), -1);
-	validate_delete_pod(cluster->client, path, clock_monotonic_ms() + DELETE_TIMEOUT_MS);
+	validate_delete_pod(cluster->client, path, kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER));
 	loop_set_interrupt(kube_client_loop(cluster->client), context->interrupt_fd);
 	term_live_clear(&checking.live);
 	live_end(&checking.live, cluster);

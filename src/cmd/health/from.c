@@ -101,7 +101,7 @@ static int observe_servers(const struct cmd_context *context, struct consul_clus
 		return 0;
 	if (err->kind != ERR_NOT_FOUND || option_was_given(context->words, "name"))
 		return -1;
-	if (discover_all(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), found, &unread) < 0 &&
+	if (discover_all(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT), found, &unread) < 0 &&
 	    unread.kind == ERR_INTERRUPTED) {
 		err_release(err);
 		return err_move(err, &unread);
@@ -112,9 +112,7 @@ static int observe_servers(const struct cmd_context *context, struct consul_clus
 	err_release(err);
 	cluster_state_release(state);
 	*state = (struct cluster_state)CLUSTER_STATE_INIT;
-	*other = cluster_make(cluster->client, found->namespaces.items[chosen], found->names.items[chosen],
-	                      &cluster->access);
-	other->deadline_ms = cluster->deadline_ms;
+	*other = cluster_make_like(cluster, found->namespaces.items[chosen], found->names.items[chosen]);
 	return cluster_observe(other, WANTS, CLUSTER_OBSERVE_MS, state, err);
 }
 

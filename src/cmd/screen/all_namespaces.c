@@ -61,7 +61,7 @@ char *health_all_line(const struct health_all *all)
 		size_t count = 0;
 
 		for (size_t k = 0; k < all->count; k++)
-			count += health_one_verdict(all->items[k]) == order[i];
+			count += str_equal(verdict_name(health_one_verdict(all->items[k])), verdict_name(order[i]));
 		if (count > 0)
 			strv_addf(&parts, "%zu %s", count, verdict_name(order[i]));
 	}

@@ -207,7 +207,8 @@ static bool is_fault(const struct finding *finding)
 
 static bool is_active_fault(const struct finding *finding)
 {
-	return finding->kind->severity >= SEVERITY_DEGRADED || finding_is_client_fault(finding);
+	return finding->kind->severity >= SEVERITY_DEGRADED || finding_is_client_fault(finding) ||
+	       finding_is(finding, FINDING_RESULT_INCOMPLETE);
 }
 
 static bool is_any(const struct finding *finding)
@@ -238,6 +239,7 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 		else if (is_left_out(screen->options, finding))
 			screen->forms[i] = FORM_NONE;
 		else if (screen->options->wide || severity >= SEVERITY_DEGRADED ||
+		         finding_is(finding, FINDING_RESULT_INCOMPLETE) ||
 		         (!is_outage && finding_is_client_fault(finding)))
 			screen->forms[i] = FORM_FULL;
 		else if (severity == SEVERITY_INFO)

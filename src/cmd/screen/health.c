@@ -16,7 +16,7 @@ enum term_style health_screen_style(enum verdict verdict)
 {
 	if (verdict == VERDICT_HEALTHY)
 		return TERM_GREEN;
-	return verdict == VERDICT_DEGRADED ? TERM_YELLOW : TERM_RED;
+	return verdict <= VERDICT_DEGRADED ? TERM_YELLOW : TERM_RED;
 }
 
 void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment,
@@ -243,7 +243,7 @@ static void add_fitting_findings(const struct assessment *assessment, const stru
 void health_screen(const struct cluster_state *state, const struct assessment *assessment,
                    const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
-	_cleanup_buf_ struct buf text = BUF_TEXT, pointer = BUF_TEXT;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
 
 	health_screen_verdict(state, assessment, term, &text);
 	health_screen_clients(assessment, term, &text);
@@ -267,11 +267,6 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 		health_screen_clients(assessment, term, &text);
 	}
 	buf_adds(out, buf_text(&text));
-	if (!options->points_to_from || !term->is_tty || assessment->verdict != VERDICT_HEALTHY)
-		return;
-	change_screen_linef(&pointer, term, "To check an application, add --from KIND/NAME.");
-	if (fits(term, &text, &pointer))
-		buf_adds(out, buf_text(&pointer));
 }
 
 /* ----------------------------------------------------------------------------------------- members */
@@ -387,5 +382,5 @@ int health_exit_code(enum verdict verdict)
 {
 	if (verdict == VERDICT_HEALTHY)
 		return CMD_EXIT_FINE;
-	return verdict == VERDICT_DEGRADED ? CMD_EXIT_DEGRADED : CMD_EXIT_CRITICAL;
+	return verdict <= VERDICT_DEGRADED ? CMD_EXIT_DEGRADED : CMD_EXIT_CRITICAL;
 }

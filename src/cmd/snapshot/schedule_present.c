@@ -111,7 +111,7 @@ void schedule_warn_if_off(const struct cmd_context *context, const struct consul
 	_cleanup_err_ struct err unread = ERR_INIT;
 	_cleanup_json_ cJSON *last = NULL;
 
-	if (schedule_read_last(cluster, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &last, &unread) == 0)
+	if (schedule_read_last(cluster, cluster_deadline(cluster, REQUEST_VERDICT), &last, &unread) == 0)
 		warn_if_off(context, cluster, last);
 }
 

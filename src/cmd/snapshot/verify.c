@@ -45,7 +45,8 @@ static int read_servers(const struct cmd_context *context, struct consul_cluster
 
 	if (cluster_observe(cluster, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, err) == 0) {
 		connect_notify_found(context, &state);
-		return cluster_read_workload(cluster, &state, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_set, err);
+		return cluster_read_workload(cluster, &state, cluster_deadline(cluster, REQUEST_REQUIRED), ret_set,
+		                             err);
 	}
 	if (err->kind != ERR_NOT_FOUND)
 		return -1;

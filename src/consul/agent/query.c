@@ -132,8 +132,8 @@ void query_take_http(const struct query_question *question, long http_status, co
 	if (http_status == 403)
 		err_set(err, ERR_FORBIDDEN, "Consul denied access to %s: %s", question->path, *shown ? shown : "403");
 	else
-		err_set(err, ERR_UNAVAILABLE, "Consul responded to %s with HTTP %ld: %s", question->path, http_status,
-		        shown);
+		err_set(err, http_status == 404 ? ERR_FAILED : ERR_UNAVAILABLE,
+		        "Consul responded to %s with HTTP %ld: %s", question->path, http_status, shown);
 	err->cause = agent_status_cause(http_status);
 }
 

@@ -180,10 +180,21 @@ static void give_up_the_rest(struct query_tunnel *query, const char *why)
 	}
 }
 
+static bool awaits_leaders_responses(const struct query_tunnel *query)
+{
+	const struct agent_view *view = query->target->view;
+
+	return (query_has_autopilot(view) && !query->autopilot.answered) ||
+	       (query->mesh.question && query_has_mesh(view) && !query->mesh.answered);
+}
+
 static void on_held(void *context)
 {
 	struct query_tunnel *query = context;
 
+	/* The verdict depends on the leader's remaining responses, so a diagnosis waits for them until the deadline. */
+	if (query->target->wants_mesh && awaits_leaders_responses(query) && !query->is_shaking)
+		return;
 	give_up_the_rest(query, "within 2 s");
 	finish(query);
 }
@@ -209,9 +220,7 @@ static void proceed(struct query_tunnel *query)
 		give_up_the_rest(query, "because it has no leader");
 	else if (query_token_is_unknown(view))
 		give_up_the_rest(query, "because it does not recognize the ACL token");
-	if (is_answered(query, true) && !query->is_shaking &&
-	    (!query_has_autopilot(view) || query->autopilot.answered) &&
-	    (!query->mesh.question || !query_has_mesh(view) || query->mesh.answered)) {
+	if (is_answered(query, true) && !query->is_shaking && !awaits_leaders_responses(query)) {
 		finish(query);
 	} else if (!query->is_held && (suffices || is_answered(query, true))) {
 		query->is_held = true;

@@ -4,8 +4,6 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-#define REQUEST_MS ((int64_t)30 * 1000)
-
 /* The CronJob owns the new Job, so that `health` reports the Job's result and Kubernetes deletes it later. */
 static cJSON *job_of(const cJSON *cron_job)
 {
@@ -35,7 +33,7 @@ static cJSON *job_of(const cJSON *cron_job)
 
 int backup_job_create(const struct consul_cluster *cluster, char **ret_name, struct err *err)
 {
-	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
+	const int64_t deadline_ms = kube_deadline(cluster->client, REQUEST_REQUIRED, CLOCK_NEVER);
 	_cleanup_free_ char *source = schedule_object_path(cluster, KUBE_CRONJOBS), *body = NULL;
 	_cleanup_free_ char *path = kube_list_path(KUBE_JOBS, cluster->namespace_name, NULL);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST, .path = path };
@@ -67,7 +65,7 @@ int backup_job_read_warning(const struct consul_cluster *cluster, const char *na
 
 int backup_job_read(const struct consul_cluster *cluster, const char *name, struct backup_job *ret, struct err *err)
 {
-	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
+	const int64_t deadline_ms = kube_deadline(cluster->client, REQUEST_REQUIRED, CLOCK_NEVER);
 	_cleanup_free_ char *path = kube_object_path(KUBE_JOBS, cluster->namespace_name, name);
 	_cleanup_free_ char *selector = xasprintf("job-name=%s", name);
 	_cleanup_free_ char *pods_path = kube_selector_path(KUBE_PODS, cluster->namespace_name, selector), *file = NULL;

@@ -18,7 +18,7 @@ bool places_assigns_ids(const struct consul_cluster *cluster)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	_cleanup_json_ cJSON *json = NULL;
 
-	return kube_get_optional(cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &json, &ignored) ==
+	return kube_get_optional(cluster->client, path, cluster_deadline(cluster, REQUEST_VERDICT), &json, &ignored) ==
 	           0 &&
 	       pod_ids_are_assigned(json);
 }
@@ -29,8 +29,8 @@ static int read_object(const struct places *places, enum kube_resource resource,
 	_cleanup_free_ char *name = xasprintf("%s%s", cluster_name(places->cluster), suffix);
 	_cleanup_free_ char *path = kube_object_path(resource, places->cluster->namespace_name, name);
 
-	return kube_get_optional(places->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_json,
-	                         err);
+	return kube_get_optional(places->cluster->client, path, cluster_deadline(places->cluster, REQUEST_VERDICT),
+	                         ret_json, err);
 }
 
 /*
@@ -77,7 +77,7 @@ static int fit_to_namespace(struct places *places, struct err *err)
 	_cleanup_err_ struct err unread = ERR_INIT;
 
 	if (path &&
-	    schedule_read_object(cluster, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &found, &unread) == 0 &&
+	    schedule_read_object(cluster, path, cluster_deadline(cluster, REQUEST_VERDICT), &found, &unread) == 0 &&
 	    !found) {
 		json_set(spec, "serviceAccountName", NULL);
 		json_set(spec, "serviceAccount", NULL);

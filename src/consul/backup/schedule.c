@@ -208,7 +208,7 @@ int schedule_note_restore(const struct consul_cluster *cluster, const struct sna
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, clock_monotonic_ms() + CLUSTER_OBSERVE_MS);
+	    KUBE_BATCH(cluster->client, kube_deadline(cluster->client, REQUEST_REQUIRED, CLOCK_NEVER));
 	const struct kube_call *quotas, *ranges;
 
 	if (!cluster->client) {

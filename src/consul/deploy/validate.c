@@ -399,7 +399,6 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 /* ------------------------------------------------------------- validating in a server or in a test pod */
 
 #define POLL_INTERVAL_MS 200
-#define POLL_TIMEOUT_MS  ((int64_t)10 * 1000)
 /* The check waits this long for the pod to be scheduled, and for a new namespace to get its ServiceAccount. */
 #define GRACE_MS ((int64_t)10 * 1000)
 
@@ -452,14 +451,14 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 	_cleanup_json_ cJSON *list = NULL;
 	const cJSON *pod;
 
-	if (kube_get_optional(client, path, clock_monotonic_ms() + POLL_TIMEOUT_MS, &list, err) < 0)
+	if (kube_get_optional(client, path, kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER), &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (pod, json_get(list, "items")) {
 		const char *phase = json_string_at(pod, "status.phase"), *name = json_string_at(pod, "metadata.name");
 		_cleanup_free_ char *old = name ? xasprintf("%s/%s", collection, name) : NULL;
 
 		if (str_equal(phase, "Failed") || str_equal(phase, "Succeeded"))
-			validate_delete_pod(client, old, clock_monotonic_ms() + POLL_TIMEOUT_MS);
+			validate_delete_pod(client, old, kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER));
 	}
 	return 0;
 }
@@ -480,7 +479,7 @@ static int create(struct kube_client *client, const char *collection, const char
 			                                               .body = body };
 
 		err_release(ret_refusal);
-		if (kube_client_try(client, &call, clock_monotonic_ms() + POLL_TIMEOUT_MS, err) < 0)
+		if (kube_client_try(client, &call, kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER), err) < 0)
 			return -1;
 		(void)err_move(ret_refusal, &call.err);
 		if (!err_is_set(ret_refusal) || !strstr(ret_refusal->message, "error looking up service account") ||
@@ -495,7 +494,7 @@ static int observe_once(struct kube_client *client, const char *path, struct val
                         struct err *err)
 {
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_GET, .path = path };
-	int status = kube_client_try(client, &call, clock_monotonic_ms() + POLL_TIMEOUT_MS, err);
+	int status = kube_client_try(client, &call, kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER), err);
 
 	validation_release(ret_validation);
 	if (status == 0 && !err_is_set(&call.err)) {

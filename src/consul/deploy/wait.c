@@ -66,9 +66,13 @@ static void observation_release(struct observation *observation)
 static int observe_set(struct set_wait *wait, struct observation *ret_observation, struct err *err)
 {
 	int64_t deadline_ms = clock_sooner(wait->poller.deadline_ms, CLUSTER_OBSERVE_MS);
+	int status;
 
-	if (cluster_observe(wait->cluster, OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_DIAGNOSTICS,
-	                    deadline_ms - clock_monotonic_ms(), &ret_observation->state, err) < 0)
+	wait->cluster->is_polling = true;
+	status = cluster_observe(wait->cluster, OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_DIAGNOSTICS,
+	                         deadline_ms - clock_monotonic_ms(), &ret_observation->state, err);
+	wait->cluster->is_polling = false;
+	if (status < 0)
 		return -1;
 	assess(&ret_observation->state, &ret_observation->assessment);
 	deploy_progress(&ret_observation->state, &ret_observation->assessment, &ret_observation->progress);

@@ -7,11 +7,14 @@ void config_maps_release(struct config_maps *maps)
 {
 	cJSON_Delete(maps->list);
 	strv_release(&maps->asked);
+	err_release(&maps->failure);
 	*maps = (struct config_maps)CONFIG_MAPS_INIT;
 }
 
 static void take(struct config_maps *maps, struct kube_call *call)
 {
+	if (err_is_transient(&call->err) && !err_is_set(&maps->failure))
+		err_copy(&maps->failure, &call->err);
 	if (err_is_set(&call->err) || !call->json)
 		return;
 	if (!maps->list)

@@ -16,12 +16,8 @@
 #define KV_PATH "/v1/kv/"
 /* After a tunnel has failed, its lane (struct lane) sends no requests for this long. */
 #define REST_MS ((int64_t)1000)
-/*
- * These limits apply to the final lookup and deletion of the keys. RETRY_MS is the delay between two attempts. ORDER_MS
- * is the timeout of one attempt, and is longer than the time that Consul waits for a leader.
- */
+/* This is the delay between two attempts at the final lookup and deletion of the keys. */
 #define RETRY_MS ((int64_t)100)
-#define ORDER_MS ((int64_t)10000)
 
 enum purpose { PROBE_WRITE, PROBE_READ, PROBE_ORDER };
 
@@ -424,7 +420,7 @@ static int order(struct kv_probe *probe, enum kube_method method, const char *qu
 
 		if (lane) {
 			send_request(lane, PROBE_ORDER, method, xasprintf(KV_PATH "%s%s", probe->prefix, query), NULL,
-			             clock_sooner(deadline_ms, ORDER_MS));
+			             kube_deadline(probe->client, REQUEST_LEASED, deadline_ms));
 			/* No deadline is needed here, because the request has its own deadline. */
 			if (loop_run(probe->loop, is_quiet, probe, CLOCK_NEVER, err) < 0)
 				return -1;

@@ -14,7 +14,7 @@
 
 const char *verdict_name(enum verdict verdict)
 {
-	static const char *const names[] = { "HEALTHY", "DEGRADED", "CRITICAL", "UNKNOWN" };
+	static const char *const names[] = { "HEALTHY", "UNKNOWN", "DEGRADED", "CRITICAL", "UNKNOWN" };
 
 	return names[verdict];
 }
@@ -111,6 +111,8 @@ static char *make_summary(const struct diagnosis *diagnosis)
 		strv_add(&parts, "tolerates no failure");
 	else if (quorum->known && assessment->leader_name)
 		strv_addf(&parts, "tolerates %" PRId64 " failure%s", quorum->tolerance, PLURAL(quorum->tolerance));
+	if (assessment->hidden != GAP_HIDES_NOTHING)
+		strv_add(&parts, "result incomplete");
 	return strv_join(&parts, SEPARATOR, SEPARATOR);
 }
 
@@ -153,7 +155,9 @@ static enum verdict judge(const struct diagnosis *diagnosis)
 		return VERDICT_UNKNOWN;
 	if (diagnosis_has(diagnosis, SEVERITY_CRITICAL))
 		return VERDICT_CRITICAL;
-	return diagnosis_has(diagnosis, SEVERITY_DEGRADED) ? VERDICT_DEGRADED : VERDICT_HEALTHY;
+	if (diagnosis_has(diagnosis, SEVERITY_DEGRADED))
+		return VERDICT_DEGRADED;
+	return diagnosis->assessment->hidden == GAP_HIDES_NOTHING ? VERDICT_HEALTHY : VERDICT_INCOMPLETE;
 }
 
 static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check *check)
@@ -177,6 +181,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		owner_checks,          client_checks,   installation_checks, controller_checks, client_agent_checks,
 		credential_checks,     request_checks,  machine_checks,      ca_holder_checks,  client_mode_checks,
 		running_config_checks, job_checks,      lost_data_checks,    sidecar_checks,    namesake_checks,
+		not_read_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
@@ -223,6 +228,7 @@ void assessment_release(struct assessment *assessment)
 	free(assessment->leader_name);
 	free(assessment->servers);
 	findings_release(&assessment->findings);
+	gaps_release(&assessment->gaps);
 	free(assessment->summary);
 	free(assessment->clients);
 	strv_release(&assessment->changes);

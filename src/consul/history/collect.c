@@ -110,6 +110,9 @@ static void finish_log(struct collection *run, struct log_request *log)
 	const char *head = log->head ? cJSON_GetStringValue(log->head->json) : NULL;
 	int64_t first_at;
 
+	if (err_is_set(&log->call->err) && !err_is_set(&run->history->unread_log))
+		err_set(&run->history->unread_log, log->call->err.kind, "cannot read the log of %s: %s", log->name,
+		        log->call->err.message);
 	log->complete.to = earlier(log->complete.to, run->history->to);
 	if (has_failed(run, log->call, "logs", log->name))
 		log->complete.to = 0;
@@ -288,13 +291,21 @@ int history_collect(const struct consul_cluster *cluster, const struct cluster_s
 	return collect(KUBE_BATCH(cluster->client, deadline_ms), state, since_ms, 0, ret, err);
 }
 
-int history_save(struct consul_cluster *cluster, struct err *err)
+static int keep_failure(struct err *failure, struct err *ret_unsaved, struct err *err)
+{
+	if (failure->kind == ERR_INTERRUPTED)
+		return err_move(err, failure);
+	err_release(ret_unsaved);
+	err_move(ret_unsaved, failure);
+	return 0;
+}
+
+int history_save(struct consul_cluster *cluster, struct err *ret_unsaved, struct err *err)
 {
 	const struct observe_options options = { .namespace_name = cluster->namespace_name,
 		                                 .name = cluster->name,
 		                                 .access = &cluster->access,
-		                                 .deadline_ms = cluster_deadline(cluster, SECONDS(2)) };
-	const int64_t deadline_ms = cluster_deadline(cluster, SECONDS(4));
+		                                 .deadline_ms = cluster_deadline(cluster, REQUEST_OPTIONAL) };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(history_release) struct history history = { 0 };
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -302,18 +313,19 @@ int history_save(struct consul_cluster *cluster, struct err *err)
 	if (!cluster->lease)
 		return 0;
 	if (observe(cluster->client, &options, &state, &failure) < 0)
-		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+		return keep_failure(&failure, ret_unsaved, err);
 	/* The earlier summary must survive even if the request for the Lease times out. */
 	history.saved = journal_read_past(kube_lease_object(cluster->lease));
-	if (collect(KUBE_BATCH(cluster->client, deadline_ms), &state, SAVED_MS, SAVED_LINES, &history, err) < 0)
+	if (collect(KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_OPTIONAL)), &state, SAVED_MS,
+	            SAVED_LINES, &history, err) < 0)
 		return -1;
+	err_move(ret_unsaved, &history.unread_log);
 	if (history.incidents.count == 0 && history.reign_count == 0)
 		return 0;
 	cJSON_Delete(cluster->journal.past);
 	cluster->journal.past = history_summary(&history);
 	/* If this write fails, the next renewal of the Lease repeats it. */
-	if (kube_lease_annotate(cluster->lease, cluster_deadline(cluster, SECONDS(1)), &failure) < 0 &&
-	    failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
+	if (kube_lease_annotate(cluster->lease, cluster_deadline(cluster, REQUEST_OPTIONAL), &failure) < 0)
+		return keep_failure(&failure, ret_unsaved, err);
 	return 0;
 }

@@ -163,6 +163,7 @@ void history_release(struct history *history)
 	strv_release(&history->servers);
 	strv_release(&history->down);
 	strv_release(&history->notes);
+	err_release(&history->unread_log);
 	strv_release(&history->caveats);
 	cJSON_Delete(history->saved);
 	*history = (struct history){ 0 };

@@ -341,6 +341,7 @@ void cluster_state_release(struct cluster_state *state)
 	expect_release(&state->expect);
 	owner_release(&state->owner);
 	err_release(&state->token.err);
+	gaps_release(&state->gaps);
 	diagnostics_release(&state->diagnostics);
 	lineage_release(&state->lineage);
 	journal_runs_release(&state->runs);

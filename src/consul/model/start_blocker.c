@@ -16,29 +16,25 @@ struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum s
 	return &blockers->items[blockers->count - 1];
 }
 
-static void add_each_once(struct strv *list, const struct strv *more)
-{
-	for (size_t i = 0; i < more->count; i++)
-		strv_add_once(list, more->items[i]);
-}
-
 void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more,
                               struct strv *lines)
 {
-	_cleanup_strv_ struct strv rights = STRV_INIT, failures = STRV_INIT;
+	_cleanup_(gaps_release) struct gaps gaps = { 0 };
+	_cleanup_strv_ struct strv rights = STRV_INIT;
 	_cleanup_free_ char *joined = NULL;
 
-	add_each_once(&rights, &blockers->not_allowed);
-	add_each_once(&failures, &blockers->failed);
-	if (more) {
-		add_each_once(&rights, &more->not_allowed);
-		add_each_once(&failures, &more->failed);
-	}
+	gaps_add_all(&gaps, &blockers->gaps);
+	if (more)
+		gaps_add_all(&gaps, &more->gaps);
+	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
+		if (gap->reason == GAP_DENIED)
+			strv_add(&rights, gap->subject);
 	joined = strv_join(&rights, ", ", " and ");
 	if (rights.count > 0)
 		strv_addf(lines, NOT_CHECKED "no permission to %s", joined);
-	for (size_t i = 0; i < failures.count; i++)
-		strv_addf(lines, NOT_CHECKED "%s", failures.items[i]);
+	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
+		if (gap->reason != GAP_DENIED)
+			strv_addf(lines, NOT_CHECKED "cannot %s: %s", gap->subject, gap->err.message);
 }
 
 void start_blockers_release(struct start_blockers *blockers)
@@ -50,7 +46,6 @@ void start_blockers_release(struct start_blockers *blockers)
 		free(blocker->hint);
 	}
 	free(blockers->items);
-	strv_release(&blockers->not_allowed);
-	strv_release(&blockers->failed);
+	gaps_release(&blockers->gaps);
 	*blockers = (struct start_blockers){ 0 };
 }

@@ -17,26 +17,6 @@
 #include "util/mem.h"
 
 /*
- * This short timeout applies to optional requests that keep the user waiting, such as the search for a problem's cause.
- * If such a request times out, the command only reports fewer details.
- */
-#define BRIEF_MS ((int64_t)3 * 1000)
-/*
- * This timeout applies to requests whose results can change the health verdict. It is long because an exec takes
- * several seconds on a busy node.
- */
-#define DIAGNOSTICS_MS ((int64_t)12 * 1000)
-/*
- * This timeout applies to the investigation of a problem. It leaves room for a DNS lookup that gets no response, which
- * takes 4 seconds.
- */
-#define INVESTIGATION_MS ((int64_t)9 * 1000)
-/*
- * This timeout applies when a server has reached its connection limit and is queried through exec. It is long because
- * the query runs the consul command three times in an overloaded container.
- */
-#define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
-/*
  * This timeout applies to finding the Secrets and pods that hold a CA or a token. It is long because the API server
  * reads all Secrets and pods in the Kubernetes cluster to select the matching ones.
  */
@@ -53,6 +33,16 @@ struct consul_cluster cluster_make(struct kube_client *client, const char *names
 		.name = xstrdup_null(name),
 		.access = { .via = access_via(like), .given = like ? like->given : NULL },
 	};
+}
+
+struct consul_cluster cluster_make_like(const struct consul_cluster *like, const char *namespace_name, const char *name)
+{
+	struct consul_cluster cluster = cluster_make(like->client, namespace_name, name, &like->access);
+
+	cluster.deadline_ms = like->deadline_ms;
+	cluster.is_polling = like->is_polling;
+	cluster.judges_clients = like->judges_clients;
+	return cluster;
 }
 
 void cluster_release(struct consul_cluster *cluster)
@@ -76,14 +66,31 @@ struct command_target cluster_target(const struct consul_cluster *cluster)
 	return kube_client_target(cluster->client, cluster->namespace_name, cluster->name);
 }
 
-int64_t cluster_deadline(const struct consul_cluster *cluster, int64_t milliseconds)
+static int64_t end_of(const struct consul_cluster *cluster)
 {
-	return clock_sooner(cluster->deadline_ms > 0 ? cluster->deadline_ms : CLOCK_NEVER, milliseconds);
+	return cluster->deadline_ms > 0 ? cluster->deadline_ms : CLOCK_NEVER;
+}
+
+static bool needs_current_data(const struct consul_cluster *cluster)
+{
+	return cluster->lease || cluster->is_polling;
+}
+
+int64_t cluster_deadline(const struct consul_cluster *cluster, enum request_class request)
+{
+	if (request == REQUEST_VERDICT && needs_current_data(cluster))
+		request = REQUEST_LEASED;
+	return kube_deadline(cluster->client, request, end_of(cluster));
+}
+
+int64_t cluster_wait_end(const struct consul_cluster *cluster, int64_t milliseconds)
+{
+	return clock_sooner(end_of(cluster), milliseconds);
 }
 
 int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, struct err *err)
 {
-	return kube_client_sleep(cluster->client, milliseconds, cluster_deadline(cluster, KUBE_LOGIN_MS), err);
+	return kube_client_sleep(cluster->client, milliseconds, cluster_wait_end(cluster, KUBE_LOGIN_MS), err);
 }
 
 /* ------------------------------------------------------------------------------------------- observing */
@@ -93,22 +100,23 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
 {
 	static const struct {
 		unsigned wants; /* The OBSERVE_ flags that enable this reader, or 0 if it always runs. */
-		int64_t grace_ms;
+		enum request_class request;
 		int (*read)(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		            int64_t deadline_ms, struct err *err);
 	} readers[] = {
-		{ 0, CONNECTION_LIMIT_MS, diagnostics_ask_connection_limit },
-		{ OBSERVE_STATUS, DIAGNOSTICS_MS, diagnostics_ask_status },
-		{ OBSERVE_COMMITS, DIAGNOSTICS_MS, diagnostics_watch_commits },
-		{ OBSERVE_STORES, DIAGNOSTICS_MS, diagnostics_watch_stores },
-		{ OBSERVE_DIAGNOSTICS, DIAGNOSTICS_MS, diagnostics_ask_federation },
-		{ OBSERVE_PROXIES, APPLICATIONS_MS, applications_read_proxies },
+		/* This reader runs the consul command three times in an overloaded container. */
+		{ 0, REQUEST_REQUIRED, diagnostics_ask_connection_limit },
+		{ OBSERVE_STATUS, REQUEST_VERDICT, diagnostics_ask_status },
+		{ OBSERVE_COMMITS, REQUEST_VERDICT, diagnostics_watch_commits },
+		{ OBSERVE_STORES, REQUEST_VERDICT, diagnostics_watch_stores },
+		{ OBSERVE_DIAGNOSTICS, REQUEST_VERDICT, diagnostics_ask_federation },
+		{ OBSERVE_PROXIES, REQUEST_VERDICT, applications_read_proxies },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(readers); i++)
 		if ((wants & readers[i].wants) == readers[i].wants &&
 		    readers[i].read(cluster->client, &cluster->access, state,
-		                    cluster_deadline(cluster, readers[i].grace_ms), err) < 0)
+		                    cluster_deadline(cluster, readers[i].request), err) < 0)
 			return -1;
 	return 0;
 }
@@ -140,7 +148,19 @@ static int read_usage(struct consul_cluster *cluster, struct cluster_state *stat
 		return 0;
 	state->diagnostics.is_deep = true;
 	return diagnostics_read_usage(cluster->client, &cluster->access, state,
-	                              cluster_deadline(cluster, DIAGNOSTICS_MS), err);
+	                              cluster_deadline(cluster, REQUEST_VERDICT), err);
+}
+
+static int64_t extended_timeout(const struct consul_cluster *cluster, int64_t timeout_ms)
+{
+	const int64_t allowed_ms = needs_current_data(cluster) ? 0 : kube_client_timeout_ms(cluster->client);
+
+	return allowed_ms > timeout_ms ? allowed_ms : timeout_ms;
+}
+
+static int64_t clients_deadline(const struct consul_cluster *cluster)
+{
+	return cluster_deadline(cluster, cluster->judges_clients ? REQUEST_VERDICT : REQUEST_OPTIONAL);
 }
 
 /*
@@ -149,7 +169,9 @@ static int read_usage(struct consul_cluster *cluster, struct cluster_state *stat
  */
 static int64_t holders_deadline(const struct consul_cluster *cluster, unsigned wants)
 {
-	return cluster_deadline(cluster, wants & OBSERVE_DEEP ? DIAGNOSTICS_MS : HOLDERS_MS);
+	if (wants & OBSERVE_DEEP)
+		return cluster_deadline(cluster, REQUEST_VERDICT);
+	return cluster_wait_end(cluster, extended_timeout(cluster, HOLDERS_MS));
 }
 
 /* Adds the diagnostics that `wants` selects. The observation started at begun_ms, and its timeout was grace_ms. */
@@ -170,17 +192,17 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 	if (!(wants & OBSERVE_DEEP))
 		return 0;
 	if ((wants & OBSERVE_CLIENTS) && cluster->access.via != VIA_EXEC &&
-	    client_access_ask_dns(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+	    client_access_ask_dns(cluster->client, state, clients_deadline(cluster), err) < 0)
 		return -1;
 	if ((wants & OBSERVE_HOLDERS) && token_holders_read(cluster->client, &cluster->access, state,
-	                                                    cluster_deadline(cluster, DIAGNOSTICS_MS), err) < 0)
+	                                                    cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (read_usage(cluster, state, err) < 0)
 		return -1;
 	if (!(wants & OBSERVE_CLIENTS))
 		return 0;
 	return catalog_count_instances(cluster->client, &cluster->access, state,
-	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);
+	                               cluster_deadline(cluster, REQUEST_VERDICT), err);
 }
 
 int cluster_read_workload(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t deadline_ms,
@@ -193,7 +215,7 @@ int cluster_read_workload(const struct consul_cluster *cluster, const struct clu
 
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
+	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	return read_usage(cluster, state, err);
 }
@@ -202,22 +224,21 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
                                 struct cluster_state *state, struct err *err)
 {
 	if (questions->workloads &&
-	    inventory_investigate(cluster->client, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
+	    inventory_investigate(cluster->client, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
-	if (inventory_search(cluster->client, &questions->addresses, state, cluster_deadline(cluster, BRIEF_MS), err) <
-	    0)
+	if (inventory_search(cluster->client, &questions->addresses, state, clients_deadline(cluster), err) < 0)
 		return -1;
 	if (connection_tests_run_machines(cluster->client, &cluster->access, &questions->machines, state,
-	                                  cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
+	                                  cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
-	if (questions->checks && client_access_ask_checks(cluster->client, &cluster->access, state,
-	                                                  cluster_deadline(cluster, BRIEF_MS), err) < 0)
+	if (questions->checks &&
+	    client_access_ask_checks(cluster->client, &cluster->access, state, clients_deadline(cluster), err) < 0)
 		return -1;
 	if (!questions->instances || state->diagnostics.instances.known ||
 	    err_is_set(&state->diagnostics.instances.err))
 		return 0;
 	return catalog_count_instances(cluster->client, &cluster->access, state,
-	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);
+	                               cluster_deadline(cluster, REQUEST_VERDICT), err);
 }
 
 /*
@@ -236,15 +257,15 @@ static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct clus
 	bool for_findings = (wants & OBSERVE_OWNER) && state->owner.kind != OWNER_NONE;
 
 	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&
-	    helm_release_read(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+	    helm_release_read(cluster->client, state, cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
 		return -1;
 	/*
 	 * min_quorum is read to check whether it matches the number of replicas. This is skipped if the StatefulSet's
 	 * spec has never changed (generation 1), because the servers were then never scaled.
 	 */
 	if (for_findings && state->set.generation > 1 && leader)
-		return autopilot_read(cluster->client, leader, &cluster->access, cluster_deadline(cluster, BRIEF_MS),
-		                      &state->autopilot, err);
+		return autopilot_read(cluster->client, leader, &cluster->access,
+		                      cluster_deadline(cluster, REQUEST_OPTIONAL), &state->autopilot, err);
 	return 0;
 }
 
@@ -253,11 +274,12 @@ static int find_causes(struct consul_cluster *cluster, unsigned wants, struct cl
 	if (ask_owner(cluster, wants, state, err) < 0)
 		return -1;
 	if ((wants & OBSERVE_LOGS) &&
-	    data_dir_read_exits(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+	    data_dir_read_exits(cluster->client, state, cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
 		return -1;
 	if (!(wants & OBSERVE_JOIN_FAILURE))
 		return 0;
-	return join_failure_find(cluster->client, &cluster->access, state, cluster_deadline(cluster, BRIEF_MS), err);
+	return join_failure_find(cluster->client, &cluster->access, state, cluster_deadline(cluster, REQUEST_OPTIONAL),
+	                         err);
 }
 
 static void follow_lineage(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state)
@@ -292,13 +314,16 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 
 	for (size_t i = 0; i < count; i++) {
 		struct consul_cluster *cluster = observations[i].cluster;
+		const int64_t allowed_ms = extended_timeout(cluster, timeout_ms);
 
 		clusters[i].state = observations[i].state;
 		clusters[i].options = (struct observe_options){ .namespace_name = cluster->namespace_name,
 			                                        .name = cluster->name,
 			                                        .wants = wants_with_journal(cluster, wants),
 			                                        .access = &cluster->access,
-			                                        .deadline_ms = cluster_deadline(cluster, timeout_ms) };
+			                                        .answer_ms = timeout_ms,
+			                                        .judges_clients = cluster->judges_clients,
+			                                        .deadline_ms = cluster_wait_end(cluster, allowed_ms) };
 	}
 	if (count > 0)
 		observe_all(observations[0].cluster->client, clusters, count);

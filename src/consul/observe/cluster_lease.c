@@ -3,10 +3,6 @@
 
 #include "util/clock.h"
 
-/* BRIEF_MS limits the requests whose failure is ignored. */
-#define BRIEF_MS ((int64_t)3 * 1000)
-#define RENEW_MS ((int64_t)10 * 1000)
-
 /* --------------------------------------------------------------------------------------------- locking */
 
 char *cluster_lease_name(const struct consul_cluster *cluster)
@@ -66,7 +62,7 @@ int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t dea
 
 int cluster_check_lease(const struct consul_cluster *cluster, struct err *err)
 {
-	return cluster->lease ? kube_lease_keep(cluster->lease, cluster_deadline(cluster, RENEW_MS), err) : 0;
+	return cluster->lease ? kube_lease_keep(cluster->lease, cluster_deadline(cluster, REQUEST_LEASED), err) : 0;
 }
 
 void cluster_unlock(struct consul_cluster *cluster)
@@ -78,16 +74,17 @@ void cluster_unlock(struct consul_cluster *cluster)
 		return;
 	loop = kube_client_loop(cluster->client);
 	interrupt_fd = loop_set_interrupt(loop, -1);
-	kube_lease_release(cluster->lease, clock_monotonic_ms() + BRIEF_MS);
+	kube_lease_release(cluster->lease, kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER));
 	kube_lease_free(TAKE(cluster->lease));
 	cJSON_Delete(TAKE(cluster->journal.past));
 	loop_set_interrupt(loop, interrupt_fd);
 }
 
-int cluster_peek_lease(const struct consul_cluster *cluster, int64_t timeout_ms, char **ret_holder, struct err *err)
+int cluster_peek_lease(const struct consul_cluster *cluster, enum request_class request, char **ret_holder,
+                       struct err *err)
 {
 	struct kube_lease *lease = lease_new(cluster, "", NULL);
-	const int status = kube_lease_peek(lease, cluster_deadline(cluster, timeout_ms), ret_holder, err);
+	const int status = kube_lease_peek(lease, cluster_deadline(cluster, request), ret_holder, err);
 
 	kube_lease_free(lease);
 	return status;
@@ -97,7 +94,7 @@ int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder
 {
 	_cleanup_err_ struct err problem = ERR_INIT;
 
-	if (cluster_peek_lease(cluster, BRIEF_MS, ret_holder, &problem) < 0)
+	if (cluster_peek_lease(cluster, REQUEST_OPTIONAL, ret_holder, &problem) < 0)
 		*ret_holder = NULL;
 	return problem.kind == ERR_INTERRUPTED ? err_move(err, &problem) : 0;
 }
@@ -111,7 +108,7 @@ void cluster_open_journal(struct consul_cluster *cluster)
 	_cleanup_free_ char *holder = NULL;
 
 	if (!cluster->journal.is_open &&
-	    kube_lease_peek(lease, cluster_deadline(cluster, BRIEF_MS), &holder, &ignored) == 0)
+	    kube_lease_peek(lease, cluster_deadline(cluster, REQUEST_OPTIONAL), &holder, &ignored) == 0)
 		read_journal(cluster, lease);
 	kube_lease_free(lease);
 }
@@ -120,7 +117,7 @@ int cluster_write_journal(struct consul_cluster *cluster, struct err *err)
 {
 	if (cluster_check_lease(cluster, err) < 0)
 		return -1;
-	return kube_lease_annotate(cluster->lease, cluster_deadline(cluster, RENEW_MS), err);
+	return kube_lease_annotate(cluster->lease, cluster_deadline(cluster, REQUEST_LEASED), err);
 }
 
 int cluster_accept_data(struct consul_cluster *cluster, struct err *err)
@@ -157,7 +154,7 @@ void cluster_close_journal(struct consul_cluster *cluster, enum err_kind failure
 	cluster->journal.run.ended_at = clock_wall_s();
 	lease = lease_new(cluster, "", cluster);
 	interrupt_fd = loop_set_interrupt(loop, -1);
-	if (kube_lease_annotate(lease, clock_monotonic_ms() + BRIEF_MS, &ignored) < 0)
+	if (kube_lease_annotate(lease, kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER), &ignored) < 0)
 		err_release(&ignored);
 	loop_set_interrupt(loop, interrupt_fd);
 	kube_lease_free(lease);

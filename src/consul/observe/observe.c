@@ -60,9 +60,6 @@
 /* If the namespace has more PVCs than this, the PVCs are treated as unknown. */
 #define CLAIMS_AT_ONCE "5000"
 
-/* After the servers have responded, the observation waits at most this long for logs and certificates. */
-#define DIAGNOSTICS_MS ((int64_t)3000)
-
 /* When several clusters are observed, this time is reserved for the requests that follow the queries to the servers. */
 #define REST_MS ((int64_t)1000)
 
@@ -90,8 +87,8 @@ struct observe_run {
 	struct kube_call *job_events; /* NULL unless a snapshot job is waiting to start. */
 	/* Whether the budgets use policy/v1beta1. */
 	bool old_policy;
-	/* The requests for logs and certificates. */
-	struct kube_batch diagnostics;
+	struct kube_batch diagnostics; /* The requests for the servers' logs, and for certificates. */
+	struct kube_batch client_logs;
 	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs, job_needs;
@@ -481,6 +478,7 @@ static int read_agents(struct observe_run *run, struct cluster_state *state, str
 	if (config_maps_read(run->client, state->namespace_name, &names, run->options->deadline_ms, &run->maps, err) <
 	    0)
 		return -1;
+	gaps_add_failure(&state->gaps, GAP_CONFIGURATION, "the servers' ConfigMaps", &run->maps.failure);
 	read_settings(state, run->maps.list, &rest);
 	return 0;
 }
@@ -644,12 +642,17 @@ static int find_token(void *context, struct err *err)
 	return 0;
 }
 
+static int64_t answer_deadline(const struct observe_options *options)
+{
+	return options->answer_ms > 0 ? clock_sooner(options->deadline_ms, options->answer_ms) : options->deadline_ms;
+}
+
 static int query_autopilot(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
 
 	if (leader)
-		return autopilot_read(run->client, leader, run->options->access, run->options->deadline_ms,
+		return autopilot_read(run->client, leader, run->options->access, answer_deadline(run->options),
 		                      &state->autopilot, err);
 	err_set(&state->autopilot.err, ERR_UNAVAILABLE,
 	        "no server reports being the leader, and only the leader has autopilot's settings");
@@ -751,7 +754,7 @@ static int add_other_servers(struct observe_run *run, struct cluster_state *stat
 	if (read_agents(run, state, err) < 0)
 		return -1;
 	targets = targets_of(run, first, &count);
-	return query_servers(run->client, targets, count, run->options->access, run->options->deadline_ms, err);
+	return query_servers(run->client, targets, count, run->options->access, answer_deadline(run->options), err);
 }
 
 /*
@@ -760,14 +763,17 @@ static int add_other_servers(struct observe_run *run, struct cluster_state *stat
  */
 static int observe_others(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	_cleanup_free_ char *path = kube_list_path(KUBE_STATEFULSETS, run->options->namespace_name, NULL);
 	const cJSON *pods = run->pods->json;
-	_cleanup_json_ cJSON *sets = NULL;
+	struct kube_call *sets;
 
 	if (!siblings_may_exist(state))
 		return 0;
-	if (kube_get_optional(run->client, path, run->options->deadline_ms, &sets, err) < 0 ||
-	    (sets && siblings_find(sets, pods, state, err) < 0) || siblings_find_by_pods(pods, state, err) < 0 ||
+	sets = start_list(run, KUBE_STATEFULSETS, NULL);
+	if (kube_batch_wait_for(&run->batch, sets, err) < 0)
+		return -1;
+	gaps_add_failure(&state->gaps, GAP_CONFIGURATION, "the cluster's other StatefulSets", &sets->err);
+	if ((sets->json && siblings_find(sets->json, pods, state, err) < 0) ||
+	    siblings_find_by_pods(pods, state, err) < 0 ||
 	    (state->other_count > 0 && add_other_servers(run, state, err) < 0))
 		return -1;
 	siblings_drop_strangers(state);
@@ -788,11 +794,13 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 		                                .done = on_call_done,
 		                                .context = run },
 		                     .diagnostics = KUBE_BATCH(client, options->deadline_ms),
+		                     .client_logs = KUBE_BATCH(client, options->deadline_ms),
 		                     .other = WORKLOAD_INIT,
 		                     .state = cluster->state,
 		                     .err = &cluster->err };
 	cluster->state->namespace_name = xstrdup(options->namespace_name);
 	cluster->state->connection = kube_client_target(client, NULL, NULL).connection;
+	cluster->state->inventory.is_judged = options->judges_clients;
 	start_all(run);
 }
 
@@ -801,10 +809,17 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 	if (run->options->wants & OBSERVE_CLIENTS)
 		collect_inspected(run->pods->json, run->options->wants & OBSERVE_DEEP, state);
 	recent_logs_request(&run->diagnostics, state);
-	client_logs_request(&run->diagnostics, state);
+	client_logs_request(&run->client_logs, state);
 	certificates_request(&run->diagnostics, state, run->set->json);
 	if (run->options->wants & (OBSERVE_INVENTORY | OBSERVE_HOLDERS))
 		ca_copies_request(&run->diagnostics, state, run->pods->json);
+}
+
+static int64_t clients_deadline(const struct observe_run *run)
+{
+	if (run->options->judges_clients || run->inventory.is_thorough)
+		return run->options->deadline_ms;
+	return kube_deadline(run->client, REQUEST_OPTIONAL, run->options->deadline_ms);
 }
 
 /*
@@ -814,14 +829,16 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 static int finish_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	start_diagnostics(run, state);
-	if (kube_batch_wait_until(&run->diagnostics, clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
+	if (kube_batch_wait(&run->diagnostics, err) < 0 ||
+	    kube_batch_wait_until(&run->client_logs, clients_deadline(run), err) < 0)
 		return -1;
 	recent_logs_take(&run->diagnostics, run->pods->json, state);
-	client_logs_take(&run->diagnostics, state);
+	client_logs_take(&run->client_logs, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
 	return issuer_read_schedule(run->diagnostics.client, state->namespace_name,
-	                            clock_monotonic_ms() + DIAGNOSTICS_MS, &state->diagnostics.certs.early_expiry, err);
+	                            kube_deadline(run->client, REQUEST_OPTIONAL, CLOCK_NEVER),
+	                            &state->diagnostics.certs.early_expiry, err);
 }
 
 /*
@@ -902,8 +919,8 @@ static int ask_all(struct kube_client *client, struct observe_run *all, size_t c
 			continue;
 		groups[i].targets = targets_of(&all[i], 0, &groups[i].count);
 		groups[i].access = all[i].options->access;
-		groups[i].deadline_ms = all[i].options->deadline_ms - (count > 1 ? REST_MS : 0);
-		groups[i].again_ms = all[i].options->deadline_ms;
+		groups[i].again_ms = answer_deadline(all[i].options);
+		groups[i].deadline_ms = groups[i].again_ms - (count > 1 ? REST_MS : 0);
 		groups[i].find_token = find_token;
 		groups[i].context = &all[i];
 	}
@@ -945,19 +962,20 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		state->recorded_term = state->lineage.term;
 		state->recorded_term_at = state->lineage.at;
 		state->is_journal_unread = !run->lease->json && run->lease->err.kind != ERR_NOT_FOUND;
+		gaps_add_failure(&state->gaps, GAP_JOURNAL, "whether data was lost", &run->lease->err);
 	}
 	if (run->services)
 		take_services(run, state);
 	if (run->policies)
 		take_policies(run, &state->diagnostics.policies);
-	if (inventory_run_finish(
-	        &run->inventory, run->pods->json,
-	        run->inventory.is_thorough ? options->deadline_ms : clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
+	if (inventory_run_finish(&run->inventory, run->pods->json, clients_deadline(run), err) < 0)
 		return -1;
 	inventory_note_unread_machines(state);
 	ca_copies_take(&run->diagnostics, state);
 	if (run->schedules && (options->wants & OBSERVE_PLAIN_CLIENTS) && run->schedules->err.kind != ERR_NOT_FOUND)
 		inventory_add_gap(&state->inventory, "the snapshot schedule", &run->schedules->err);
+	if (run->schedules)
+		gaps_add_failure(&state->gaps, GAP_SCHEDULE, "the snapshot schedule", &run->schedules->err);
 	if (run->schedules && run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json,
 		             run->job_events ? run->job_events->json : NULL, state);
@@ -973,6 +991,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 static void end(struct observe_run *run)
 {
 	kube_batch_release(&run->diagnostics);
+	kube_batch_release(&run->client_logs);
 	inventory_run_release(&run->inventory);
 	config_maps_release(&run->maps);
 	pod_references_release(&run->needs);

@@ -4,7 +4,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define ROUND_MS     ((int64_t)10 * 1000)
 #define LOG_LINE_MAX ((size_t)64 * 1024)
 
 static struct sampled *add_sampled(struct sampler *sampler, const char *name)
@@ -55,7 +54,7 @@ int sampler_ask(struct sampler *sampler, const char *path, void (*take)(struct s
 			                                         .endpoint = agent->endpoint, .token = agent->token);
 	}
 	status = agent_call_all(sampler->cluster->client, &sampler->cluster->access, calls, sampler->count,
-	                        cluster_deadline(sampler->cluster, ROUND_MS), err);
+	                        cluster_deadline(sampler->cluster, REQUEST_VERDICT), err);
 	for (size_t i = 0; status == 0 && i < sampler->count; i++)
 		if (calls[i].path)
 			take(&sampler->agents[i], &calls[i]);
@@ -152,8 +151,8 @@ int sampler_start(struct sampler *sampler, struct err *err)
 		agent->stream.sink_context = agent;
 		kube_tunnel_start(agent->tunnel, &agent->stream, CLOCK_NEVER, take_end, agent);
 	}
-	if (loop_run(kube_client_loop(cluster->client), has_started, sampler, cluster_deadline(cluster, ROUND_MS),
-	             &failure) < 0 &&
+	if (loop_run(kube_client_loop(cluster->client), has_started, sampler,
+	             cluster_deadline(cluster, REQUEST_VERDICT), &failure) < 0 &&
 	    failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	ARRAY_FOR_EACH (agent, sampler->agents, sampler->count)

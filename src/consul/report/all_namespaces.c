@@ -42,9 +42,11 @@ enum verdict health_one_verdict(const struct health_one *one)
  */
 static int badness(enum verdict verdict)
 {
-	static const int order[] = {
-		[VERDICT_HEALTHY] = 0, [VERDICT_DEGRADED] = 1, [VERDICT_UNKNOWN] = 2, [VERDICT_CRITICAL] = 3
-	};
+	static const int order[] = { [VERDICT_HEALTHY] = 0,
+		                     [VERDICT_INCOMPLETE] = 1,
+		                     [VERDICT_DEGRADED] = 2,
+		                     [VERDICT_UNKNOWN] = 3,
+		                     [VERDICT_CRITICAL] = 4 };
 
 	return order[verdict];
 }
@@ -97,6 +99,8 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 	} else {
 		assess(&one->state, &one->assessment);
 	}
+	if (one->assessment.hidden > all->hidden)
+		all->hidden = one->assessment.hidden;
 	*ARRAY_PUSH(all->items, all->count) = one;
 	return 0;
 }
@@ -113,9 +117,7 @@ static int observe_clusters(const struct consul_cluster *like, const struct foun
 	for (size_t i = 0; i < count; i++) {
 		ones[i] = xcalloc(1, sizeof(struct health_one));
 		ones[i]->state = (struct cluster_state)CLUSTER_STATE_INIT;
-		handles[i] =
-		    cluster_make(like->client, found->namespaces.items[i], found->names.items[i], &like->access);
-		handles[i].deadline_ms = like->deadline_ms;
+		handles[i] = cluster_make_like(like, found->namespaces.items[i], found->names.items[i]);
 		observations[i] = (struct cluster_observation){ .cluster = &handles[i], .state = &ones[i]->state };
 	}
 	cluster_observe_all(observations, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);

@@ -12,8 +12,6 @@
 
 /* ----------------------------- Kubernetes' objects, without those of other programs in the namespace */
 
-#define GRACE_MS ((int64_t)30 * 1000)
-
 /*
  * Objects are read in three steps, because each step depends on the previous one: the cluster's workloads, pods and
  * PVCs, then the objects related to them, and finally the events.
@@ -244,7 +242,7 @@ static void take(struct collect_run *run, size_t index, const char *title, const
 static int read_step(struct collect_run *run, enum step step, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
-	struct requests requests = { .batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, GRACE_MS)) };
+	struct requests requests = { .batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT)) };
 	int status;
 
 	for (size_t i = 0; i < KINDS; i++)
@@ -342,10 +340,6 @@ int report_collect_objects(struct report_archive *archive, const struct consul_c
 }
 
 /* ------------------------- the servers' responses and logs; no query reads the data stored in Consul */
-
-/* A server without a leader delays its response to some queries for 7 seconds. */
-#define ANSWER_MS ((int64_t)15 * 1000)
-#define LOG_MS    ((int64_t)30 * 1000)
 
 #define LOG_MAX ((size_t)16 * 1024 * 1024)
 
@@ -452,7 +446,7 @@ static int ask_by_exec(struct servers_run *run, const struct server *server, con
 	_cleanup_free_ char *name = xasprintf("%s.txt", question->name);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (pod_run(cluster->client, &command, cluster_deadline(cluster, ANSWER_MS), &failure) == 0 &&
+	if (pod_run(cluster->client, &command, cluster_deadline(cluster, REQUEST_VERDICT), &failure) == 0 &&
 	    command.exit_code != 0)
 		err_set(&failure, ERR_FAILED, "%s", command.last_error);
 	if (failure.kind == ERR_INTERRUPTED)
@@ -484,7 +478,7 @@ static void start_logs(const struct servers_run *run, const struct server *serve
 {
 	const struct kube_pod *pod = &server->pod;
 
-	logs->batch = KUBE_BATCH(run->cluster->client, cluster_deadline(run->cluster, LOG_MS));
+	logs->batch = KUBE_BATCH(run->cluster->client, cluster_deadline(run->cluster, REQUEST_VERDICT));
 	for (size_t i = 0; i < pod->init_count + pod->container_count; i++) {
 		const struct kube_container *container =
 		    i < pod->init_count ? &pod->init_containers[i] : &pod->containers[i - pod->init_count];
@@ -546,8 +540,8 @@ static int visit_all(struct servers_run *run, const struct server *servers, size
 		if (server->has_pod && run->log_lines > 0)
 			start_logs(run, server, &logs[i]);
 	}
-	status =
-	    agent_call_all(cluster->client, NULL, calls, ARRAY_SIZE(calls), cluster_deadline(cluster, ANSWER_MS), err);
+	status = agent_call_all(cluster->client, NULL, calls, ARRAY_SIZE(calls),
+	                        cluster_deadline(cluster, REQUEST_VERDICT), err);
 	for (size_t i = 0; i < count; i++) {
 		if (status == 0)
 			status =

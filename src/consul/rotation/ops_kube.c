@@ -12,9 +12,7 @@
 #include "consul/security/client_copies.h"
 #include "util/clock.h"
 
-/* Both timeouts must be shorter than the Lease duration of 20 s. */
-#define REQUEST_MS ((int64_t)10000)
-/* Serf waits for unresponsive agents for 3 s in the LAN pool, and for 8 s in the WAN pool. */
+/* Serf waits for unresponsive agents for 3 s in the LAN pool, and for 8 s in the WAN pool. The Lease lasts 20 s. */
 #define KEYRING_MS ((int64_t)15000)
 /*
  * Agents respond over UDP. If a response is lost, Consul reports an error such as "4/5 nodes reported success". All
@@ -22,9 +20,9 @@
  */
 #define KEYRING_SENDS_MAX 3
 
-static int64_t request_deadline(void)
+static int64_t request_deadline(const struct kube_client *client)
 {
-	return clock_monotonic_ms() + REQUEST_MS;
+	return kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER);
 }
 
 static int64_t now_s(void *context)
@@ -59,16 +57,16 @@ static int read_chart(void *context, const struct cluster_state *state, struct c
 {
 	const struct rotation_kube *kube = context;
 
-	return chart_secrets_read(kube->cluster->client, state, clock_sooner(kube->deadline_ms, CLUSTER_OBSERVE_MS),
-	                          ret, err);
+	return chart_secrets_read(kube->cluster->client, state,
+	                          kube_deadline(kube->cluster->client, REQUEST_REQUIRED, kube->deadline_ms), ret, err);
 }
 
 static int read_secret(void *context, const char *name, cJSON **ret_secret, struct err *err)
 {
 	const struct rotation_kube *kube = context;
 
-	return secret_read(kube->cluster->client, kube->cluster->namespace_name, name, request_deadline(), ret_secret,
-	                   err);
+	return secret_read(kube->cluster->client, kube->cluster->namespace_name, name,
+	                   request_deadline(kube->cluster->client), ret_secret, err);
 }
 
 static int patch_secret(void *context, cJSON **secret, const struct secret_change *changes, size_t count,
@@ -76,8 +74,8 @@ static int patch_secret(void *context, cJSON **secret, const struct secret_chang
 {
 	const struct rotation_kube *kube = context;
 
-	if (secret_patch(kube->cluster->client, MANIFEST_MANAGED_BY, secret, changes, count, false, request_deadline(),
-	                 err) == 0)
+	if (secret_patch(kube->cluster->client, MANIFEST_MANAGED_BY, secret, changes, count, false,
+	                 request_deadline(kube->cluster->client), err) == 0)
 		return 0;
 	if (err->kind == ERR_CONFLICT)
 		err_hint(err, "someone else is changing the Secret; wait until that change is finished, then run this "
@@ -91,7 +89,8 @@ static int annotate(void *context, enum kube_resource resource, const char *name
 	const struct rotation_kube *kube = context;
 	_cleanup_free_ char *path = kube_object_path(resource, kube->cluster->namespace_name, name);
 
-	return state_annotation_set(kube->cluster->client, path, annotation, value, request_deadline(), err);
+	return state_annotation_set(kube->cluster->client, path, annotation, value,
+	                            request_deadline(kube->cluster->client), err);
 }
 
 /* ------------------------------------------------------------------------------------------- certificates */
@@ -100,7 +99,7 @@ static int read_certificate(void *context, const struct server *server, char **r
 {
 	const struct rotation_kube *kube = context;
 
-	return agent_certificate(kube->cluster->client, server, request_deadline(), ret_pem, err);
+	return agent_certificate(kube->cluster->client, server, request_deadline(kube->cluster->client), ret_pem, err);
 }
 
 static int read_ca_file(void *context, const struct server *server, const char *path, char **ret_pem, struct err *err)
@@ -108,7 +107,7 @@ static int read_ca_file(void *context, const struct server *server, const char *
 	const struct rotation_kube *kube = context;
 	_cleanup_pod_command_ struct pod_command cat = pod_program(server, "cat", "--", path, NULL);
 
-	if (pod_run(kube->cluster->client, &cat, request_deadline(), err) < 0)
+	if (pod_run(kube->cluster->client, &cat, request_deadline(kube->cluster->client), err) < 0)
 		return err_wrap(err, "cannot read the CA file of %s", server->name);
 	if (cat.exit_code != 0)
 		return err_set(err, ERR_FAILED, "cannot read the CA file of %s: %s", server->name, cat.last_error);
@@ -121,7 +120,8 @@ static int reload(void *context, const struct server *server, struct err *err)
 	const struct rotation_kube *kube = context;
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = "/v1/agent/reload");
 
-	if (agent_call(kube->cluster->client, server, &kube->cluster->access, &call, request_deadline(), err) < 0)
+	if (agent_call(kube->cluster->client, server, &kube->cluster->access, &call,
+	               request_deadline(kube->cluster->client), err) < 0)
 		return -1;
 	return call.http_status == 200 ? 0 : agent_refused(&call, server, "reload", "agent:write", err);
 }
@@ -158,11 +158,11 @@ static int renew_agents(const struct rotation_kube *kube, const struct cluster_s
 	_cleanup_free_ char *name = xasprintf("%s-agent", state->set.name);
 	_cleanup_json_secret_ cJSON *secret = NULL;
 
-	if (secret_read(client, state->namespace_name, name, request_deadline(), &secret, err) < 0)
+	if (secret_read(client, state->namespace_name, name, request_deadline(client), &secret, err) < 0)
 		return -1;
 	if (!keys->authority || !json_at(secret, "data|" MANIFEST_KEY_CERTIFICATE))
 		return 0;
-	return client_credentials_make(client, state, NULL, keys, &kube->progress, request_deadline(), err);
+	return client_credentials_make(client, state, NULL, keys, &kube->progress, request_deadline(client), err);
 }
 
 static int update_agents(void *context, const struct cluster_state *state,

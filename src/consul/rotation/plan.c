@@ -204,7 +204,7 @@ static int plan_clients(const struct rotation_request *request, const struct rot
 	list_clients(&holders, plan);
 	/* A part of the chart's installation that could not be read may contain clients. */
 	has_clients =
-	    holders.secret_count + plan->steps.count > 0 || (observed->is_chart && state->inventory.gap_count > 0);
+	    holders.secret_count + plan->steps.count > 0 || (observed->is_chart && state->inventory.gaps.count > 0);
 	plan->follows_pause = has_stages && (change->phase == UNFINISHED_PAUSED ||
 	                                     change->phase == UNFINISHED_PAST_PAUSE || plan->renewal.has_begun);
 	if (!plan->follows_pause && has_clients && request->authority && request->pause == TRISTATE_UNSET)

@@ -12,9 +12,8 @@
 #include "util/format.h"
 #include "util/json.h"
 
-#define REQUEST_MS ((int64_t)15 * 1000)
-#define ANSWER_MS  ((int64_t)5000)
-#define AGAIN_MS   ((int64_t)1000)
+#define ANSWER_MS ((int64_t)5000)
+#define AGAIN_MS  ((int64_t)1000)
 /* An agent that has no server this long after the server started is overdue. */
 #define RETURN_S ((int64_t)120)
 
@@ -24,7 +23,7 @@ static int observe_agents(struct consul_cluster *cluster, struct cluster_state *
 {
 	if (cluster_observe(cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, ret_state, err) < 0)
 		return -1;
-	return inventory_read_agent_pods(cluster->client, ret_state, cluster_deadline(cluster, REQUEST_MS), err);
+	return inventory_read_agent_pods(cluster->client, ret_state, cluster_deadline(cluster, REQUEST_VERDICT), err);
 }
 
 /* Reads the agent's pod and its ports. Requests address a client agent in the same way as a server. */
@@ -35,7 +34,7 @@ static int read_agent(const struct consul_cluster *cluster, const struct invento
 	_cleanup_json_ cJSON *json = NULL;
 
 	*ret_agent = (struct server){ .name = xstrdup(pod->name), .has_pod = true, .agent = AGENT_SETTINGS_INIT };
-	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), &json, err) < 0 ||
+	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_VERDICT), &json, err) < 0 ||
 	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
 		return -1;
 	agent_settings_of_pod(&ret_agent->pod, NULL, &ret_agent->agent);
@@ -187,8 +186,9 @@ static int join_all(const struct consul_cluster *cluster, const struct cluster_s
 			_cleanup_free_ char *address = node_addresses_join_argument(server, ip, port);
 			const struct operation order = { OPERATION_JOIN, address };
 
-			if (server->view.self_known && operation_send(cluster->client, server, &order, &cluster->access,
-			                                              cluster_deadline(cluster, REQUEST_MS), err) < 0)
+			if (server->view.self_known &&
+			    operation_send(cluster->client, server, &order, &cluster->access,
+			                   cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 				return -1;
 		}
 	}
@@ -248,5 +248,5 @@ int agents_rejoin(struct consul_cluster *cluster, bool waits, const struct progr
 	}
 	if (!waits || !inventory_first(&state.inventory, COMPONENT_AGENT))
 		return 0;
-	return agents_await(cluster, false, cluster_deadline(cluster, RETURN_S * 1000), progress, err);
+	return agents_await(cluster, false, cluster_wait_end(cluster, RETURN_S * 1000), progress, err);
 }

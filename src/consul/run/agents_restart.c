@@ -19,7 +19,6 @@
 #define ANNOTATION_AWAITED MANIFEST_ANNOTATION_PREFIX "awaited-services"
 
 #define AGAIN_MS ((int64_t)2000)
-#define READ_MS  ((int64_t)30 * 1000)
 #define GRACE_MS ((int64_t)60 * 1000)
 
 /*
@@ -43,7 +42,7 @@ static int observe_with(struct agents_restart *restart, unsigned wants, struct e
 	struct cluster_state seen = CLUSTER_STATE_INIT;
 
 	if (cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &seen, err) < 0 ||
-	    inventory_read_agent_pods(cluster->client, &seen, cluster_deadline(cluster, READ_MS), err) < 0) {
+	    inventory_read_agent_pods(cluster->client, &seen, cluster_deadline(cluster, REQUEST_REQUIRED), err) < 0) {
 		cluster_state_release(&seen);
 		return -1;
 	}
@@ -144,10 +143,10 @@ static int check_references(struct agents_restart *restart, const struct invento
 
 	found.namespace_name = xstrdup(workload->namespace_name);
 	pod_references_start(&reading, found.namespace_name, json_at(daemon_set, "spec.template"),
-	                     cluster_deadline(restart->cluster, READ_MS));
+	                     cluster_deadline(restart->cluster, REQUEST_REQUIRED));
 	if (pod_references_finish(&reading, &found, err) < 0)
 		return -1;
-	if (found.blockers.not_allowed.count + found.blockers.failed.count > 0)
+	if (found.blockers.gaps.count > 0)
 		strv_addf(&restart->notes, "could not check all objects that new pods of %s need", workload->name);
 	if (found.blockers.count == 0)
 		return 0;
@@ -186,7 +185,8 @@ static int read_daemon_set(struct agents_restart *restart, const struct inventor
                            bool checks_new_pods, struct err *err)
 {
 	const struct consul_cluster *cluster = restart->cluster;
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, READ_MS));
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_REQUIRED));
 	struct kube_call *call = kube_batch_get(
 	    &batch, kube_object_path(KUBE_DAEMONSETS, workload->namespace_name, strchr(workload->name, '/') + 1));
 
@@ -216,7 +216,7 @@ static int read_nodes(const struct agents_restart *restart, const struct node_qu
 	const struct consul_cluster *cluster = restart->cluster;
 
 	return applications_read_nodes(cluster->client, &cluster->access, &restart->state, query,
-	                               cluster_deadline(cluster, READ_MS), err);
+	                               cluster_deadline(cluster, REQUEST_REQUIRED), err);
 }
 
 static int read_registrations(struct agents_restart *restart, struct err *err)
@@ -293,7 +293,7 @@ static int record_awaited(struct rollout *rollout, struct err *err)
 	const struct agents_restart *restart = rollout->restart;
 	const struct kube_patch patch = { .path = restart->record_path,
 		                          .manager = MANIFEST_MANAGED_BY,
-		                          .deadline_ms = cluster_deadline(restart->cluster, READ_MS) };
+		                          .deadline_ms = cluster_deadline(restart->cluster, REQUEST_REQUIRED) };
 	_cleanup_free_ char *text = json_text(restart->awaited);
 	_cleanup_err_ struct err failure = ERR_INIT;
 	cJSON *annotations;
@@ -397,7 +397,7 @@ static int stop_agent(struct rollout *rollout, const struct agent_step *step, st
 	                step->node ? " on " : "", step->node ? step->node : "", locks ? ", which releases " : "",
 	                locks ? locks : "");
 	if (kube_delete_as_seen(restart->cluster->client, path, step->uid, NULL,
-	                        cluster_deadline(restart->cluster, READ_MS), &is_deleted, err) < 0)
+	                        cluster_deadline(restart->cluster, REQUEST_REQUIRED), &is_deleted, err) < 0)
 		return -1;
 	restart->restarted++;
 	rollout->current = step;
@@ -516,7 +516,7 @@ int agents_restart_run(struct agents_restart *restart, const struct agents_resta
 	 * the Lease.
 	 */
 	if (kube_get_optional(restart->cluster->client, restart->record_path,
-	                      cluster_deadline(restart->cluster, READ_MS), &daemon_set, err) < 0)
+	                      cluster_deadline(restart->cluster, REQUEST_REQUIRED), &daemon_set, err) < 0)
 		return -1;
 	if (daemon_set)
 		take_awaited(restart, daemon_set);

@@ -6,8 +6,7 @@
 #include "util/cidr.h"
 #include "util/json.h"
 
-#define REQUEST_MS ((int64_t)60 * 1000)
-#define WRITES     "write permission for these services and nodes"
+#define WRITES "write permission for these services and nodes"
 
 /* Older Consul versions accept at most this many operations in one transaction. */
 enum { BATCH_MAX = 64 };
@@ -65,7 +64,7 @@ static int call_each(struct batch *batch, const struct server *server, enum kube
 		                                                            : NULL);
 	}
 	if (agent_call_all(cluster->client, &cluster->access, batch->calls, batch->count,
-	                   cluster_deadline(cluster, REQUEST_MS), err) < 0)
+	                   cluster_deadline(cluster, REQUEST_REQUIRED), err) < 0)
 		return -1;
 	for (size_t i = 0; i < batch->count; i++) {
 		struct agent_call *call = &batch->calls[i];
@@ -168,7 +167,7 @@ static int delete_unchanged(const struct batch *batch, struct err *err)
 		if (count == 0)
 			return 0;
 		if (agent_call(cluster->client, batch->leader, &cluster->access, &call,
-		               cluster_deadline(cluster, REQUEST_MS), err) < 0)
+		               cluster_deadline(cluster, REQUEST_REQUIRED), err) < 0)
 			return -1;
 		if (call.http_status != 200 && !take_errors(batch, &call, sent, count))
 			return agent_refused(&call, batch->leader, "remove entries", WRITES, err);
@@ -212,7 +211,7 @@ static int read_client_agent(const struct consul_cluster *cluster, const char *p
 	_cleanup_json_ cJSON *json = NULL;
 
 	ret_agent->name = xstrdup(pod);
-	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), &json, err) < 0 ||
+	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_REQUIRED), &json, err) < 0 ||
 	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
 		return -1;
 	ret_agent->has_pod = true;
@@ -281,7 +280,7 @@ static int prune_agent(const struct batch *batch, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (operation_send(cluster->client, batch->leader, &prune, &cluster->access,
-	                   cluster_deadline(cluster, REQUEST_MS), &failure) == 0)
+	                   cluster_deadline(cluster, REQUEST_REQUIRED), &failure) == 0)
 		entry->outcome = OUTCOME_REMOVED;
 	else if (failure.kind == ERR_INTERRUPTED || err_is_transient(&failure))
 		return err_move(err, &failure);

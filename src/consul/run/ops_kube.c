@@ -22,7 +22,6 @@
 #include "util/mem.h"
 
 #define OBSERVE_MS ((int64_t)8000)
-#define CHANGE_MS  ((int64_t)10000)
 #define BACKLOG_MS ((int64_t)120000)
 /*
  * An agent responds to a leave request only after it has left, about ten seconds later. This timeout only needs to be
@@ -59,7 +58,7 @@ static int ops_check_start(void *context, struct cluster_state *seen, struct err
 {
 	const struct consul_cluster *cluster = context;
 
-	if (startcheck(cluster->client, NULL, cluster->adds_servers, cluster_deadline(cluster, 2 * OBSERVE_MS), seen,
+	if (startcheck(cluster->client, NULL, cluster->adds_servers, cluster_deadline(cluster, REQUEST_VERDICT), seen,
 	               err) < 0)
 		return -1;
 	return startcheck_gossip_key(cluster, seen, NULL, err);
@@ -73,7 +72,7 @@ static int ops_read_registrations(void *context, const struct goal *goal, struct
 	ARRAY_FOR_EACH (server, seen->servers, seen->server_count)
 		stops_any |= goal_fate_of(goal, seen, server) != AGENT_STAYS;
 	if ((stops_any && applications_read(cluster->client, &cluster->access, false, seen,
-	                                    cluster_deadline(cluster, APPLICATIONS_MS), err) < 0) ||
+	                                    cluster_deadline(cluster, REQUEST_VERDICT), err) < 0) ||
 	    (goal->kind == GOAL_ROLLOUT && registration_files_find(cluster, seen, err) < 0))
 		return -1;
 	ARRAY_FOR_EACH (server, seen->servers, seen->server_count) {
@@ -129,7 +128,7 @@ static int patch_replicas(void *context, const struct cluster_state *seen, int64
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, seen->namespace_name, set->name);
 	const struct kube_patch patch = { .path = path,
 		                          .subresource = "scale",
-		                          .deadline_ms = cluster_deadline(context, CHANGE_MS) };
+		                          .deadline_ms = cluster_deadline(context, REQUEST_LEASED) };
 	cJSON *body;
 
 	/* Without a resourceVersion, the patch could overwrite another user's change. */
@@ -148,7 +147,7 @@ static int ops_set_replicas(void *context, const struct cluster_state *seen, int
 	struct consul_cluster *cluster = context;
 
 	if (gossip_backlog_expire(cluster->client, &cluster->access, seen, BACKLOG_BEFORE_SERVER,
-	                          cluster_deadline(cluster, BACKLOG_MS), err) < 0 ||
+	                          cluster_wait_end(cluster, BACKLOG_MS), err) < 0 ||
 	    cluster_check_lease(cluster, err) < 0)
 		return -1;
 	return patch_replicas(context, seen, replicas, err);
@@ -189,7 +188,7 @@ static int ops_set_expect(void *context, const struct cluster_state *seen, int64
 		                          .type = KUBE_PATCH_APPLY,
 		                          .manager = MANIFEST_MANAGED_BY,
 		                          .force = owner_syncs_render(&seen->owner),
-		                          .deadline_ms = cluster_deadline(cluster, CHANGE_MS) };
+		                          .deadline_ms = cluster_deadline(cluster, REQUEST_LEASED) };
 
 	if (!seen->expect.can_change)
 		return err_set(err, ERR_FAILED,
@@ -212,7 +211,7 @@ static int ops_delete_claim(void *context, const struct cluster_state *seen, con
 		               "cannot delete persistentvolumeclaim/%s: its uid and resourceVersion are not known",
 		               name);
 	if (kube_delete_as_seen(cluster->client, path, claim->uid, claim->resource_version,
-	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) == 0)
+	                        cluster_deadline(cluster, REQUEST_LEASED), &deleted, err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)
 		printed_hint(
@@ -234,7 +233,7 @@ static int ops_delete_pod(void *context, const struct cluster_state *seen, const
 		               name);
 	/* Delete the pod only if it is unchanged, so that a container that has just started is not stopped. */
 	if (kube_delete_as_seen(cluster->client, path, server->pod.uid, server->pod.resource_version,
-	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) == 0)
+	                        cluster_deadline(cluster, REQUEST_LEASED), &deleted, err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)
 		printed_hint(
@@ -255,7 +254,7 @@ static int ops_explain(void *context, const struct cluster_state *seen, struct d
 	not_ready.reason = TAKE(decision->text);
 	not_ready.broken = decision->broken;
 	not_ready.needs_events = decision->needs_events;
-	status = not_ready_explain_by_events(cluster->client, seen, server, cluster_deadline(cluster, CHANGE_MS),
+	status = not_ready_explain_by_events(cluster->client, seen, server, cluster_deadline(cluster, REQUEST_LEASED),
 	                                     &not_ready, err);
 	decision->text = TAKE(not_ready.reason);
 	decision->broken = not_ready.broken;
@@ -312,7 +311,8 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	else
 		order.argument = step->object && !leaves ? step->object : "";
 	if (operation_send(cluster->client, server, &order, &cluster->access,
-	                   cluster_deadline(cluster, leaves ? LEAVE_MS : CHANGE_MS), &problem) == 0)
+	                   leaves ? cluster_wait_end(cluster, LEAVE_MS) : cluster_deadline(cluster, REQUEST_LEASED),
+	                   &problem) == 0)
 		return 0;
 	return leaves && problem.kind == ERR_TIMEOUT ? 0 : err_move(err, &problem);
 }
@@ -324,7 +324,7 @@ static int ops_crash(void *context, const struct cluster_state *seen, struct cra
 {
 	const struct consul_cluster *cluster = begin_change(context);
 
-	return crash(cluster->client, seen, orders, count, cluster_deadline(cluster, CHANGE_MS), err);
+	return crash(cluster->client, seen, orders, count, cluster_deadline(cluster, REQUEST_LEASED), err);
 }
 
 static int ops_remove_peers(void *context, const struct cluster_state *seen, const struct crash_order *order,
@@ -332,14 +332,14 @@ static int ops_remove_peers(void *context, const struct cluster_state *seen, con
 {
 	const struct consul_cluster *cluster = context;
 
-	return crash_remove_peers(cluster->client, seen, order, cluster_deadline(cluster, CHANGE_MS), err);
+	return crash_remove_peers(cluster->client, seen, order, cluster_deadline(cluster, REQUEST_LEASED), err);
 }
 
 static int ops_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_dirs, struct err *err)
 {
 	const struct consul_cluster *cluster = context;
 
-	return data_dir_read(cluster->client, seen, ret_dirs, cluster_deadline(cluster, OBSERVE_MS), err);
+	return data_dir_read(cluster->client, seen, ret_dirs, cluster_deadline(cluster, REQUEST_LEASED), err);
 }
 
 /* --------------------------------------------------------------------------------------------- time */

@@ -8,7 +8,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define REQUEST_MS ((int64_t)10 * 1000)
 /*
  * This limits the attempts to patch the StatefulSet. Restoring the partition takes two patches. The limit is higher
  * because a patch can conflict with a status update by Kubernetes, and must then be repeated.
@@ -212,7 +211,7 @@ static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct
 {
 	_cleanup_free_ char *path = path_of(cluster);
 
-	return kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), ret_set, err);
+	return kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_LEASED), ret_set, err);
 }
 
 /*
@@ -226,7 +225,7 @@ static int send_patch(const struct consul_cluster *cluster, cJSON *body, struct 
 
 	if (cluster_check_lease(cluster, err) < 0)
 		return -1;
-	patch.deadline_ms = cluster_deadline(cluster, REQUEST_MS);
+	patch.deadline_ms = cluster_deadline(cluster, REQUEST_LEASED);
 	if (kube_patch(cluster->client, &patch, TAKE(unsent), NULL, err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)

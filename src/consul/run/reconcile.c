@@ -803,11 +803,13 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		*decision = (struct decision){ .kind = DECISION_WAIT, .text = xstrdup(failure.message) };
 		return 0;
 	}
-	for (size_t i = 0; i < seen->blockers.failed.count; i++) {
-		_cleanup_free_ char *text = xasprintf("could not fully check whether the next pod can start: %s",
-		                                      seen->blockers.failed.items[i]);
+	ARRAY_FOR_EACH (gap, seen->blockers.gaps.items, seen->blockers.gaps.count) {
+		_cleanup_free_ char *text =
+		    xasprintf("could not fully check whether the next pod can start: cannot %s: %s", gap->subject,
+		              gap->err.message);
 
-		notify(run, RECONCILE_NOTE, text);
+		if (gap->reason != GAP_DENIED)
+			notify(run, RECONCILE_NOTE, text);
 	}
 	plan_next(seen, &run->goal, decision);
 	/*

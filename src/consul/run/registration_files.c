@@ -12,8 +12,6 @@
 #define SECRET_NAME "%s-kubectl-consul-registrations"
 #define SECRET_KEY  "copy"
 #define LAST_LINE   "end\n"
-#define REQUEST_MS  ((int64_t)10 * 1000)
-#define EXEC_MS     ((int64_t)60 * 1000)
 
 /*
  * This script prints one line for each file, with the file's path and content. Like Consul, it skips temporary files.
@@ -88,7 +86,7 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 	const struct kube_patch patch = { .path = path,
 		                          .type = KUBE_PATCH_APPLY,
 		                          .manager = MANIFEST_MANAGED_BY,
-		                          .deadline_ms = cluster_deadline(cluster, REQUEST_MS) };
+		                          .deadline_ms = cluster_deadline(cluster, REQUEST_LEASED) };
 	/* clang-format off */
 	cJSON *secret = json_object(
 		"apiVersion", json_string("v1"),
@@ -116,7 +114,8 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 static int forget(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                   struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_MS));
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_LEASED));
 	struct kube_call *call =
 	    kube_batch_add(&batch, secret_path(cluster, server), (struct kube_call){ .method = KUBE_DELETE });
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -134,7 +133,8 @@ static int forget(struct consul_cluster *cluster, const struct cluster_state *st
 
 int registration_files_find(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_MS));
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_LEASED));
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		kube_batch_get(&batch, secret_path(cluster, server));
@@ -186,7 +186,7 @@ static int run_script(const struct consul_cluster *cluster, const struct server 
 	if (input)
 		buf_adds(&command.input, input);
 	command.purpose = "copying registrations";
-	status = pod_run(cluster->client, &command, cluster_deadline(cluster, EXEC_MS), err);
+	status = pod_run(cluster->client, &command, cluster_deadline(cluster, REQUEST_REQUIRED), err);
 	command.output.secret = true;
 	if (status < 0)
 		return -1;
@@ -256,8 +256,8 @@ int registration_files_restore(struct consul_cluster *cluster, const struct clus
 	if (!files || !str_ends_with(files, "\n" LAST_LINE))
 		err_set(err, ERR_FAILED, "the saved registrations of %s are truncated", server->name);
 	else if (run_script(cluster, server, write_script, files, NULL, err) == 0 &&
-	         operation_send(cluster->client, server, &reload, &cluster->access, cluster_deadline(cluster, EXEC_MS),
-	                        err) == 0)
+	         operation_send(cluster->client, server, &reload, &cluster->access,
+	                        cluster_deadline(cluster, REQUEST_REQUIRED), err) == 0)
 		return forget(cluster, state, server, err);
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;

@@ -12,7 +12,6 @@
 #define INVALID_JWT "eyJhbGciOiJSUzI1NiJ9.e30.AAAA"
 
 #define AGAIN_MS ((int64_t)1000)
-#define TEST_MS  ((int64_t)15 * 1000)
 /* Requests are retried for this long, because a restore can be followed by a leader election. */
 #define ELECTION_MS ((int64_t)60 * 1000)
 
@@ -220,7 +219,7 @@ static int test_method(const struct acl_caller *caller, const char *name, struct
 
 	test->result = TEST_UNCLEAR;
 	if (agent_call(caller->client, caller->server, caller->access, &call,
-	               clock_sooner(caller->deadline_ms, TEST_MS), &failure) < 0) {
+	               kube_deadline(caller->client, REQUEST_VERDICT, caller->deadline_ms), &failure) < 0) {
 		replace_string(&test->answer, xstrdup(failure.message));
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	}

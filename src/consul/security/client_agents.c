@@ -9,7 +9,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define REQUEST_MS ((int64_t)15 * 1000)
 #define AGAIN_MS   ((int64_t)2000)
 #define SPREADS_MS ((int64_t)180 * 1000)
 
@@ -21,7 +20,7 @@ static int list_pods(struct kube_client *client, struct command_target target, c
 	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", target.set_name);
 	_cleanup_free_ char *path = kube_selector_path(KUBE_PODS, target.namespace_name, selector);
 
-	return kube_client_get(client, path, clock_monotonic_ms() + REQUEST_MS, ret_list, err);
+	return kube_client_get(client, path, kube_deadline(client, REQUEST_REQUIRED, CLOCK_NEVER), ret_list, err);
 }
 
 static bool is_running(const cJSON *pod)
@@ -74,7 +73,7 @@ static void reload_release(struct reload *reload)
 static int find_agents(struct reload *reload, struct err *err)
 {
 	const struct cluster_state *state = reload->state;
-	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
+	const int64_t deadline_ms = kube_deadline(reload->client, REQUEST_REQUIRED, CLOCK_NEVER);
 	_cleanup_free_ char *name = xasprintf("%s-agent", state->set.name);
 	_cleanup_json_secret_ cJSON *pods = NULL, *secret = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -100,7 +99,7 @@ static int hurry(struct reload *reload, const char *pod, struct err *err)
 	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, reload->state->namespace_name, pod);
 	const struct kube_patch patch = { .path = path,
 		                          .manager = MANIFEST_MANAGED_BY,
-		                          .deadline_ms = clock_monotonic_ms() + REQUEST_MS };
+		                          .deadline_ms = kube_deadline(reload->client, REQUEST_REQUIRED, CLOCK_NEVER) };
 	_cleanup_err_ struct err failure = ERR_INIT;
 	cJSON *annotations;
 
@@ -158,7 +157,8 @@ static int try_all(struct reload *reload, bool is_last, struct err *err)
 			execs[i].container = "consul";
 			execs[i].argv = argv;
 		}
-		status = kube_exec_perform(reload->client, execs, count, clock_monotonic_ms() + REQUEST_MS, err);
+		status = kube_exec_perform(reload->client, execs, count,
+		                           kube_deadline(reload->client, REQUEST_LEASED, CLOCK_NEVER), err);
 		for (size_t i = 0; i < count; i++) {
 			if (status == 0)
 				status = take_result(reload, &execs[i], is_last, err);

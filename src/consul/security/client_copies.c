@@ -11,14 +11,6 @@
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 
-/* The timeout is long, because the API server reads all Secrets in the cluster in order to apply a selector. */
-#define REQUEST_MS ((int64_t)60 * 1000)
-
-static int64_t request_deadline(void)
-{
-	return clock_monotonic_ms() + REQUEST_MS;
-}
-
 /*
  * Writes the CA bundle to one client's Secret. The bundle normally replaces the CA in the Secret. If another user or
  * tool has edited that CA, the bundle is added to the existing certificates instead. In that case, the patch uses a
@@ -42,7 +34,7 @@ static int publish(struct kube_client *client, const cJSON *secret, const char *
 	if (str_equal(copy, both))
 		return 0;
 	if (secret_patch(client, is_edited ? MANIFEST_MANAGED_BY "-rotate" : MANIFEST_MANAGED_BY, &object, &change, 1,
-	                 false, request_deadline(), err) < 0)
+	                 false, kube_deadline(client, REQUEST_REQUIRED, CLOCK_NEVER), err) < 0)
 		return -1;
 	progress_notify(progress, "%s was updated with the CA bundle of the servers%s", name,
 	                is_edited ? "; someone else had edited this Secret, so the old CA will not be removed from it"
@@ -56,7 +48,8 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 	_cleanup_json_secret_ cJSON *secrets = NULL;
 	_cleanup_err_ struct err gap = ERR_INIT;
 
-	if (inventory_list_secrets(client, state, request_deadline(), &secrets, &gap, err) < 0)
+	if (inventory_list_secrets(client, state, kube_deadline(client, REQUEST_REQUIRED, CLOCK_NEVER), &secrets, &gap,
+	                           err) < 0)
 		return -1;
 	if (err_is_transient(&gap)) {
 		err_move(err, &gap);
@@ -86,7 +79,7 @@ int client_copies_publish_config_map(struct kube_client *client, const struct cl
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
 	const struct kube_patch patch = { .path = path,
 		                          .manager = MANIFEST_MANAGED_BY,
-		                          .deadline_ms = request_deadline() };
+		                          .deadline_ms = kube_deadline(client, REQUEST_REQUIRED, CLOCK_NEVER) };
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_json_ cJSON *live = NULL;
 	cJSON *body, *marks;
@@ -124,7 +117,8 @@ int client_copies_record_change(struct kube_client *client, const struct cluster
 
 	if (lease_check(&progress->lease, err) < 0)
 		return -1;
-	if (state_annotation_set(client, path, CA_CHANGE_ANNOTATION, value, request_deadline(), &failure) == 0)
+	if (state_annotation_set(client, path, CA_CHANGE_ANNOTATION, value,
+	                         kube_deadline(client, REQUEST_REQUIRED, CLOCK_NEVER), &failure) == 0)
 		return 0;
 	if (failure.kind != ERR_FORBIDDEN) {
 		err_move(err, &failure);

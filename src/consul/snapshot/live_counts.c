@@ -1,12 +1,8 @@
 #include "consul/snapshot/live_counts.h"
 
 #include "consul/agent/http.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-/* The timeout is short, because the counts are only informational. */
-#define GRACE_MS ((int64_t)10 * 1000)
 
 /*
  * These are the lists whose items are counted. The ACL tokens must come first, because live_counts_read uses the first
@@ -110,7 +106,8 @@ int live_counts_read(struct kube_client *client, const struct server *server, co
 			                        .path = lists[i].path,
 			                        .sink = lists[i].kind == SNAPSHOT_SERVICES ? NULL : count_items,
 			                        .sink_context = &counters[i] };
-	status = agent_call_all(client, access, calls, ARRAY_SIZE(calls), clock_sooner(deadline_ms, GRACE_MS), err);
+	status = agent_call_all(client, access, calls, ARRAY_SIZE(calls),
+	                        kube_deadline(client, REQUEST_VERDICT, deadline_ms), err);
 	/* Check the permissions first, because Consul filters the lists for a token that cannot read everything. */
 	if (status == 0)
 		status = check_access(&calls[0], ret_token_unknown, err);

@@ -10,15 +10,14 @@
 
 #define ROOTS_PATH "/v1/connect/ca/roots"
 
-#define AGAIN_MS   ((int64_t)1000)
-#define REQUEST_MS ((int64_t)15 * 1000)
+#define AGAIN_MS ((int64_t)1000)
 /* Limits the wait for the CA. After a restore, the leader initializes the CA again, and an election may follow. */
 #define SETTLE_MS ((int64_t)60 * 1000)
 
 static int get(const struct acl_caller *caller, const char *path, const char *what, cJSON **ret_json, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
-	const int64_t deadline_ms = clock_sooner(caller->deadline_ms, REQUEST_MS);
+	const int64_t deadline_ms = kube_deadline(caller->client, REQUEST_VERDICT, caller->deadline_ms);
 
 	if (agent_call(caller->client, caller->server, caller->access, &call, deadline_ms, err) < 0)
 		return -1;
@@ -110,7 +109,7 @@ static int try_to_check(const struct mesh_check *check, struct err *err)
 		if (state->servers[i].view.self_known)
 			calls[i] = (struct agent_call){ .server = &state->servers[i], .path = path };
 	status = agent_call_all(caller->client, caller->access, calls, state->server_count,
-	                        clock_sooner(caller->deadline_ms, REQUEST_MS), err);
+	                        kube_deadline(caller->client, REQUEST_VERDICT, caller->deadline_ms), err);
 	if (status == 0)
 		status = judge_responses(check, calls, err);
 	agent_calls_release(calls, state->server_count);

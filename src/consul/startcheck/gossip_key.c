@@ -7,8 +7,6 @@
 #include "consul/observe/diagnostics/join_failure.h"
 #include "kube/objects/secret.h"
 
-#define READ_MS ((int64_t)4000)
-
 static const struct kube_env *find_variable(const struct kube_container *container)
 {
 	for (size_t i = 0; container && i < container->env_count; i++)
@@ -29,8 +27,8 @@ static int read_key(const struct consul_cluster *cluster, const char *name, cons
 	_cleanup_json_secret_ cJSON *secret = NULL;
 	_cleanup_secret_ char *text = NULL;
 
-	if (secret_read(cluster->client, cluster->namespace_name, name, cluster_deadline(cluster, READ_MS), &secret,
-	                err) < 0 ||
+	if (secret_read(cluster->client, cluster->namespace_name, name, cluster_deadline(cluster, REQUEST_VERDICT),
+	                &secret, err) < 0 ||
 	    secret_text(secret, variable ? variable->secret_key : MANIFEST_GOSSIP_FILE, &text, err) < 0)
 		return -1;
 	if (text && !variable)
@@ -55,8 +53,8 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 		return 0;
 	if (read_key(cluster, name, variable, &key, unread) < 0 || !key)
 		return unread->kind == ERR_INTERRUPTED ? err_move(err, unread) : 0;
-	if (join_failure_read_ring(cluster->client, &cluster->access, leader, cluster_deadline(cluster, READ_MS), &ring,
-	                           err) < 0)
+	if (join_failure_read_ring(cluster->client, &cluster->access, leader,
+	                           cluster_deadline(cluster, REQUEST_VERDICT), &ring, err) < 0)
 		return -1;
 	state->blockers.is_key_unchecked = ring.entry_count == 0;
 	if (!keyring_admits(&ring, key))

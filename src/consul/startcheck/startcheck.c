@@ -530,10 +530,10 @@ const cJSON *start_facts_require(const struct start_facts *facts, enum start_fac
 	struct start_list list = start_facts_list(facts, fact);
 	const char *plural = kube_resource_type(resources[fact])->plural;
 	_cleanup_free_ char *right = xasprintf("list %s%s", plural, fact == START_ALL_PODS ? " in all namespaces" : "");
+	_cleanup_err_ struct err too_many = ERR_INIT;
 
-	if (list.err)
-		pod_references_note_unchecked(blockers, right, list.err);
 	if (list.is_cut)
-		strv_addf(&blockers->failed, "there are more than %d %s", cJSON_GetArraySize(list.items), plural);
+		err_set(&too_many, ERR_TOO_LARGE, "there are more than %d %s", cJSON_GetArraySize(list.items), plural);
+	pod_references_note_unchecked(blockers, right, list.err ? list.err : &too_many);
 	return list.is_cut ? NULL : list.items;
 }

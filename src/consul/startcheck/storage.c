@@ -11,8 +11,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-#define CALL_MS ((int64_t)20 * 1000)
-
 struct volume_spec volume_spec_of(const cJSON *claim)
 {
 	return (struct volume_spec){ json_string_at(claim, "spec.resources.requests.storage"),
@@ -33,7 +31,7 @@ int volumes_expand(const struct consul_cluster *cluster, const char *claim, cons
 	_cleanup_free_ char *path = kube_object_path(KUBE_CLAIMS, cluster->namespace_name, claim);
 	struct kube_patch patch = { .path = path,
 		                    .dry_run = as_test,
-		                    .deadline_ms = cluster_deadline(cluster, CALL_MS) };
+		                    .deadline_ms = cluster_deadline(cluster, REQUEST_REQUIRED) };
 
 	*ret_can = kube_patch(cluster->client, &patch, claim_of(size, NULL), NULL, err) == 0;
 	if (*ret_can)
@@ -187,7 +185,8 @@ static const cJSON *template_of(const cJSON *set, const struct cluster_state *st
 int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state, const struct strv *claims,
                            const struct volume_spec *spec, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, CALL_MS));
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_REQUIRED));
 	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
 	struct kube_access deleting = { .verb = "delete", .resource = "pods", .namespace_name = state->namespace_name };
 	struct kube_call *set, *review;

@@ -104,7 +104,7 @@ static int measure_servers(struct collection *run, struct err *err)
 	struct top_report *report = run->report;
 
 	if (diagnostics_read_usage(cluster->client, &cluster->access, &report->state,
-	                           cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0 ||
+	                           cluster_deadline(cluster, REQUEST_VERDICT), err) < 0 ||
 	    raft_volumes_read(cluster, &report->state, on_temporary_pod, run, &report->volumes, err) < 0)
 		return -1;
 	report->cpu = xcalloc(report->volumes.count + 1, sizeof(*report->cpu));
@@ -149,7 +149,7 @@ static int read_new_snapshot(struct collection *run, const struct raft_files *fi
 	access.via = via;
 	start_step(run, xasprintf("Taking a new snapshot on %s", files->name), 0);
 	if (snapshot_download(run->cluster->client, files->server, &access, &target,
-	                      cluster_deadline(run->cluster, CLUSTER_IDLE_MS), &run->report->info, err) < 0)
+	                      cluster_wait_end(run->cluster, CLUSTER_IDLE_MS), &run->report->info, err) < 0)
 		return -1;
 	finish_reading(run->report, TOP_NEW_SNAPSHOT, files->name);
 	return 0;
@@ -194,7 +194,7 @@ static int check_permission(struct collection *run, const struct server *server,
 	if (server->view.via != VIA_TUNNEL)
 		return 0;
 	if (acl_rights_ask(cluster->client, server, &cluster->access, NULL, &right, 1,
-	                   cluster_deadline(cluster, CLUSTER_OBSERVE_MS), &failure) < 0)
+	                   cluster_deadline(cluster, REQUEST_VERDICT), &failure) < 0)
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	run->report->permission = right.is_granted ? TOP_PERMITTED : TOP_DENIED;
 	return 0;

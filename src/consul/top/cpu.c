@@ -44,7 +44,7 @@ int cpu_read(const struct consul_cluster *cluster, const struct raft_volumes *vo
 			commands[i] = pod_script(files->server, script, NULL);
 	}
 	status =
-	    pod_run_all(cluster->client, commands, volumes->count, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err);
+	    pod_run_all(cluster->client, commands, volumes->count, cluster_deadline(cluster, REQUEST_VERDICT), err);
 	for (size_t i = 0; i < volumes->count; i++) {
 		if (commands[i].server && commands[i].exit_code == 0)
 			cpu_take_reading(&usages[i], buf_text(&commands[i].output));

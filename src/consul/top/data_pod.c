@@ -83,7 +83,7 @@ int data_pod_open(struct temporary_pod *pod, const struct cluster_state *state, 
 
 	if (problem)
 		return err_set(err, ERR_UNAVAILABLE, "%s", problem);
-	pod->deadline_ms = cluster_deadline(pod->cluster, START_MS);
+	pod->deadline_ms = cluster_wait_end(pod->cluster, START_MS);
 	if (cluster_read_workload(pod->cluster, state, pod->deadline_ms, &set, err) < 0 ||
 	    schedule_read_resources(pod->cluster, set, &resources, err) < 0)
 		return -1;

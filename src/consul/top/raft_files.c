@@ -7,7 +7,6 @@
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "data_pod.h"
 #include "util/base64.h"
-#include "util/clock.h"
 #include "util/json.h"
 
 /* $1 is the data directory. Raft adds .tmp to the name of a snapshot that is still being written. */
@@ -140,7 +139,7 @@ static int check_no_change(const struct consul_cluster *cluster, struct err *err
 {
 	_cleanup_free_ char *holder = NULL;
 
-	if (cluster_peek_lease(cluster, CLUSTER_OBSERVE_MS, &holder, err) < 0)
+	if (cluster_peek_lease(cluster, REQUEST_REQUIRED, &holder, err) < 0)
 		return err_wrap(err, "no PVC is mounted, because the Lease could not be read");
 	if (holder)
 		return err_set(err, ERR_REFUSED,
@@ -195,7 +194,7 @@ static int measure(const struct consul_cluster *cluster, struct raft_volumes *vo
 		commands[i].purpose = "measuring Raft's files";
 	}
 	status =
-	    pod_run_all(cluster->client, commands, volumes->count, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err);
+	    pod_run_all(cluster->client, commands, volumes->count, cluster_deadline(cluster, REQUEST_VERDICT), err);
 	for (size_t i = 0; i < volumes->count; i++) {
 		if (status == 0 && commands[i].server)
 			take_output(&commands[i], &volumes->items[i]);
@@ -312,7 +311,7 @@ int raft_files_read_snapshot(const struct consul_cluster *cluster, const struct 
 	command.sink = take_piece;
 	command.sink_context = &transfer;
 	command.idle_ms = target->idle_ms;
-	status = pod_run(cluster->client, &command, cluster_deadline(cluster, CLUSTER_IDLE_MS), err);
+	status = pod_run(cluster->client, &command, cluster_wait_end(cluster, CLUSTER_IDLE_MS), err);
 	if (status == 0 && command.exit_code != 0)
 		status = err_set(err, ERR_FAILED, "%s", command.last_error);
 	if (status == 0)

@@ -7,8 +7,6 @@
 #include "util/format.h"
 #include "util/json_stream.h"
 
-#define ROUND_MS ((int64_t)10 * 1000)
-
 /* An agent flushes its log stream every 200 ms, so lines are counted only once they arrive at a steady rate. */
 #define LEAD_MS ((int64_t)300)
 
@@ -77,8 +75,8 @@ static int choose_watched(struct sample *sample, struct cluster_state *state, st
 		if (server_is_running(server))
 			sampler_add_server(&sample->logs, server);
 	/* If the pods cannot be listed, their agents are reported as members without a pod. */
-	if (inventory_read_agent_pods(sample->cluster->client, state, cluster_deadline(sample->cluster, ROUND_MS),
-	                              &failure) < 0 &&
+	if (inventory_read_agent_pods(sample->cluster->client, state,
+	                              cluster_deadline(sample->cluster, REQUEST_VERDICT), &failure) < 0 &&
 	    failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	add_agents(sample, &state->inventory);
@@ -124,7 +122,8 @@ static int read_index(const struct sample *sample, uint64_t *ret_index, struct e
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_json_ cJSON *self = NULL;
 
-	if (agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, ROUND_MS), err) < 0)
+	if (agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, REQUEST_VERDICT),
+	                   err) < 0)
 		return -1;
 	if (agent_json(&call, "report it", "agent:read", &self, &failure) < 0)
 		strv_addf(sample->gaps, "the total rate of writes: %s", failure.message);
@@ -137,7 +136,7 @@ static int read_index(const struct sample *sample, uint64_t *ret_index, struct e
 static int read_metrics(const struct sample *sample, const struct cluster_state *state, struct err *err)
 {
 	struct consul_cluster *cluster = sample->cluster;
-	const int64_t deadline_ms = cluster_deadline(cluster, ROUND_MS);
+	const int64_t deadline_ms = cluster_deadline(cluster, REQUEST_VERDICT);
 	_cleanup_agent_call_ struct agent_call call =
 	    AGENT_CALL(.server = sample->request->server, .path = "/v1/agent/metrics");
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -201,8 +200,8 @@ static int read_catalog_checks(struct sample *sample, struct err *err)
 
 	if (sample->writes->entries_per_s <= 0)
 		return 0;
-	if (sample->request->lists_checks &&
-	    agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, ROUND_MS), err) < 0)
+	if (sample->request->lists_checks && agent_call_all(cluster->client, &cluster->access, &call, 1,
+	                                                    cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (!sample->request->lists_checks)
 		strv_add(sample->gaps, "health checks that are written directly to the catalog: listing all checks "

@@ -48,7 +48,7 @@ static int look_up(const struct consul_cluster *cluster, const char *namespace_n
                    struct err *failure, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS));
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT));
 	struct kube_call *calls[LOOKUPS_MAX] = { 0 };
 
 	for (size_t i = 0; i < senders->count && i < LOOKUPS_MAX; i++)

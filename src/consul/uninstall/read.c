@@ -5,7 +5,6 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/observe/inventory/inventory.h"
 #include "kube/rest/batch.h"
-#include "util/clock.h"
 #include "util/json.h"
 
 bool uninstall_may_fail(const struct uninstall_kind *kind, const struct err *err)
@@ -83,6 +82,6 @@ int uninstall_read_clients(struct consul_cluster *cluster, const struct uninstal
 	inventory_add_gap(&ret_state->inventory, "client agents and applications", &failure);
 	if (status < 0)
 		return 0;
-	return inventory_read_holders(cluster->client, ret_state, true,
-	                              clock_sooner(cluster->deadline_ms, CLUSTER_OBSERVE_MS), err);
+	return inventory_read_holders(cluster->client, ret_state, true, cluster_deadline(cluster, REQUEST_VERDICT),
+	                              err);
 }

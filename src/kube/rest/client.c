@@ -602,6 +602,11 @@ struct command_target kube_client_target(const struct kube_client *client, const
 	return (struct command_target){ &client->options->connection, namespace_name, set_name };
 }
 
+int64_t kube_client_timeout_ms(const struct kube_client *client)
+{
+	return client ? client->options->timeout_ms : 0; /* A command that only renders objects has no client. */
+}
+
 struct loop *kube_client_loop(struct kube_client *client)
 {
 	return client->loop;

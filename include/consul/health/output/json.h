@@ -11,7 +11,8 @@
  * apiVersion        "kubectl-consul/v1"
  * kind              "Health"
  * metadata          .namespace, .name (of the StatefulSet, Deployment or DaemonSet), .takenAt
- * verdict           "HEALTHY", "DEGRADED", "CRITICAL" or "UNKNOWN" (no server responded)
+ * verdict           "HEALTHY", "DEGRADED", "CRITICAL" or "UNKNOWN" (no server responded, or incomplete)
+ * incomplete        Whether a request that could have changed the verdict has failed. notRead[] lists the requests.
  * summary           One human-readable line, in UTF-8.
  * changes[] recent[] Human-readable lines about recent changes and trouble (see struct assessment), if there are any.
  * replicas          The desired number of servers in the StatefulSet.

@@ -12,6 +12,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/model/gaps.h"
 #include "consul/model/agent_view.h"
 #include "consul/model/inventory/ca_copies.h"
 #include "consul/model/inventory/client_pods.h"
@@ -153,15 +154,9 @@ struct chart_job {
 	struct container_quote quote; /* The output of the pod's first container, which inventory_investigate reads. */
 };
 
-/* A gap is a part of the installation that could not be read. */
-struct inventory_gap {
-	char *subject; /* "mesh pods" */
-	struct err err;
-	char *command; /* The command with which an administrator can list the objects, or NULL. */
-};
-
 struct inventory {
 	bool is_read;                         /* The observation included OBSERVE_INVENTORY. */
+	bool is_judged;                       /* The result is incomplete if a request about the clients has failed. */
 	struct inventory_workload *workloads; /* sorted by component, namespace and name */
 	size_t count;
 	struct inventory_webhook *webhooks;
@@ -183,8 +178,7 @@ struct inventory {
 
 	struct ca_copies ca; /* Read only with OBSERVE_DIAGNOSTICS. */
 
-	struct inventory_gap *gaps;
-	size_t gap_count;
+	struct gaps gaps; /* The parts of the installation that could not be read. */
 };
 
 /* Returns the workload with this name, such as "deployment/shop", or NULL. */
@@ -255,11 +249,8 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 /* Returns whether `kubectl rollout restart` accepts the workload. */
 bool inventory_can_restart(const struct inventory_workload *workload);
 
-/*
- * Records that `subject`, a part of the installation, could not be read. Returns the new gap, or NULL if the error
- * `reason` is not set or a gap for that subject already exists.
- */
-struct inventory_gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);
+/* Calls gaps_add for `subject`, a part of the installation. */
+struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);
 
 /* Adds one sentence for each gap to sentences. Each sentence begins with "not checked: ". */
 void inventory_describe_gaps(const struct inventory *inventory, struct strv *sentences);

@@ -12,8 +12,6 @@
 
 #include "consul/agent/http.h"
 
-/* This is the timeout for each function in this header. */
-#define APPLICATIONS_MS ((int64_t)8000)
 
 /*
  * Fills each server's `registrations` with its services, checks, sessions and locked keys

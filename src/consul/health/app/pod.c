@@ -174,6 +174,7 @@ void judge_pod(const struct judge *judge)
 void judge_servers(const struct judge *judge)
 {
 	static const enum app_result results[] = { [VERDICT_HEALTHY] = APP_OK,
+		                                   [VERDICT_INCOMPLETE] = APP_NOT_CHECKED,
 		                                   [VERDICT_DEGRADED] = APP_WARNING,
 		                                   [VERDICT_CRITICAL] = APP_FAILED,
 		                                   [VERDICT_UNKNOWN] = APP_NOT_CHECKED };

@@ -478,111 +478,18 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	              "these servers have no leader, or this Consul version has no command that lists the peers");
 }
 
-/*
- * Adds an item that was not checked to the list, together with the reason. The usual reason is that the user has no
- * permission to list the objects.
- */
-static void add_unchecked(struct strv *list, const char *what, bool known, const struct err *err)
-{
-	if (known || !err_is_set(err))
-		return;
-	if (err->kind == ERR_FORBIDDEN)
-		strv_addf(list, "%s (no permission to list them)", what);
-	else
-		strv_addf(list, "%s (%s)", what, err->message);
-}
-
-/*
- * If err is set, adds "WHAT (REASON)" to the list of items that could not be read. REASON is normally the error's
- * message. If Kubernetes denied the request, REASON is `right`, an optional text that names the missing permission.
- */
-static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
-{
-	if (err && err_is_set(err))
-		strv_addf(list, "%s (%s)", what, right && err->kind == ERR_FORBIDDEN ? right : err->message);
-}
-
-static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct strv *list)
-{
-	const struct diagnostics *diagnostics = &diagnosis->state->diagnostics;
-	const struct err *log = NULL, *room = NULL;
-
-	/* A server that does not respond already has its own finding. */
-	FOR_EACH_SERVER (info, diagnosis) {
-		const struct server_diagnostics *own = &info->server->diagnostics;
-
-		if (info->answered && err_is_set(&own->log.err))
-			log = &own->log.err;
-		if (info->answered && err_is_set(&own->usage_err))
-			room = &own->usage_err;
-	}
-	if (diagnostics->stall.is_undecided)
-		strv_add(list, "whether writes commit (the leader did not respond to a second query)");
-	add_unread(list, "elections and errors in the logs", log, "no permission to get pods/log");
-	add_unread(list, "volume and memory usage", room, "no permission to exec into the pods");
-	add_unread(list, "Services", &diagnostics->clients.services_err, "no permission to list them");
-	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
-	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
-	           &diagnostics->instances.err, NULL);
-	add_unread(list, "whether services have healthy instances", &diagnostics->clients.unhealthy_err, NULL);
-	add_unread(list, "the ACL tokens of some clients", &diagnostics->tokens.err, NULL);
-	add_unread(list, "events", &diagnostics->investigation.events_err, "no permission to list them");
-	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
-	           "no permission to list controllerrevisions");
-	add_unread(list, "connections between the servers", &diagnostics->investigation.tests_err,
-	           "no permission to exec into the pods");
-	if (diagnostics->is_deep) {
-		add_unread(list, "NetworkPolicies", &diagnostics->policies.err, "no permission to list them");
-		add_unread(list, "the NetworkPolicies of agents in other namespaces",
-		           &diagnostics->policies.foreign_err, "no permission to list them");
-	}
-	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
-	add_unread(list, "the service mesh CA", &diagnostics->certs.mesh_err, NULL);
-	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
-	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
-}
-
-static void add_unread_clients(const struct inventory *inventory, struct strv *list)
-{
-	const struct client_pods *pods = &inventory->inspected;
-	const struct err *log = NULL;
-
-	ARRAY_FOR_EACH (pod, pods->items, pods->count)
-		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
-	add_unread(list, "the logs of client agents", log, "no permission to get pods/log");
-	add_unread(list, "whether client addresses belong to pods in other namespaces", &pods->err,
-	           "no permission to list those pods");
-	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
-		strv_addf(list, "%s (%s)", gap->subject, fact_why(fact_unread(&gap->err)));
-}
-
-static void check_not_checked(struct diagnosis *diagnosis)
-{
-	const struct cluster_state *state = diagnosis->state;
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
-	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
-	add_unread_diagnostics(diagnosis, &names);
-	add_unread_clients(&state->inventory, &names);
-	if (state->mounts_unknown && state->inventory.count > 0)
-		strv_add(&names, "the logs of ready agents and controllers (the namespace has too many pods)");
-	if (state->diagnostics.is_deep && state->inventory.inspected.unread_agents > 0)
-		strv_addf(&names, "the logs of some client agents (%zu skipped)",
-		          state->inventory.inspected.unread_agents);
-	if (names.count == 0)
-		return;
-	list = strv_join(&names, ", ", " and ");
-	remedy_explain(diagnosis_add(diagnosis, FINDING_NOT_CHECKED, NULL, "not checked: %s", list));
-}
-
 const struct diagnosis_check agent_api_checks[] = {
-	{ .cluster = check_connection_limit }, { .cluster = check_proxy },
-	{ .cluster = check_exec_denied },      { .cluster = check_portforward_denied },
-	{ .cluster = check_acl_denied },       { .cluster = check_client_certificate },
-	{ .cluster = check_other_agent },      { .cluster = check_tls_mismatch },
-	{ .server = check_agent_silent },      { .cluster = check_acl_limited },
-	{ .server = check_incomplete },        { .cluster = check_raft_from_self },
-	{ .cluster = check_not_checked },      { 0 },
+	{ .cluster = check_connection_limit },
+	{ .cluster = check_proxy },
+	{ .cluster = check_exec_denied },
+	{ .cluster = check_portforward_denied },
+	{ .cluster = check_acl_denied },
+	{ .cluster = check_client_certificate },
+	{ .cluster = check_other_agent },
+	{ .cluster = check_tls_mismatch },
+	{ .server = check_agent_silent },
+	{ .cluster = check_acl_limited },
+	{ .server = check_incomplete },
+	{ .cluster = check_raft_from_self },
+	{ 0 },
 };

@@ -485,6 +485,8 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "metadata", metadata,
 			   "verdict", json_string(verdict_name(assessment->verdict)),
 			   "summary", json_string(assessment->summary),
+			   "incomplete", json_bool(assessment->hidden != GAP_HIDES_NOTHING),
+			   "notRead", gaps_json(&assessment->gaps),
 			   "replicas", json_int(state->set.replicas),
 			   "workloads", workloads_json(state),
 			   "quorum", quorum_json(&assessment->quorum),

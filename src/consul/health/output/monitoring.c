@@ -215,11 +215,15 @@ static void add_family(const struct metrics *metrics, const struct family *famil
 
 static void verdict_samples(const struct metrics *metrics, const struct family *family)
 {
-	for (enum verdict verdict = VERDICT_HEALTHY; verdict <= VERDICT_UNKNOWN; verdict++) {
+	static const enum verdict named[] = { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
+
+	ARRAY_FOR_EACH (verdict, named, ARRAY_SIZE(named)) {
+		const char *name = verdict_name(*verdict);
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 
-		add_label(&labels, family->name, verdict_name(verdict));
-		add_sample(metrics, family->name, "", &labels, metrics->assessment->verdict == verdict);
+		add_label(&labels, family->name, name);
+		add_sample(metrics, family->name, "", &labels,
+		           str_equal(name, verdict_name(metrics->assessment->verdict)));
 	}
 }
 
@@ -449,7 +453,8 @@ void health_metrics(const struct cluster_state *state, const struct assessment *
 
 enum nagios_status nagios_status_of(enum verdict verdict)
 {
-	static const enum nagios_status statuses[] = { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_CRITICAL };
+	static const enum nagios_status statuses[] = { NAGIOS_OK, NAGIOS_UNKNOWN, NAGIOS_WARNING, NAGIOS_CRITICAL,
+		                                       NAGIOS_CRITICAL };
 
 	return statuses[verdict];
 }
@@ -478,6 +483,8 @@ static void add_reason(struct buf *out, const struct assessment *assessment)
 {
 	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count) {
 		if (assessment->verdict == VERDICT_HEALTHY && !finding_is_client_fault(finding))
+			continue;
+		if (assessment->verdict == VERDICT_INCOMPLETE && !finding_is(finding, FINDING_RESULT_INCOMPLETE))
 			continue;
 		buf_addf(out, "; %s ", finding->kind->code);
 		add_text(out, finding->message);

@@ -164,25 +164,15 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 	return printed_text(target, "kubectl rollout restart %s {namespace}", word);
 }
 
-struct inventory_gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason)
+struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason)
 {
-	struct inventory_gap *added;
-
-	if (!err_is_set(reason))
-		return NULL;
-	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
-		if (str_equal(gap->subject, subject))
-			return NULL;
-	added = ARRAY_PUSH(inventory->gaps, inventory->gap_count);
-	added->subject = xstrdup(subject);
-	err_copy(&added->err, reason);
-	return added;
+	return gaps_add(&inventory->gaps, GAP_CLIENTS, subject, reason, "permission denied");
 }
 
 void inventory_describe_gaps(const struct inventory *inventory, struct strv *sentences)
 {
-	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
-		strv_addf(sentences, "not checked: %s (%s)%s%s", gap->subject, fact_why(fact_unread(&gap->err)),
+	ARRAY_FOR_EACH (gap, inventory->gaps.items, inventory->gaps.count)
+		strv_addf(sentences, "not checked: %s (%s)%s%s", gap->subject, gap->err.message,
 		          gap->command ? "; to list them: " : "", gap->command ? gap->command : "");
 }
 
@@ -242,12 +232,7 @@ void inventory_release(struct inventory *inventory)
 		inventory_event_release(&webhook->event);
 	}
 	free(inventory->webhooks);
-	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count) {
-		free(gap->subject);
-		free(gap->command);
-		err_release(&gap->err);
-	}
-	free(inventory->gaps);
+	gaps_release(&inventory->gaps);
 	client_pods_release(&inventory->inspected);
 	machines_release(&inventory->machines);
 	json_free_secret(inventory->secrets);

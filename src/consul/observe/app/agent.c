@@ -56,7 +56,7 @@ static int ask_pod(const struct app_observer *observer, const struct pod_request
 		.https = request->https,
 		.token = request->token,
 	};
-	const int64_t deadline_ms = cluster_deadline(observer->cluster, APP_ROUND_MS);
+	const int64_t deadline_ms = cluster_deadline(observer->cluster, REQUEST_VERDICT);
 	struct kube_tunnel *tunnel = kube_tunnel_open(observer->cluster->client, &options);
 	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
 	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call handshake = KUBE_TUNNEL_CALL_INIT;
@@ -164,7 +164,7 @@ int app_call_server(const struct app_observer *observer, struct agent_call *call
 		return 0;
 	}
 	if (agent_call_all(observer->cluster->client, &observer->cluster->access, call, 1,
-	                   cluster_deadline(observer->cluster, APP_ROUND_MS), err) < 0)
+	                   cluster_deadline(observer->cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (call->is_filtered && !call->token)
 		err_set(&call->err, ERR_FORBIDDEN, "your ACL token is not allowed to read all services and nodes");

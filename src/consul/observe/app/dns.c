@@ -81,7 +81,7 @@ static int read_cluster_dns_ip(const struct app_observer *observer, struct err *
 	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, "kube-system", "kube-dns");
 	_cleanup_json_ cJSON *service = NULL;
 
-	if (kube_get_optional(observer->cluster->client, path, cluster_deadline(observer->cluster, APP_ROUND_MS),
+	if (kube_get_optional(observer->cluster->client, path, cluster_deadline(observer->cluster, REQUEST_VERDICT),
 	                      &service, err) < 0)
 		return -1;
 	observer->app->dns.cluster_dns_ip = xstrdup_null(json_string_at(service, "spec.clusterIP"));
@@ -93,7 +93,7 @@ static int ask_agent(const struct app_observer *observer, const char *domain, st
 	struct app_dns *dns = &observer->app->dns;
 	const char *namespace_name = json_string_at(dns->route.pod, "metadata.namespace");
 	const char *pod = json_string_at(dns->route.pod, "metadata.name");
-	const int64_t deadline_ms = cluster_deadline(observer->cluster, APP_ROUND_MS);
+	const int64_t deadline_ms = cluster_deadline(observer->cluster, REQUEST_VERDICT);
 	_cleanup_free_ char *always = xasprintf("consul.service.%s", domain);
 	const char *names[] = { always, dns->name ? dns->name : always };
 	struct dns_answer answers[ARRAY_SIZE(names)];

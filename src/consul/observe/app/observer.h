@@ -7,10 +7,8 @@
 #include "kube/rest/batch.h"
 #include "util/buf.h"
 
-/* This timeout applies to one round of requests, so that an unresponsive pod leaves time for the other steps. */
-#define APP_ROUND_MS ((int64_t)15 * 1000)
 
-#define APP_BATCH(cluster_) KUBE_BATCH((cluster_)->client, cluster_deadline(cluster_, APP_ROUND_MS))
+#define APP_BATCH(cluster_) KUBE_BATCH((cluster_)->client, cluster_deadline(cluster_, REQUEST_VERDICT))
 
 struct app_observer {
 	const struct consul_cluster *cluster;

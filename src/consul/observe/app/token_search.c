@@ -110,7 +110,7 @@ int app_search_token(const struct app_observer *observer, struct err *err)
 		if (place->text && uses_unset_token(&search, &spec, place->text))
 			return 0;
 	if (agent_call_all(observer->cluster->client, &observer->cluster->access, &call, 1,
-	                   cluster_deadline(observer->cluster, APP_ROUND_MS), err) < 0)
+	                   cluster_deadline(observer->cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (call.http_status != 200 || search.tokens.count != 1)
 		return 0;

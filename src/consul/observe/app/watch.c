@@ -123,7 +123,7 @@ static int read_connections(const struct app_observer *observer, const struct sa
 		if (!host_of(observer->app, agent) && (!err_is_set(&agent->err) || agent->err.kind == ERR_FORBIDDEN))
 			commands[count++] = connections_command(&agent->target);
 	status = pod_run_all(observer->cluster->client, commands, count,
-	                     cluster_deadline(observer->cluster, APP_ROUND_MS), err);
+	                     cluster_deadline(observer->cluster, REQUEST_VERDICT), err);
 	ARRAY_FOR_EACH (command, commands, count) {
 		take_connections(observer->app, command);
 		pod_command_release(command);

@@ -118,7 +118,7 @@ int client_access_ask_checks(struct kube_client *client, const struct access *ac
 	if (!call.server)
 		return 0;
 	if (call.server->view.via != VIA_TUNNEL) {
-		err_set(unread, ERR_UNAVAILABLE, "this check needs port forwarding, but %s was queried through exec",
+		err_set(unread, ERR_FAILED, "this check needs port forwarding, but %s was queried through exec",
 		        call.server->name);
 		return 0;
 	}

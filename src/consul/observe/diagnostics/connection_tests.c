@@ -209,7 +209,7 @@ int connection_tests_run(struct kube_client *client, const struct access *access
 	if (!are_apart(state))
 		return 0;
 	if (access->via == VIA_TUNNEL) {
-		err_set(&investigation->tests_err, ERR_UNAVAILABLE, "this requires exec, which --via tunnel disables");
+		err_set(&investigation->tests_err, ERR_FAILED, "this requires exec, which --via tunnel disables");
 		return 0;
 	}
 	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)

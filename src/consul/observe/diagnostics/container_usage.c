@@ -191,7 +191,7 @@ int diagnostics_read_usage(struct kube_client *client, const struct access *acce
 			continue;
 		}
 		if (access->via == VIA_TUNNEL) {
-			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE,
+			err_set(&server->diagnostics.usage_err, ERR_FAILED,
 			        "this requires exec, which --via tunnel disables");
 			continue;
 		}

@@ -29,7 +29,8 @@ static int check_answer(struct agent_call *call, struct err *err)
 	if (err_is_set(&call->err) || call->http_status == 200)
 		return err_move(err, &call->err);
 	words = agent_message(call);
-	err_set(err, ERR_FAILED, "Consul responded to %s with HTTP %ld: %s", call->path, call->http_status, words);
+	err_set(err, call->http_status >= 429 ? ERR_UNAVAILABLE : ERR_FAILED,
+	        "Consul responded to %s with HTTP %ld: %s", call->path, call->http_status, words);
 	return err_set_cause(err, agent_status_cause(call->http_status), NULL);
 }
 
@@ -45,7 +46,7 @@ static int ask_one(struct kube_client *client, const struct access *access, stru
 	if (server->view.via == VIA_TUNNEL)
 		return agent_call_all(client, access, calls, count, deadline_ms, err);
 	for (size_t i = 0; i < count; i++)
-		err_set(&calls[i].err, ERR_UNAVAILABLE, "this requires a tunnel, but %s was queried through exec",
+		err_set(&calls[i].err, ERR_FAILED, "this requires a tunnel, but %s was queried through exec",
 		        server->name);
 	return 0;
 }

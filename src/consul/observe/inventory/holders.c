@@ -46,7 +46,7 @@ static int read_secrets(struct kube_client *client, struct cluster_state *state,
 	struct inventory *inventory = &state->inventory;
 	_cleanup_free_ char *selector = client_secret_selector(state->namespace_name, state->set.name);
 	_cleanup_err_ struct err reason = ERR_INIT;
-	struct inventory_gap *gap;
+	struct gap *gap;
 
 	if (inventory_list_secrets(client, state, deadline_ms, &inventory->secrets, &reason, err) < 0)
 		return -1;
@@ -83,11 +83,11 @@ static int read_pods(const struct holders_run *run, const char *namespace_name, 
 static int read_mesh_pods(const struct holders_run *run, struct err *err)
 {
 	struct inventory *inventory = &run->collector->state->inventory;
-	const size_t gaps = inventory->gap_count;
+	const size_t gaps = inventory->gaps.count;
 
 	if (read_pods(run, NULL, INJECTOR_MESH_PODS, "mesh pods", err) < 0)
 		return -1;
-	inventory->misses_mesh_pods = inventory->gap_count > gaps;
+	inventory->misses_mesh_pods = inventory->gaps.count > gaps;
 	return read_pods(run, NULL, INJECTOR_GATEWAY_PODS, "API gateways", err);
 }
 

@@ -177,7 +177,14 @@ static void note_gaps(const struct inventory_run *run)
 	if (run->has_signs || run->is_thorough) {
 		inventory_add_gap(inventory, "the DaemonSets of client agents", &run->daemon_sets->err);
 		inventory_add_gap(inventory, "the Deployments of HashiCorp's chart", &run->deployments->err);
+	} else {
+		gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the DaemonSets of client agents",
+		                 &run->daemon_sets->err);
+		gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the Deployments of HashiCorp's chart",
+		                 &run->deployments->err);
 	}
+	gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the MutatingWebhookConfiguration of the connect injector",
+	                 &run->webhooks->err);
 	if (run->is_thorough)
 		inventory_add_gap(inventory, "agents and controllers in other namespaces", &run->narrowed);
 	if (run->home || inventory_first(inventory, COMPONENT_INJECTOR))

@@ -307,7 +307,7 @@ int token_holders_read(struct kube_client *client, const struct access *access, 
 	if (check.stored_count == 0 && !check.record && !has_logins(&state->inventory))
 		return 0;
 	if (check.server->view.via != VIA_TUNNEL) {
-		err_set(err, ERR_UNAVAILABLE, "this check needs port forwarding");
+		err_set(err, ERR_FAILED, "this check needs port forwarding");
 		return note_failure(holders, err);
 	}
 	if (read_logins(&check, state, err) < 0) {

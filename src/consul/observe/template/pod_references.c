@@ -46,10 +46,7 @@ void pod_references_start(struct pod_references *reading, const char *namespace_
 
 void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why)
 {
-	if (why->kind == ERR_FORBIDDEN)
-		strv_add_once(&blockers->not_allowed, right);
-	else
-		strv_addf(&blockers->failed, "cannot %s: %s", right, why->message);
+	gaps_add(&blockers->gaps, GAP_POD_START, right, why, NULL);
 }
 
 static void add_missing(const struct kube_need *need, struct cluster_state *state)

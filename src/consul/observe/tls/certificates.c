@@ -463,6 +463,21 @@ static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, 
 		                               .key = xstrdup(authorities->origin.key) };
 }
 
+/* A copy of the files in a running container does not fill this gap, because the next pod mounts the objects again. */
+static void note_failed_requests(struct kube_batch *batch, struct cluster_state *state, const cJSON *set,
+                                 const char *path)
+{
+	struct tls_source sources[TLS_SOURCES_MAX];
+	const size_t count = sources_of(state, set, path, sources);
+
+	ARRAY_FOR_EACH (source, sources, count) {
+		_cleanup_free_ char *subject =
+		    xasprintf("the TLS files in %s/%s", source->is_secret ? "secret" : "configmap", source->name);
+
+		gaps_add_failure(&state->gaps, GAP_CERTIFICATES, subject, &object_of(batch, state, source)->err);
+	}
+}
+
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
 {
 	struct tls_pair pairs[TLS_PORTS];
@@ -470,10 +485,13 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 	const struct kube_call *published = published_of(batch, state);
 	bool has_all_leaves = true;
 
+	note_failed_requests(batch, state, set, rpc_path(state, RPC_KEY));
 	for (size_t i = 0; i < count; i++) {
 		_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF };
 		_cleanup_(file_release) struct file authorities = { .text = SECRET_BUF };
 
+		note_failed_requests(batch, state, set, pairs[i].authorities);
+		note_failed_requests(batch, state, set, pairs[i].leaf);
 		read_file(batch, state, set, pairs[i].authorities, &authorities);
 		read_file(batch, state, set, pairs[i].leaf, &leaf);
 		certificates_add(&state->diagnostics.certs, pairs[i].uses, leaf.place ? buf_text(&leaf.text) : NULL,

@@ -492,13 +492,13 @@ Test(assess, missing_planes_are_reported)
 	sample_init(&snapshot, 3);
 	agent_view_clear_members(&snapshot.servers[1].view);
 	err_set(&snapshot.servers[1].view.members_err, ERR_TIMEOUT, "no answer");
-	sample_expect(&snapshot, "HEALTHY answer-incomplete(consul-1)");
+	sample_expect(&snapshot, "UNKNOWN answer-incomplete(consul-1) result-incomplete");
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
 		agent_view_clear_peers(&snapshot.servers[i].view);
 		err_set(&snapshot.servers[i].view.peers_err, ERR_UNAVAILABLE, "Unknown command: operator");
 	}
-	sample_expect(&snapshot, "DEGRADED raft-unknown");
+	sample_expect(&snapshot, "DEGRADED raft-unknown result-incomplete");
 	sample_init(&snapshot, 3);
 	snapshot.servers[2].view.peers_source = PEERS_SELF;
 	err_set(&snapshot.servers[2].view.peers_err, ERR_UNAVAILABLE, "500: No cluster leader");

@@ -173,8 +173,8 @@ Test(inventory, decides_on_workloads_in_other_namespaces_or_reports_that_it_cann
 	collector_finish(&collector);
 	cr_expect_eq(state.inventory.count, 2);
 	cr_expect(inventory_find(&state.inventory, "kube-system", "daemonset/cni"));
-	cr_assert_eq(state.inventory.gap_count, 1);
-	cr_expect(strstr(state.inventory.gaps[0].subject, "daemonset/agents"));
+	cr_assert_eq(state.inventory.gaps.count, 1);
+	cr_expect(strstr(state.inventory.gaps.items[0].subject, "daemonset/agents"));
 }
 
 static void read_log(const char *line, bool differs, int64_t last_ago_s, struct controller_log *ret_log)

@@ -1,0 +1,66 @@
+/* consul/model/gaps.h - lists what could not be read, why, and what the missing data could hide. Plain data. */
+#ifndef CONSUL_MODEL_GAPS_H
+#define CONSUL_MODEL_GAPS_H
+
+#include "util/err.h"
+#include "util/json.h"
+
+enum gap_source {
+	GAP_SERVER, /* A part of the response of a server that has otherwise responded. */
+	GAP_COMMITS,
+	GAP_JOURNAL,
+	GAP_LOGS,
+	GAP_CERTIFICATES,
+	GAP_CONFIGURATION,
+	GAP_VOLUMES,
+	GAP_FEDERATION,
+	GAP_CLIENTS,
+	GAP_NETWORK,
+	GAP_CATALOG,
+	GAP_BUDGETS,
+	GAP_SCHEDULE,
+	GAP_POD_START, /* The subject is the request, such as "list nodes". */
+	GAP_CAUSES,
+};
+
+/* The worst problem that the data of a source can reveal. The values correspond to those of `health --fail-on`. */
+enum gap_effect { GAP_HIDES_NOTHING, GAP_HIDES_CLIENTS, GAP_HIDES_DEGRADED, GAP_HIDES_CRITICAL };
+
+/* With the first two reasons, the request has failed, and another attempt may succeed. */
+enum gap_reason { GAP_TIMED_OUT, GAP_FAILED, GAP_DENIED, GAP_NOT_AVAILABLE };
+
+struct gap {
+	enum gap_source source;
+	enum gap_reason reason;
+	char *subject; /* "mesh pods" */
+	struct err err;
+	char *command; /* The command with which an administrator can list the objects, or NULL. */
+};
+
+struct gaps {
+	struct gap *items;
+	size_t count;
+};
+
+/*
+ * Records that `subject` could not be read. If Kubernetes denied the request, `denial` replaces the error's message,
+ * unless it is NULL. Returns the new gap. Returns NULL if `cause` is not set, or if the subject is already listed. In the
+ * second case, a failed request replaces any other reason.
+ */
+struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause,
+		     const char *denial);
+
+/* Works like gaps_add, but ignores errors that are normal for the source, such as a denial or a missing object. */
+void gaps_add_failure(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause);
+
+void gaps_add_all(struct gaps *gaps, const struct gaps *more);
+
+/* Returns the effect of the source if the request has failed. Any other gap is expected, and has no effect. */
+enum gap_effect gap_effect(const struct gap *gap);
+
+/* Returns a new JSON array, as described for notRead in the schema of `health`. */
+cJSON *gaps_json(const struct gaps *gaps) __attribute__((warn_unused_result));
+
+void gaps_release(struct gaps *gaps);
+
+#endif

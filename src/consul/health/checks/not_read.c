@@ -1,0 +1,126 @@
+/* This file collects everything that was not read into assessment->gaps, and decides whether the result is complete. */
+#include "consul/health/remedies/remedy.h"
+
+#include "util/mem.h"
+
+#define NO_LIST "no permission to list them"
+#define NO_EXEC "no permission to exec into the pods"
+#define NO_LOGS "no permission to get pods/log"
+
+/* A server that does not respond at all has its own finding. */
+static void add_server_gaps(const struct diagnosis *diagnosis, const struct server *server, struct gaps *gaps)
+{
+	const struct agent_view *view = &server->view;
+	_cleanup_free_ char *subject = xasprintf("the state of %s", server->name);
+
+	gaps_add_failure(gaps, GAP_SERVER, subject, &view->self_err);
+	gaps_add_failure(gaps, GAP_SERVER, subject, &view->members_err);
+	if (!view->peers_known && diagnosis->leader_address)
+		gaps_add_failure(gaps, GAP_SERVER, subject, &view->peers_err);
+	gaps_add_failure(gaps, GAP_CONFIGURATION, "autopilot's view of the servers", &view->autopilot.err);
+	gaps_add(gaps, GAP_LOGS, "elections and errors in the logs", &server->diagnostics.log.err, NO_LOGS);
+	gaps_add(gaps, GAP_VOLUMES, "volume and memory usage", &server->diagnostics.usage_err, NO_EXEC);
+}
+
+static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct gaps *gaps)
+{
+	const struct investigation *investigation = &diagnostics->investigation;
+	const struct network_policies *policies = &diagnostics->policies;
+
+	gaps_add(gaps, GAP_NETWORK, "Services", &diagnostics->clients.services_err, NO_LIST);
+	gaps_add(gaps, GAP_NETWORK, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
+	gaps_add(gaps, GAP_CATALOG, diagnostics->instances.known ? "some service instances" : "service instances",
+	         &diagnostics->instances.err, NULL);
+	gaps_add(gaps, GAP_CATALOG, "whether services have healthy instances", &diagnostics->clients.unhealthy_err,
+	         NULL);
+	gaps_add(gaps, GAP_CLIENTS, "the ACL tokens of some clients", &diagnostics->tokens.err, NULL);
+	gaps_add(gaps, GAP_CAUSES, "events", &investigation->events_err, NO_LIST);
+	gaps_add(gaps, GAP_CAUSES, "changes of the pod template", &investigation->changes_err,
+	         "no permission to list controllerrevisions");
+	gaps_add(gaps, GAP_CAUSES, "connections between the servers", &investigation->tests_err, NO_EXEC);
+	if (diagnostics->is_deep || err_is_transient(&policies->err))
+		gaps_add(gaps, GAP_NETWORK, "NetworkPolicies", &policies->err, NO_LIST);
+	if (diagnostics->is_deep || err_is_transient(&policies->foreign_err))
+		gaps_add(gaps, GAP_NETWORK, "the NetworkPolicies of agents in other namespaces", &policies->foreign_err,
+		         NO_LIST);
+	/* The state's own gaps name the objects whose requests have failed. */
+	if (!err_is_transient(&diagnostics->certs.err))
+		gaps_add(gaps, GAP_CERTIFICATES, "certificate authorities", &diagnostics->certs.err, NULL);
+	gaps_add(gaps, GAP_CERTIFICATES, "the service mesh CA", &diagnostics->certs.mesh_err, NULL);
+	gaps_add(gaps, GAP_FEDERATION, "other datacenters", &diagnostics->federation.err, NULL);
+	gaps_add(gaps, GAP_FEDERATION, "ACL replication", &diagnostics->federation.replication_err, NULL);
+}
+
+static void add_client_gaps(const struct cluster_state *state, struct gaps *gaps)
+{
+	const struct client_pods *pods = &state->inventory.inspected;
+	_cleanup_err_ struct err too_many = ERR_INIT, skipped = ERR_INIT;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		gaps_add(gaps, GAP_CLIENTS, "the logs of client agents", &pod->log.err, NO_LOGS);
+	gaps_add(gaps, GAP_CLIENTS, "whether client addresses belong to pods in other namespaces", &pods->err,
+	         "no permission to list those pods");
+	gaps_add_all(gaps, &state->inventory.gaps);
+	if (state->mounts_unknown && state->inventory.count > 0)
+		err_set(&too_many, ERR_TOO_LARGE, "the namespace has too many pods");
+	gaps_add(gaps, GAP_CLIENTS, "the logs of ready agents and controllers", &too_many, NULL);
+	if (state->diagnostics.is_deep && pods->unread_agents > 0)
+		err_set(&skipped, ERR_TOO_LARGE, "%zu skipped", pods->unread_agents);
+	gaps_add(gaps, GAP_CLIENTS, "the logs of some client agents", &skipped, NULL);
+}
+
+static void collect_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_err_ struct err undecided = ERR_INIT;
+
+	gaps_add_all(gaps, &state->gaps);
+	gaps_add_failure(gaps, GAP_CONFIGURATION, "the servers' ACL token", &state->token.err);
+	gaps_add(gaps, GAP_BUDGETS, "PodDisruptionBudgets", &state->budget.err, NO_LIST);
+	gaps_add(gaps, GAP_VOLUMES, "PersistentVolumeClaims", &state->claims_err, NO_LIST);
+	if (state->diagnostics.stall.is_undecided)
+		err_set(&undecided, ERR_TIMEOUT, "the leader did not respond to a second query");
+	gaps_add(gaps, GAP_COMMITS, "whether writes commit", &undecided, NULL);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->answered)
+			add_server_gaps(diagnosis, info->server, gaps);
+	ARRAY_FOR_EACH (gap, state->blockers.gaps.items, state->blockers.gaps.count)
+		gaps_add_failure(gaps, GAP_POD_START, "the objects that the servers' pods need", &gap->err);
+	add_diagnostic_gaps(&state->diagnostics, gaps);
+	add_client_gaps(state, gaps);
+}
+
+/* The result is never incomplete if the verdict cannot become worse. */
+static bool makes_incomplete(const struct diagnosis *diagnosis, const struct gap *gap)
+{
+	const enum gap_effect least = diagnosis->state->inventory.is_judged ? GAP_HIDES_CLIENTS : GAP_HIDES_DEGRADED;
+
+	return gap_effect(gap) >= least && diagnosis->answered > 0 && !diagnosis_has(diagnosis, SEVERITY_CRITICAL);
+}
+
+static void check_not_read(struct diagnosis *diagnosis)
+{
+	struct assessment *assessment = diagnosis->assessment;
+	_cleanup_strv_ struct strv failed = STRV_INIT, skipped = STRV_INIT;
+	_cleanup_free_ char *failures = NULL, *others = NULL;
+
+	collect_gaps(diagnosis, &assessment->gaps);
+	ARRAY_FOR_EACH (gap, assessment->gaps.items, assessment->gaps.count) {
+		const bool matters = makes_incomplete(diagnosis, gap);
+
+		strv_addf(matters ? &failed : &skipped, "%s (%s)", gap->subject, gap->err.message);
+		if (matters && gap_effect(gap) > assessment->hidden)
+			assessment->hidden = gap_effect(gap);
+	}
+	failures = strv_join(&failed, ", ", " and ");
+	others = strv_join(&skipped, ", ", " and ");
+	if (failed.count > 0)
+		finding_set_cause(
+		    diagnosis_add(diagnosis, FINDING_RESULT_INCOMPLETE, NULL, "could not check %s", failures),
+		    "a request failed, so a fault can be missing from this report; check again, and use a "
+		    "longer --timeout if the cluster is slow");
+	if (skipped.count > 0)
+		remedy_explain(diagnosis_add(diagnosis, FINDING_NOT_CHECKED, NULL, "not checked: %s", others));
+}
+
+const struct diagnosis_check not_read_checks[] = { { .cluster = check_not_read }, { 0 } };

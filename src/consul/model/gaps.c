@@ -1,0 +1,102 @@
+#include "consul/model/gaps.h"
+
+#include "util/mem.h"
+#include "util/str.h"
+
+static const struct {
+	const char *name;
+	enum gap_effect effect;
+} sources[] = {
+	[GAP_SERVER] = { "server", GAP_HIDES_CRITICAL },
+	[GAP_COMMITS] = { "commits", GAP_HIDES_CRITICAL },
+	[GAP_JOURNAL] = { "journal", GAP_HIDES_CRITICAL },
+	[GAP_LOGS] = { "logs", GAP_HIDES_DEGRADED },
+	[GAP_CERTIFICATES] = { "certificates", GAP_HIDES_DEGRADED },
+	[GAP_CONFIGURATION] = { "configuration", GAP_HIDES_DEGRADED },
+	[GAP_VOLUMES] = { "volumes", GAP_HIDES_DEGRADED },
+	[GAP_FEDERATION] = { "federation", GAP_HIDES_DEGRADED },
+	[GAP_CLIENTS] = { "clients", GAP_HIDES_CLIENTS },
+	[GAP_NETWORK] = { "network", GAP_HIDES_CLIENTS },
+	[GAP_CATALOG] = { "catalog", GAP_HIDES_CLIENTS },
+	[GAP_BUDGETS] = { "budgets", GAP_HIDES_NOTHING },
+	[GAP_SCHEDULE] = { "schedule", GAP_HIDES_NOTHING },
+	[GAP_POD_START] = { "pod-start", GAP_HIDES_NOTHING },
+	[GAP_CAUSES] = { "causes", GAP_HIDES_NOTHING },
+};
+
+static enum gap_reason reason_of(const struct err *cause)
+{
+	if (cause->kind == ERR_TIMEOUT)
+		return GAP_TIMED_OUT;
+	if (cause->kind == ERR_FORBIDDEN || cause->cause == ERR_CAUSE_ACL || cause->cause == ERR_CAUSE_PROXY)
+		return GAP_DENIED;
+	return err_is_transient(cause) || cause->kind == ERR_UNAUTHORIZED ? GAP_FAILED : GAP_NOT_AVAILABLE;
+}
+
+struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause,
+                     const char *denial)
+{
+	struct gap *added;
+
+	if (!err_is_set(cause))
+		return NULL;
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count) {
+		if (!str_equal(gap->subject, subject))
+			continue;
+		if (gap->reason > GAP_FAILED && reason_of(cause) <= GAP_FAILED) {
+			gap->reason = reason_of(cause);
+			err_release(&gap->err);
+			err_copy(&gap->err, cause);
+		}
+		return NULL;
+	}
+	added = ARRAY_PUSH(gaps->items, gaps->count);
+	*added = (struct gap){ .source = source, .reason = reason_of(cause), .subject = xstrdup(subject) };
+	err_copy(&added->err, cause);
+	if (denial && cause->kind == ERR_FORBIDDEN)
+		replace_string(&added->err.message, xstrdup(denial));
+	return added;
+}
+
+void gaps_add_failure(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause)
+{
+	if (reason_of(cause) <= GAP_FAILED)
+		gaps_add(gaps, source, subject, cause, NULL);
+}
+
+void gaps_add_all(struct gaps *gaps, const struct gaps *more)
+{
+	ARRAY_FOR_EACH (gap, more->items, more->count)
+		gaps_add(gaps, gap->source, gap->subject, &gap->err, NULL);
+}
+
+enum gap_effect gap_effect(const struct gap *gap)
+{
+	return gap->reason <= GAP_FAILED ? sources[gap->source].effect : GAP_HIDES_NOTHING;
+}
+
+cJSON *gaps_json(const struct gaps *gaps)
+{
+	static const char *const reasons[] = { "timeout", "failed", "denied", "not-available" };
+	static const char *const effects[] = { "nothing", "clients", "degraded", "critical" };
+	cJSON *list = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count)
+		cJSON_AddItemToArray(list,
+		                     json_object("source", json_string(sources[gap->source].name), "subject",
+		                                 json_string(gap->subject), "reason", json_string(reasons[gap->reason]),
+		                                 "message", json_string(gap->err.message), "canHide",
+		                                 json_string(effects[sources[gap->source].effect]), NULL));
+	return list;
+}
+
+void gaps_release(struct gaps *gaps)
+{
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count) {
+		free(gap->subject);
+		free(gap->command);
+		err_release(&gap->err);
+	}
+	free(gaps->items);
+	*gaps = (struct gaps){ 0 };
+}
