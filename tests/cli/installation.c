@@ -152,19 +152,15 @@ Test(installation, reports_an_agent_whose_init_container_never_ends)
 	expect_fault("init container login has not completed");
 }
 
-Test(installation, restarts_agents_that_have_lost_all_servers)
+Test(installation, joins_agents_that_have_lost_all_servers)
 {
 	script.workloads =
 	    WORKLOADS({ AGENTS, .unready = 3,
 	                .log = "[ERROR] agent: Coordinate update error: error=\"No known Consul servers\"" });
 	expect_fault("fault CON606 daemonset/agents: 0 of 3 client agents ready");
 	cli_assert_says(&result, "clients agents 0/3 ready");
-	cli_assert_says(&result, "next kubectl rollout restart daemonset/agents -n consul");
-
-	script.workloads =
-	    WORKLOADS({ AGENTS, .unready = 1,
-	                .log = "[ERROR] agent: Coordinate update error: error=\"No known Consul servers\"" });
-	expect_fault("next kubectl delete pod agents-0 -n consul");
+	cli_assert_says(&result, "next for p in consul-0 consul-1 consul-2; do kubectl consul exec -n consul --pod "
+	                         "\"$p\" -- join 10.9.0.1 10.9.0.1; done");
 }
 
 Test(installation, wait_asks_the_ready_agents_of_a_single_server)

@@ -85,11 +85,29 @@ Test(workloads, a_deployment_is_judged)
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "3/3 voters");
 	cli_assert_says(&result, "the servers run in Deployment registry, not in a StatefulSet");
-	cli_assert_says(&result, "kubectl consul explain no-statefulset");
+	cli_assert_says(&result, "kubectl consul explain move");
 	cli_assert_says(&result, "Using Deployment \"registry\"");
 	run_result_release(&result);
 	cli_run_with(&deployment, RUN_ARGV("health", "--name", "registry", "-o", "name"), &result);
 	cr_expect_str_eq(result.output, "deployment.apps/registry\n");
+}
+
+/* Without --name, these commands would select a StatefulSet that is deployed beside the Deployment later. */
+Test(workloads, printed_commands_name_a_deployment_that_has_the_default_name)
+{
+	struct cluster_options options = deployment;
+	_cleanup_result_ struct run_result result = { 0 };
+
+	options.set = "consul";
+	options.replicas = 4;
+	cli_run_with(&options, RUN_ARGV("health", "-o", "json"), &result);
+	cli_assert_valid(&result, "json", "src/consul/health/health.schema.json");
+	cr_expect(
+	    strstr(result.output, "\"permanentCommand\": \"kubectl consul deploy -n consul --name consul-cluster "),
+	    "%s", result.output);
+	run_result_release(&result);
+	cli_run_with(&options, RUN_ARGV("health"), &result);
+	cli_assert_says(&result, "-n consul --name consul consul.snap");
 }
 
 Test(workloads, a_daemonset_is_judged)
@@ -142,7 +160,7 @@ Test(workloads, what_changes_a_cluster_says_what_to_do_instead)
 
 		cli_run_with(&deployment, commands[i], &result);
 		cli_assert_error(&result, 1, "error: Deployment \"registry\" runs the Consul servers in namespace");
-		cli_assert_says(&result, "kubectl consul explain no-statefulset");
+		cli_assert_says(&result, "kubectl consul explain move");
 		cr_expect_not(cli_says(&result, "consul deploy"));
 	}
 }

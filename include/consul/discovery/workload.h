@@ -56,6 +56,12 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));
 
+/*
+ * Adds to ret_names the names of the workloads whose pods in `pods` (a PodList) are known to run Consul servers.
+ * config_maps may be NULL.
+ */
+void workload_list_servers(const cJSON *pods, const cJSON *config_maps, struct strv *ret_names);
+
 /* Sets the error which explains that the current command supports only StatefulSets. Returns -1. */
 int workload_refuse(const struct workload_input *input, const struct workload *workload, struct err *err);
 

@@ -175,7 +175,7 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind,
 
 /*
  * Sets the finding's cause. Use finding_set_cause only for a cause that was observed, or that follows with certainty
- * from an observation. Use finding_guess for everything else.
+ * from an observation. Use finding_guess for everything else. A guess never replaces an observed cause.
  */
 void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -202,6 +202,12 @@ void finding_put_command(struct finding *finding, bool is_lookup, const char *fo
 #define finding_set_command(finding, ...) finding_put_command(finding, false, __VA_ARGS__)
 #define finding_set_lookup(finding, ...)  finding_put_command(finding, true, __VA_ARGS__)
 bool finding_has_cure(const struct finding *finding);
+
+/*
+ * Describes the lasting remedy of a finding whose command helps only temporarily. The format can contain placeholders.
+ * The caller may also set finding->permanent_command.
+ */
+void finding_set_permanent(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Returns how long ago the given time was, for example "40s". The caller frees the string. */
 char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__((warn_unused_result));

@@ -117,6 +117,8 @@ struct finding {
 	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */
 	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
+	char *permanent; /* One line that describes the lasting remedy if `command` is not that remedy, or NULL. */
+	char *permanent_command; /* The first command of that remedy, or NULL. */
 	char *space_command; /* The `kubectl consul top` command if memory or disk space is running out, or NULL. */
 	char *discard_command; /* An alternative to `command` that deletes the data, or NULL. */
 	const char *setting;   /* The setting of the servers that causes the fault, or NULL. A static string. */

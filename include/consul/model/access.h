@@ -27,6 +27,7 @@ struct access {
 
 	/* The following fields are set when the servers' Secret is read or created. The struct owns them. */
 	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
+	int64_t written_at; /* When `found` was last written to the Secret, or 0 if unknown. */
 	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
 	/*
 	 * True if the Secret does not need to be read again, because the read succeeded or failed permanently. Stays

@@ -144,6 +144,7 @@ enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 
 struct token_state {
 	enum token_source source;
+	int64_t written_at; /* With TOKEN_FOUND, when the token was last written to its Secret, or 0 if unknown. */
 	/*
 	 * Why the token could not be read from the Secret. Empty if it was read or not needed, or if the servers are
 	 * not expected to have such a Secret.
@@ -168,6 +169,7 @@ struct cluster_state {
 	/* The cluster's other workloads, sorted by name (consul/discovery/sibling_workloads.h). */
 	struct kube_statefulset *others;
 	size_t other_count;
+	struct strv other_installations; /* The names of the namespace's remaining workloads whose pods run Consul servers. */
 	/* Sorted by ordinal, followed by pods without an ordinal, and then by the servers of `others`. */
 	struct server *servers;
 	size_t server_count;

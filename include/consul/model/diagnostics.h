@@ -202,6 +202,7 @@ struct network_policies {
 struct lost_secret {
 	char *place;   /* "secret/consul-app-web in namespace shop" */
 	char *command; /* The command that reissues the token. */
+	int64_t written_at; /* When the token was last written to the Secret, or 0 if unknown. */
 };
 
 /* This struct records whether Consul recognizes the tokens that clients hold. */

@@ -72,4 +72,8 @@ char *parse_text(const char *text);
 /* Returns a copy of text like parse_text, or NULL if text is empty or "(unknown)". */
 char *parse_text_or_null(const char *text);
 
+/* Returns whether the addresses on which an agent listens include the port. An empty list is unknown. */
+enum listening { LISTENS_UNKNOWN, LISTENS_NOT, LISTENS_ON_LOOPBACK, LISTENS_FOR_PODS };
+enum listening parse_listening(const struct strv *addresses, int64_t wanted_port);
+
 #endif

@@ -33,6 +33,7 @@ struct consul_cluster {
 	struct kube_client *client; /* Borrowed. */
 	const char *namespace_name; /* Borrowed. */
 	char *name;                 /* The StatefulSet's name, or NULL if it was not specified and not found yet. */
+	enum kube_workload workload; /* The kind of workload that `name` referred to in the last observation. */
 	struct access access;       /* Shared by the whole command, so that the token is read only once. */
 	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
@@ -129,7 +130,7 @@ struct client_questions {
 	struct strv machines;  /* Test whether a server can connect to these machines. */
 	bool workloads;        /* Find why workloads are not ready, and whether the webhook rejects pods. */
 	bool instances;        /* Count the dead service instances. */
-	bool checks;           /* Find the services that have no healthy instance. */
+	bool checks;           /* Find the services that have no healthy instance, and count the instances if there are any. */
 };
 
 /*

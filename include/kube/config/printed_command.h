@@ -24,7 +24,7 @@
 
 #include "util/err.h"
 
-/* This is the default StatefulSet name, for which --name is omitted. */
+/* This is the default StatefulSet name, for which --name is omitted unless command_target.needs_name is set. */
 #define PRINTED_DEFAULT_SET "consul"
 
 /*
@@ -45,6 +45,8 @@ struct command_target {
 	const struct connection_flags *connection; /* NULL if there are no connection options. */
 	const char *namespace_name;                /* NULL means "default". */
 	const char *set_name;                      /* NULL means PRINTED_DEFAULT_SET. */
+	/* The servers are not in a StatefulSet. Without --name, a command would prefer any StatefulSet with servers. */
+	bool needs_name;
 };
 
 /* Expands the placeholders in `format`, and returns the formatted text as a new string. */

@@ -98,6 +98,7 @@ struct kube_container {
 	struct strv stop_command; /* The lifecycle.preStop.exec command, which runs before SIGTERM. */
 	int64_t user;                /* The container's runAsUser. 0 if it is not set or is root. */
 	bool has_read_only_root;     /* readOnlyRootFilesystem */
+	bool has_readiness_probe;
 	bool has_net_admin;          /* The container has the capability NET_ADMIN. */
 
 	bool always; /* True if restartPolicy is Always, which makes an init container a sidecar. */

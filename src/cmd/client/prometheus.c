@@ -112,7 +112,7 @@ static double warning_days(const struct certificate *certificate)
 
 static int connect_prometheus(struct client_run *run, struct err *err)
 {
-	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name };
+	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name, false };
 	_cleanup_free_ char *health = printed_command(plain, "health");
 	_cleanup_free_ char *cron_job = schedule_cron_job_name(run->state.set.name);
 	_cleanup_json_ cJSON *texts = cJSON_CreateObject();

@@ -217,7 +217,14 @@ static void notify_workload(const struct cmd_context *context, const struct clus
 {
 	const struct kube_statefulset *set = &state->set;
 	const char *name = set->name;
+	_cleanup_free_ char *others = list_names(&state->other_installations);
 
+	if (state->other_installations.count > 0) {
+		cmd_notify(context,
+		           "Using %s \"%s\". Namespace \"%s\" also has Consul servers in %s; select them with --name.",
+		           kube_workload_kind(set->workload), name, state->namespace_name, others);
+		return;
+	}
 	if (option_was_given(context->words, "name"))
 		return;
 	if (state->other_count > 0 || set->workload != KUBE_STATEFULSET)

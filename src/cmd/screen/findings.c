@@ -164,6 +164,10 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 	add_consequences(screen, finding);
 	if (finding->command)
 		add_command(screen->out, screen->term, "next", finding->command);
+	if (finding->permanent)
+		add_labelled(screen, "then", finding->permanent);
+	if (finding->permanent_command)
+		add_command(screen->out, screen->term, "", finding->permanent_command);
 	if (finding->discard_command) {
 		add_labelled(screen, "or", "to delete that data permanently, and start with an empty cluster:");
 		add_command(screen->out, screen->term, "", finding->discard_command);

@@ -38,7 +38,7 @@ static void add_agents(const struct uninstall_request *request, const struct inv
 	_cleanup_strv_ struct strv names = STRV_INIT, gaps = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 	_cleanup_free_ char *command =
-	    printed_text((struct command_target){ request->connection, request->namespace_name, request->name },
+	    printed_text((struct command_target){ request->connection, request->namespace_name, request->name, false },
 	                 "kubectl delete daemonset,service,configmap {namespace} -l "
 	                 "app.kubernetes.io/name=consul-agent,app.kubernetes.io/instance=%s",
 	                 request->name);
@@ -66,7 +66,7 @@ static void add_agents(const struct uninstall_request *request, const struct inv
 static void add_clients(const struct uninstall_request *request, const struct inventory *inventory,
                         const struct term *term, struct buf *out)
 {
-	const struct command_target target = { request->connection, request->namespace_name, NULL };
+	const struct command_target target = { request->connection, request->namespace_name, NULL, false };
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 

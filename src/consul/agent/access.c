@@ -1,5 +1,6 @@
 #include "consul/agent/access.h"
 
+#include "kube/objects/pod_sources.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/batch.h"
 #include "util/str.h"
@@ -29,6 +30,7 @@ static void take_secret(struct access *access, const char *name, const char *key
 		return;
 	}
 	access->looked = true;
+	access->written_at = kube_key_written_at(secret, key);
 	if (decode(secret, key, &token, &access->err) < 0)
 		err_wrap(&access->err, "secret/%s", name);
 	else

@@ -140,6 +140,23 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 	}
 }
 
+void workload_list_servers(const cJSON *pods, const cJSON *config_maps, struct strv *ret_names)
+{
+	JSON_FOR_EACH (item, json_get(pods, "items")) {
+		_cleanup_err_ struct err ignored = ERR_INIT;
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+		enum kube_workload kind;
+		_cleanup_free_ char *name = kube_pod_workload(item, &kind);
+		/* HashiCorp's chart sets `server` in a ConfigMap, which may not have been read. */
+		const bool is_labelled = str_equal(json_string_at(item, "metadata.labels.app"), "consul") &&
+		                         str_equal(json_string_at(item, "metadata.labels.component"), "server");
+
+		if (name && !strv_contains(ret_names, name) &&
+		    (is_labelled || (kube_pod_decode(item, &pod, &ignored) == 0 && runs_server(&pod, config_maps))))
+			strv_add(ret_names, name);
+	}
+}
+
 /* ---------------------------------------------------------------------------------------------- which one */
 
 /* Returns a new string such as "DaemonSet a and Deployment b". */
@@ -177,7 +194,7 @@ static int choose_found(const struct workload_input *input, const struct found *
 		        "change to their volumes was interrupted; their health was not checked",
 		        found->orphaned, input->namespace_name);
 		return printed_hint(
-		    err, (struct command_target){ input->connection, input->namespace_name, found->orphaned },
+		    err, (struct command_target){ input->connection, input->namespace_name, found->orphaned, false },
 		    "run the interrupted command again; or, to recreate only the StatefulSet without restarting its "
 		    "pods: kubectl consul deploy {set}");
 	}
@@ -187,7 +204,7 @@ static int choose_found(const struct workload_input *input, const struct found *
 	        "pod \"%s\" in namespace \"%s\" runs a Consul server, but belongs to no StatefulSet, Deployment or "
 	        "DaemonSet",
 	        found->unsupported, input->namespace_name);
-	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL },
+	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL, false },
 	                    "only StatefulSets, Deployments and DaemonSets are supported; to query the server "
 	                    "directly: kubectl exec %s {namespace} -- consul operator raft list-peers",
 	                    found->unsupported);
@@ -216,6 +233,5 @@ int workload_refuse(const struct workload_input *input, const struct workload *w
 	        "%s \"%s\" runs the Consul servers in namespace \"%s\", and this command works with "
 	        "StatefulSets only",
 	        kube_workload_kind(workload->kind), workload->name, input->namespace_name);
-	return err_hint(err, "to learn how to change these servers, or how to move them to a StatefulSet, run: kubectl "
-	                     "consul explain no-statefulset");
+	return err_hint(err, "to learn how to move these servers to a StatefulSet, run: kubectl consul explain move");
 }

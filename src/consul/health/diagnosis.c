@@ -37,6 +37,8 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind,
 
 void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 {
+	if (basis != CAUSE_SEEN && finding->cause && finding->basis == CAUSE_SEEN)
+		return;
 	replace_string(&finding->cause, FORMAT_ARGUMENTS(format));
 	finding->basis = basis;
 }
@@ -77,6 +79,11 @@ void finding_put_command(struct finding *finding, bool is_lookup, const char *fo
 bool finding_has_cure(const struct finding *finding)
 {
 	return finding->command && !finding->is_lookup;
+}
+
+void finding_set_permanent(struct finding *finding, const char *format, ...)
+{
+	replace_string(&finding->permanent, PRINTED_ARGUMENTS(finding->target, format));
 }
 
 /* The age is never negative, although a node's clock may be ahead of the API server's clock. */

@@ -98,6 +98,8 @@ void findings_release(struct findings *findings)
 		free(finding->message);
 		free(finding->cause);
 		free(finding->command);
+		free(finding->permanent);
+		free(finding->permanent_command);
 		free(finding->space_command);
 		free(finding->discard_command);
 	}

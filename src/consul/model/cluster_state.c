@@ -10,7 +10,8 @@
 
 struct command_target cluster_state_target(const struct cluster_state *state)
 {
-	return (struct command_target){ state->connection, state->namespace_name, state->set.name };
+	return (struct command_target){ state->connection, state->namespace_name, state->set.name,
+		                        state->set.workload != KUBE_STATEFULSET };
 }
 
 const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name)
@@ -319,6 +320,7 @@ void cluster_state_release(struct cluster_state *state)
 	for (size_t i = 0; i < state->other_count; i++)
 		kube_statefulset_release(&state->others[i]);
 	free(state->others);
+	strv_release(&state->other_installations);
 	free(state->servers);
 	free(state->claims);
 	for (size_t i = 0; i < state->unused_claim_count; i++)

@@ -185,3 +185,17 @@ char *parse_text_or_null(const char *text)
 		return NULL;
 	return parse_text(text);
 }
+
+enum listening parse_listening(const struct strv *addresses, int64_t wanted_port)
+{
+	enum listening found = addresses->count > 0 ? LISTENS_NOT : LISTENS_UNKNOWN;
+
+	for (size_t i = 0; i < addresses->count && found != LISTENS_FOR_PODS; i++) {
+		int64_t port;
+
+		free(parse_split_address(addresses->items[i], &port));
+		if (port == wanted_port)
+			found = parse_address_is_loopback(addresses->items[i]) ? LISTENS_ON_LOOPBACK : LISTENS_FOR_PODS;
+	}
+	return found;
+}

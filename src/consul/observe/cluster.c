@@ -63,7 +63,10 @@ const char *cluster_name(const struct consul_cluster *cluster)
 
 struct command_target cluster_target(const struct consul_cluster *cluster)
 {
-	return kube_client_target(cluster->client, cluster->namespace_name, cluster->name);
+	struct command_target target = kube_client_target(cluster->client, cluster->namespace_name, cluster->name);
+
+	target.needs_name = cluster->workload != KUBE_STATEFULSET;
+	return target;
 }
 
 static int64_t end_of(const struct consul_cluster *cluster)
@@ -234,8 +237,8 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 	if (questions->checks &&
 	    client_access_ask_checks(cluster->client, &cluster->access, state, clients_deadline(cluster), err) < 0)
 		return -1;
-	if (!questions->instances || state->diagnostics.instances.known ||
-	    err_is_set(&state->diagnostics.instances.err))
+	if ((!questions->instances && state->diagnostics.clients.unhealthy_count == 0) ||
+	    state->diagnostics.instances.known || err_is_set(&state->diagnostics.instances.err))
 		return 0;
 	return catalog_count_instances(cluster->client, &cluster->access, state,
 	                               cluster_deadline(cluster, REQUEST_VERDICT), err);
@@ -337,6 +340,7 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 			continue;
 		follow_lineage(cluster, wants, observations[i].state);
 		unfinished_observe_tokens(observations[i].state);
+		cluster->workload = observations[i].state->set.workload;
 		if (!cluster->name)
 			cluster->name = xstrdup(observations[i].state->set.name);
 	}

@@ -633,6 +633,7 @@ static int find_token(void *context, struct err *err)
 	if (access_find_token(access, run->client, state->namespace_name, &state->set, &state->owner,
 	                      run->options->deadline_ms, err) < 0)
 		return -1;
+	state->token.written_at = access->written_at;
 	if (access->given)
 		state->token.source = TOKEN_GIVEN;
 	else if (access->found)
@@ -777,6 +778,21 @@ static int observe_others(struct observe_run *run, struct cluster_state *state, 
 	    (state->other_count > 0 && add_other_servers(run, state, err) < 0))
 		return -1;
 	siblings_drop_strangers(state);
+	return 0;
+}
+
+/* Adds the cluster's other workloads, and records the names of the workloads that run servers of other clusters. */
+static int observe_namespace(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, own = STRV_INIT;
+
+	workload_list_servers(run->pods->json, run->maps.list, &names);
+	if (observe_others(run, state, err) < 0)
+		return -1;
+	strv_add(&own, state->set.name);
+	ARRAY_FOR_EACH (other, state->others, state->other_count)
+		strv_add(&own, other->name);
+	strv_add_except(&state->other_installations, &names, &own);
 	return 0;
 }
 
@@ -935,7 +951,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 {
 	const struct observe_options *options = run->options;
 
-	if (refuse_clients(state, err) < 0 || observe_others(run, state, err) < 0)
+	if (refuse_clients(state, err) < 0 || observe_namespace(run, state, err) < 0)
 		return -1;
 	if (state->other_count + 1 < run->other.sets)
 		return err_move(err, &run->other.otherwise);

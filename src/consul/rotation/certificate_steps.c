@@ -41,7 +41,7 @@ struct renew_order renew_order_of(const struct renew_request *request, const str
 
 static struct command_target target_of(const struct renew_order *order)
 {
-	return (struct command_target){ order->connection, order->namespace_name, order->name };
+	return (struct command_target){ order->connection, order->namespace_name, order->name, false };
 }
 
 int renew_check_servers(const struct cluster_state *state, struct err *err)

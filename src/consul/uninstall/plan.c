@@ -214,11 +214,11 @@ static int refuse_doomed(const struct uninstall_plan *plan, struct err *err)
 		err_hint(err, "add --snapshot FILE to save the data first, or --delete-data --keep-backups if you do "
 		              "not need it");
 	else
-		printed_hint(err,
-		             (struct command_target){ request->connection, request->namespace_name, request->name },
-		             "add --snapshot FILE to save the data, or first give the server a new PVC: kubectl consul "
-		             "replace %s {set}",
-		             plan->doomed.items[0] + strlen("data-"));
+		printed_hint(
+		    err, (struct command_target){ request->connection, request->namespace_name, request->name, false },
+		    "add --snapshot FILE to save the data, or first give the server a new PVC: kubectl consul "
+		    "replace %s {set}",
+		    plan->doomed.items[0] + strlen("data-"));
 	return err_label(err, "refused");
 }
 

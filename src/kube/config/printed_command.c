@@ -62,7 +62,7 @@ static char *expand(struct command_target target, const char *at)
 			add_kubectl_options(&format, &connection);
 		} else if (skips(&at, " {set}")) {
 			add_option(&format, "-n", namespace_name);
-			if (target.set_name && !str_equal(target.set_name, PRINTED_DEFAULT_SET))
+			if (target.set_name && (target.needs_name || !str_equal(target.set_name, PRINTED_DEFAULT_SET)))
 				add_option(&format, "--name", target.set_name);
 			add_kubectl_options(&format, &connection);
 			add_literal(&format, connection.plugin_options);

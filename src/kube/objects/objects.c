@@ -335,6 +335,7 @@ int kube_container_decode_process(const cJSON *json, struct kube_container *ret,
 static int decode_spec(const cJSON *json, struct kube_container *container, struct err *err)
 {
 	container->always = str_equal(json_string_at(json, "restartPolicy"), "Always");
+	container->has_readiness_probe = json_get(json, "readinessProbe") != NULL;
 	JSON_FOR_EACH (name, json_at(json, "securityContext.capabilities.add"))
 		container->has_net_admin |= str_equal(cJSON_GetStringValue(name), "NET_ADMIN");
 	if (json_decode(json, spec_fields, container, err) < 0 ||

@@ -14,6 +14,13 @@ agents_write() {
 	for pod in $pods; do kube exec "$pod" -- consul kv put key value || return; done
 }
 
+change_agent_arguments() { # OPERATION: on the argument after $agent_arguments
+	kube patch deployment agents --type json -p "[{$1, \"path\": \"/spec/template/spec/containers/0/args/4\"}]" &&
+		kube rollout status deployment/agents --timeout 5m && eventually has_no_leaving_agent
+}
+
+has_no_leaving_agent() { fetch pods | jq -e 'all(.items[].metadata; .deletionTimestamp == null)'; }
+
 agents() {
 	local joined
 	given apply_one '' '-hcl=leave_on_terminate = true'
@@ -35,12 +42,19 @@ agents() {
 	given fail_agent second
 	check 'CON322: the failed agents are removed' finding_cures CON322 '^for n in .*force-leave'
 
+	# With a second join address, the agents might belong to another cluster too, so the servers must not join them.
+	given change_agent_arguments '"op": "add", "value": "-retry-join=127.0.0.1:9"'
+	given delete_pods consul-0
+	given eventually has_leader consul-0
+	check 'CON606: all agents restart if a join is not safe' eval 'finding_cures CON606 "rollout restart" && agents_are_ready'
+
 	given delete_pods consul-0
 	given eventually has_leader consul-0
 	given kube scale deployment agents --replicas 2
 	check 'CON606: only the agent that has lost the servers restarts' \
 		eval 'finding_cures CON606 "delete pod" && agents_are_ready && eventually agents_write'
 
+	given change_agent_arguments '"op": "remove"'
 	check 'the agents can write as soon as restart ends' eval 'succeeds restart --yes && agents_write'
 }
 

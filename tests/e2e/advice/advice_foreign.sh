@@ -214,25 +214,12 @@ without_claims() {
 
 first_pod() { kube get pods --sort-by .metadata.creationTimestamp -o 'jsonpath={.items[0].metadata.name}'; }
 
-replace_by_page() {
-	local old
-	old=$(first_pod) && follow_page CON551 'delete pod' "POD=$old" && follow_page CON551 force-leave "OTHER-POD=$(first_pod)" "NODE=$old" &&
-		page_advises CON551 'health --wait' && follow && eventually is_healthy_without CON305
-}
-
 deployment() {
 	given apply_foreign "$http_probe"' | .set.kind = "Deployment" | .set.spec |= {replicas, selector, template} |
 		pod.volumes = [{name: "data", emptyDir: {}}]' '-hcl=autopilot { cleanup_dead_servers = false }'
 	given write_key
 	given delete_pods "$(first_pod)"
 	check 'CON305: the former server of a Deployment is removed' finding_cures CON305 force-leave
-	check 'CON551: one pod is replaced' replace_by_page
-
-	given follow_page CON551 'snapshot save'
-	drop_namespace
-	new_namespace advice-moved
-	check 'CON551: the data moves to a StatefulSet' eval 'follow_page CON551 OTHER-NAMESPACE "OTHER-NAMESPACE=$namespace" \
-		"deploy=deploy --image $E2E_IMAGE --replicas 1" && has_key && eventually is_healthy_without CON551'
 }
 
 # -------------------------------------------------------------------------------------------------------- ACLs

@@ -61,7 +61,7 @@ struct deploy_request {
 /* Returns the connection flags, namespace and name that a command in a hint needs to address the request's cluster. */
 static inline struct command_target deploy_target(const struct deploy_request *request)
 {
-	return (struct command_target){ request->connection, request->namespace_name, request->name };
+	return (struct command_target){ request->connection, request->namespace_name, request->name, false };
 }
 
 /* Returns the request of a deploy without options. */

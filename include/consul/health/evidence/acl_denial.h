@@ -37,4 +37,12 @@ bool acl_denial_is_half_enabled(const struct diagnosis *diagnosis);
 /* Returns whether the leader accepts a token that another server does not recognize. */
 bool acl_denial_is_local(const struct diagnosis *diagnosis);
 
+/*
+ * Compares the age of a token that Consul does not recognize with the age of the data. `event`, such as "secret/a was
+ * written", happened at the time `at`, which is 0 if unknown, and the token is not newer than that. If the data was
+ * restored or its storage was created afterward, adds that as evidence, and returns a static clause that explains the denial.
+ * Otherwise returns NULL.
+ */
+const char *acl_denial_compare_ages(const struct diagnosis *diagnosis, const char *event, int64_t at, struct finding *finding);
+
 #endif

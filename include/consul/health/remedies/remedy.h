@@ -33,6 +33,12 @@ void remedy_describe_client(const struct kube_pod *pod, struct finding *finding)
 /* Suggests saving a snapshot to a local file, or `explain` if no server can create a snapshot. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
 
+/*
+ * Points to the page `move` as the lasting remedy. The first such finding also gets the page's first command. Returns
+ * false, and changes nothing, for servers of `deploy` or of HashiCorp's chart, which are changed in place.
+ */
+bool remedy_move(const struct diagnosis *diagnosis, struct finding *finding);
+
 /* Suggests returning to the image that wrote the server's data (consul/model/logs/data_too_new.h). */
 void remedy_newer_image(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 

@@ -56,6 +56,7 @@ enum entry_reason {
 	REASON_POD_EXISTS,
 	REASON_NAME_IN_USE,
 	REASON_ADDRESS_IN_USE,
+	REASON_POD_NAME,
 	REASON_CHECK_PASSES,
 	REASON_AGENT_LIVES,
 	REASON_NODE_EXISTS,
@@ -130,6 +131,7 @@ struct catalog_entry {
 
 	enum entry_reason reason;
 	bool is_stray; /* The address is in the network of this cluster's pods, but no pod has it. This proves nothing. */
+	bool has_pod_name; /* The address is the name of a live pod. */
 	enum entry_outcome outcome;
 	const char *change; /* For OUTCOME_CHANGED, why the entry was skipped (a static string). */
 };
@@ -181,6 +183,8 @@ struct instance_counts {
 	 */
 	struct strv dead_services;
 	struct strv doubtful_services;
+	struct strv pod_named_services; /* The services of the instances with has_pod_name. */
+	struct strv running_services;   /* The services with a failing instance whose address a pod has. */
 	struct stray_instance *strays;
 	size_t stray_count;
 	struct err err; /* Why the counts are unknown or may be too low. */

@@ -62,6 +62,7 @@ struct pod_index {
 	size_t space_count;
 	struct strv agents;    /* The Consul node names of the client agents in live pods. */
 	struct strv addresses; /* "IP" and "IP POD_NAME" for each address of each live pod. */
+	struct strv names;     /* The names of the live, scheduled pods, without their namespaces. */
 	struct strv nodes;     /* "NAME", "IP" and "NAME IP" for each node, including nodes known only from a live pod. */
 	struct strv ingresses; /* The load balancer addresses of all Ingresses. */
 	struct strv networks;  /* The /16 or /48 ranges in which live pods have addresses. */

@@ -68,23 +68,9 @@ static void judge_unknown_address(const struct judge *judge)
 	step_next(judge, judge->servers, "kubectl get services,pods -o wide {namespace}");
 }
 
-enum listening { LISTENS_UNKNOWN, LISTENS_NOT, LISTENS_ON_LOOPBACK, LISTENS_FOR_PODS };
-
 static enum listening listening_of(const struct app *app)
 {
-	enum listening found = app->probe.listeners.count > 0 ? LISTENS_NOT : LISTENS_UNKNOWN;
-
-	ARRAY_FOR_EACH (listener, app->probe.listeners.items, app->probe.listeners.count) {
-		int64_t port;
-
-		free(parse_split_address(*listener, &port));
-		if (port != app->route.target_port)
-			continue;
-		if (!parse_address_is_loopback(*listener))
-			return LISTENS_FOR_PODS;
-		found = LISTENS_ON_LOOPBACK;
-	}
-	return found;
+	return parse_listening(&app->probe.listeners, app->route.target_port);
 }
 
 /*

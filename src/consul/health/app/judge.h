@@ -89,6 +89,13 @@ const struct app_line *logged_missing_key(const struct judge *judge);
 /* Returns whether the application has recently logged a successful request. */
 bool has_succeeded(const struct judge *judge);
 
+/*
+ * These functions in registration.c belong to the step "service". judge_pod_name sets the step's result, and returns
+ * true, if the instance's address is the pod's name. judge_spread explains updates that reach several agents.
+ */
+bool judge_pod_name(const struct judge *judge, const cJSON *instance);
+judge_function judge_spread;
+
 /* Checks the token of a pod that logs in with an auth method. It is defined in login.c. */
 judge_function judge_login;
 

@@ -241,6 +241,13 @@ void explain_unready_agent(const struct judge *judge, const struct app_route *ro
 	workload = pod_workload_name(route->pod, &agent);
 	known = inventory_find(&judge->state->inventory, agent.namespace_name, workload);
 	pod = shell_quote(agent.name);
+	ARRAY_FOR_EACH (finding, judge->assessment->findings.items, judge->assessment->findings.count) {
+		if (finding_is(finding, FINDING_AGENT_ERRORS) && finding->command && !finding->is_lookup &&
+		    finding_has_client(finding, agent.namespace_name, workload)) {
+			strv_add(&judge->step->next, finding->command);
+			return;
+		}
+	}
 	if (known && known->ready == 0 && inventory_can_restart(known))
 		strv_take(&judge->step->next, inventory_restart_command(known, judge->servers));
 	else if (agent.owner_name)

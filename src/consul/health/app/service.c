@@ -257,8 +257,12 @@ void judge_service(const struct judge *judge)
 
 		if (!service || !app_instance_is_of(instance, app->pod))
 			continue;
-		if (judge_checks(judge, instance, service))
+		if (judge_pod_name(judge, instance))
 			return;
+		if (judge_checks(judge, instance, service)) {
+			judge_spread(judge);
+			return;
+		}
 		registered = registered ? registered : service;
 	}
 	if (registered)
@@ -267,6 +271,7 @@ void judge_service(const struct judge *judge)
 		step_unread(judge, "Consul's catalog", &app->instances_err);
 	else if (!judge_siblings(judge))
 		judge_unregistered(judge);
+	judge_spread(judge);
 	if (judge->step->result < APP_WARNING)
 		judge_strays(judge);
 	judge_upstreams(judge);

@@ -231,6 +231,12 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 		return;
 	cause = acl_denial_cause(diagnosis);
 	finding_set_cause(finding, "%s", cause);
+	if (diagnosis->state->token.source == TOKEN_FOUND && acl_denial_is_unknown_token(diagnosis) &&
+	    !acl_denial_lacks_leader(diagnosis) && !acl_denial_is_local(diagnosis) &&
+	    acl_denial_compare_ages(diagnosis, "the token's Secret was written", diagnosis->state->token.written_at,
+	                            finding))
+		finding_set_cause(finding, "Consul does not recognize the token in the servers' Secret, which is older "
+		                           "than the servers' storage or the last restore");
 	remedy_acl(diagnosis, via, finding);
 }
 

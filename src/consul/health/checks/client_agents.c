@@ -11,6 +11,7 @@
 #include "consul/model/inventory/client_modes.h"
 #include "consul/model/inventory/membership.h"
 #include "consul/model/logs/log_patterns.h"
+#include "consul/model/node_addresses.h"
 #include "consul/model/ports.h"
 #include "consul/model/redact.h"
 #include "kube/objects/sidecar.h"
@@ -421,17 +422,53 @@ static bool are_stranded(const struct diagnosis *diagnosis, const struct agents 
 }
 
 /*
- * Advises restarting only the agents that have lost the servers, because the other agents would lose their sessions in
- * a restart.
+ * Advises that the servers join a stranded agent, which keeps the agents' registrations. Each server joins twice, for
+ * the reasons in consul/run/agents_rejoin.c. Returns false if the join could merge two clusters, or replay a key
+ * rotation.
+ */
+static bool advise_join(const struct diagnosis *diagnosis, const struct agents *agents, struct finding *finding)
+{
+	const struct inventory_workload *workload = agents->workload;
+	_cleanup_strv_ struct strv servers = STRV_INIT;
+	_cleanup_free_ char *pods = NULL, *address = NULL;
+
+	if (!workload->is_ours && !workload->joins_only_here)
+		return false;
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->server->view.self.queued_queries > 0)
+			return false;
+		if (info->live)
+			strv_add(&servers, server_name(info));
+	}
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (!address && pod->ip && !pod->has_node_address && strv_contains(&agents->outside, pod->name))
+			address = node_addresses_join_argument(diagnosis->members_of, pod->ip, PORT_SERF_LAN);
+	if (!address)
+		return false;
+	pods = shell_quote_all(&servers);
+	replace_string(&address, shell_quote(address));
+	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- join %s %s; done", pods,
+	                    address, address);
+	return true;
+}
+
+/*
+ * If a join is not possible, advises restarting only the agents that have lost the servers, because the other agents
+ * would lose their sessions in a restart.
  */
 static void explain_stranded(const struct diagnosis *diagnosis, const struct agents *agents, struct finding *finding)
 {
 	const struct inventory_workload *workload = agents->workload;
 	_cleanup_free_ char *pods = shell_quote_all(&agents->outside);
+	const bool can_join = advise_join(diagnosis, agents, finding);
 
 	finding_set_cause(
-	    finding, "all servers have restarted since these agents started, and agents use retry_join only at "
-	             "startup; restart the agents so that they rejoin (applications may then need to register again)");
+	    finding,
+	    "all servers have restarted since these agents started, and agents use retry_join only at startup; %s",
+	    can_join ? "a join reconnects the agents, and keeps their registrations"
+	             : "restart the agents so that they rejoin (applications may then need to register again)");
+	if (can_join)
+		return;
 	if (agents->outside.count == workload->pod_count) {
 		remedy_restart_workload(diagnosis, workload, finding);
 	} else if (inventory_can_restart(workload)) {

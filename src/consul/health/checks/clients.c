@@ -38,22 +38,6 @@ static int64_t target_of(const struct service_port *port, const struct kube_pod 
 	return port->target;
 }
 
-enum listening { LISTENS_NOWHERE, LISTENS_ON_LOOPBACK, LISTENS };
-
-static enum listening listening_on(const struct agent_network *network, int64_t number)
-{
-	enum listening found = LISTENS_NOWHERE;
-
-	for (size_t i = 0; i < network->listens.count && found != LISTENS; i++) {
-		int64_t port;
-
-		free(parse_split_address(network->listens.items[i], &port));
-		if (port == number)
-			found = parse_address_is_loopback(network->listens.items[i]) ? LISTENS_ON_LOOPBACK : LISTENS;
-	}
-	return found;
-}
-
 /*
  * Returns the reason why a Service port does not reach the server, as a new string. Returns NULL if the port works, or
  * if that is unknown.
@@ -64,7 +48,7 @@ static enum listening listening_on(const struct agent_network *network, int64_t 
 static char *fault_of(const struct service_view *service, const struct service_port *port, const struct server *server)
 {
 	int64_t target = target_of(port, &server->pod);
-	enum listening listening = listening_on(&server->view.self.network, target);
+	enum listening listening = parse_listening(&server->view.self.network.listens, target);
 	bool is_for_clients =
 	    !service->is_headless && (port->port == 80 || port->port == 443 || port->port == 53 ||
 	                              port->port == PORT_HTTP || port->port == PORT_HTTPS || port->port == PORT_DNS);
@@ -75,7 +59,7 @@ static char *fault_of(const struct service_view *service, const struct service_p
 		                 target);
 	if (is_for_clients && target == 0 && port->target_name && is_alone)
 		return xasprintf("the pods have no port named %s", port->target_name);
-	if (is_for_clients && listening == LISTENS_NOWHERE && is_alone &&
+	if (is_for_clients && listening == LISTENS_NOT && is_alone &&
 	    (service->port_count == 1 || !port_is_consuls(target)))
 		return xasprintf("the Service targets port %" PRId64 ", where Consul does not listen", target);
 	return NULL;
@@ -101,7 +85,7 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 		                  "port %" PRId64 " of Service %s does not forward connections to the Consul servers",
 		                  service->ports[i].port, service->name);
 		finding_set_cause(finding, "%s", fault);
-		if (listening_on(&server->view.self.network, target_of(&service->ports[i], &server->pod)) ==
+		if (parse_listening(&server->view.self.network.listens, target_of(&service->ports[i], &server->pod)) ==
 		    LISTENS_ON_LOOPBACK)
 			remedy_edit_set(diagnosis, "client_addr 0.0.0.0", finding);
 		else
@@ -229,6 +213,38 @@ static void check_doubtful_instances(struct diagnosis *diagnosis)
 	finding->is_about_checks = true;
 }
 
+static void check_pod_names(struct diagnosis *diagnosis)
+{
+	const struct strv *services = &diagnosis->state->diagnostics.instances.pod_named_services;
+	_cleanup_free_ char *list = list_names(services);
+	struct finding *finding;
+
+	if (services->count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_POD_NAME_ADDRESS, NULL,
+	                        "the registered address of %s is the name of a pod", list);
+	finding_set_cause(finding, "Kubernetes DNS does not resolve a pod's name; register the pod's IP address for "
+	                           "the service and for its check (in Spring Cloud, with prefer-ip-address)");
+	remedy_explain(finding);
+}
+
+/* Advises `reap` only if a pod may be gone, and links the finding to the pod names that explain it. */
+static void explain_unhealthy(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	const struct diagnostics *seen = &diagnosis->state->diagnostics;
+	bool all_have_pod_names = true;
+
+	remedy_explain(finding);
+	ARRAY_FOR_EACH (service, seen->clients.unhealthy, seen->clients.unhealthy_count) {
+		all_have_pod_names &= strv_contains(&seen->instances.pod_named_services, service->name);
+		if (!strv_contains(&seen->instances.running_services, service->name))
+			finding_set_lookup(finding, "kubectl consul reap --services --dry-run -o wide {set}");
+	}
+	FOR_EACH_FINDING (cause, diagnosis)
+		if (all_have_pod_names && finding_is(cause, FINDING_POD_NAME_ADDRESS))
+			finding->cause_id = cause->id;
+}
+
 static void check_unhealthy_services(struct diagnosis *diagnosis)
 {
 	const struct client_access *clients = &diagnosis->state->diagnostics.clients;
@@ -247,7 +263,7 @@ static void check_unhealthy_services(struct diagnosis *diagnosis)
 		if (service->output)
 			finding_add_evidence(finding, EVIDENCE_STATE, "a health check of %s reports: %s", service->name,
 			                     service->output);
-	finding_set_lookup(finding, "kubectl consul reap --services --dry-run -o wide {set}");
+	explain_unhealthy(diagnosis, finding);
 }
 
 /* ---------------------------------------------------------------------------------------- connections */
@@ -278,11 +294,8 @@ static bool check_client_connections(struct diagnosis *diagnosis, struct server_
 }
 
 const struct diagnosis_check client_checks[] = {
-	{ .cluster = check_services },
-	{ .cluster = check_dns },
-	{ .cluster = check_dead_instances },
-	{ .cluster = check_doubtful_instances },
-	{ .cluster = check_unhealthy_services },
-	{ .server = check_client_connections },
-	{ 0 },
+	{ .cluster = check_services },          { .cluster = check_dns },
+	{ .cluster = check_dead_instances },    { .cluster = check_doubtful_instances },
+	{ .cluster = check_pod_names },         { .cluster = check_unhealthy_services },
+	{ .server = check_client_connections }, { 0 },
 };

@@ -263,15 +263,14 @@ static void list_consequences(struct diagnosis *diagnosis, const struct finding 
 			other->cause_id = job->id;
 		if (!waits_for_job(diagnosis, other))
 			continue;
-		if (diagnosis->state->token.source == TOKEN_FOUND) {
-			finding_guess(other,
-			              "the token's Secret is left from an earlier installation, so %s does not "
-			              "bootstrap the ACLs; a restore of all data does",
-			              job->workload);
-			continue;
-		}
-		finding_guess(other, "no ACL token exists yet, because %s has not succeeded", job->workload);
-		remedy_describe_object(job->workload_namespace, job->workload, other);
+		finding_add_evidence(other, EVIDENCE_STATE, "%s, which creates the token, has not succeeded",
+		                     job->workload);
+		if (diagnosis->state->token.source == TOKEN_FOUND)
+			finding_add_evidence(other, EVIDENCE_STATE,
+			                     "if the token's Secret is left from an earlier installation, that job "
+			                     "does not bootstrap the ACLs, but a restore of all data does");
+		else
+			remedy_describe_object(job->workload_namespace, job->workload, other);
 	}
 }
 

@@ -4,6 +4,7 @@
  */
 #include "consul/health/evidence/log_quotes.h"
 
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/inventory/restarts.h"
@@ -76,7 +77,9 @@ static void report_lost_logins(struct diagnosis *diagnosis, const struct restart
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 	struct finding *finding;
+	const char *reason;
 	size_t pods = 0;
+	int64_t started_at = 0;
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		const size_t count =
@@ -85,13 +88,18 @@ static void report_lost_logins(struct diagnosis *diagnosis, const struct restart
 		if (count > 0)
 			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
 		pods += count;
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			if (count > 0 && pod->started_at > 0 && (started_at == 0 || pod->started_at < started_at))
+				started_at = pod->started_at;
 	}
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, FINDING_LOGIN_TOKEN_LOST, NULL,
 	                        "Consul does not recognize the login token of at least %zu pod%s of %s", pods,
 	                        PLURAL(pods), list);
-	finding_guess(finding, "a snapshot restore removed the token, or the token was deleted or has expired; a pod "
-	                       "logs in only when it starts, so it must restart to get a new token");
+	reason = acl_denial_compare_ages(diagnosis, "the oldest of their pods started", started_at, finding);
+	finding_guess(finding, "%s; a pod logs in only when it starts, so it must restart to get a new token",
+	              reason ? reason
+	                     : "a snapshot restore removed the token, or the token was deleted or has expired");
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (workload->component == step->component && has_lost_login(workload, diagnosis))
 			finding_add_client(finding, workload->namespace_name, workload->name);
@@ -113,13 +121,17 @@ static void check_login_tokens(struct diagnosis *diagnosis)
 		report_lost_logins(diagnosis, step);
 }
 
-static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *place, const char *command)
+static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *place, const char *command,
+                                       int64_t written_at)
 {
 	struct finding *finding = diagnosis_add(diagnosis, FINDING_SECRET_TOKEN_LOST, NULL,
 	                                        "Consul does not recognize the ACL token in %s", place);
+	const char *reason = acl_denial_compare_ages(diagnosis, "the Secret was written", written_at, finding);
 
-	finding_guess(finding, "the token was deleted, or was removed by a snapshot restore; if it was not revoked on "
-	                       "purpose, run the command below, and add the options that you originally used");
+	finding_guess(
+	    finding,
+	    "%s; if it was not revoked on purpose, run the command below, and add the options that you originally used",
+	    reason ? reason : "the token was deleted, or was removed by a snapshot restore");
 	replace_string(&finding->command, xstrdup(command));
 	ARRAY_FOR_EACH (workload, diagnosis->state->inventory.workloads, diagnosis->state->inventory.count) {
 		const char *name = workload->credentials.token.source.name;
@@ -143,7 +155,7 @@ static void check_secret_tokens(struct diagnosis *diagnosis)
 		const struct lost_secret *secret = &holders->lost_secrets[i];
 
 		if (i < SECRET_FINDINGS_MAX)
-			last = add_lost_secret(diagnosis, secret->place, secret->command);
+			last = add_lost_secret(diagnosis, secret->place, secret->command, secret->written_at);
 		else
 			strv_add(&further, secret->place);
 	}
@@ -171,7 +183,7 @@ static void check_agent_secret(struct diagnosis *diagnosis)
 			continue;
 		place = xasprintf("secret/%s in namespace %s", name, workload->namespace_name);
 		command = printed_command(cluster_state_target(state), "client agent");
-		add_lost_secret(diagnosis, place, command);
+		add_lost_secret(diagnosis, place, command, 0);
 		return;
 	}
 }

@@ -46,6 +46,7 @@ static void check_no_volume(struct diagnosis *diagnosis)
 	else
 		finding_set_cause(finding, "no volume is mounted at the data directory, %s", data_dir);
 	remedy_save(diagnosis, finding);
+	remedy_move(diagnosis, finding);
 }
 
 static void check_pod_volume(struct diagnosis *diagnosis)
@@ -61,6 +62,7 @@ static void check_pod_volume(struct diagnosis *diagnosis)
 	finding_set_cause(finding, "volume %s is deleted together with the pod, like an emptyDir",
 	                  data_volume_of(diagnosis->state, group.infos[0]->server).volume);
 	remedy_save(diagnosis, finding);
+	remedy_move(diagnosis, finding);
 }
 
 static void check_unknown(struct diagnosis *diagnosis)

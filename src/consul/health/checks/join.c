@@ -1,5 +1,6 @@
 /* Findings 31x explain why running servers cannot find each other. */
 #include "consul/health/remedies/remedy.h"
+#include "util/json.h"
 
 /*
  * Returns the node ID that the server reports, or else the ID in its own member list. Returns NULL if the ID is
@@ -87,6 +88,39 @@ static void check_service(struct diagnosis *diagnosis)
 			info->explained = true;
 }
 
-const struct diagnosis_check join_checks[] = {
-	{ .server = check_node_id }, { .server = check_gossip_key }, { .cluster = check_service }, { 0 }
-};
+static bool has_no_join_address(const struct self *self)
+{
+	return json_get(self->loaded, "RetryJoinLAN") && self->network.retry_join.count == 0 &&
+	       !json_first(json_get(self->loaded, "StartJoinAddrsLAN"));
+}
+
+/* The finding does not depend on whether the servers are members now, because a manual join hides the fault. */
+static void check_join_address(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *flag =
+	    xasprintf("-retry-join=%s.%s.svc",
+	              str_is_empty(state->set.service_name) ? "HEADLESS-SERVICE" : state->set.service_name,
+	              state->namespace_name);
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && has_no_join_address(&info->server->view.self))
+			group_add(&group, info);
+	if (group.count == 0 || cluster_state_size(state) < 2)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_NO_JOIN_ADDRESS, NULL,
+	                        "%s %s no retry_join, and may not rejoin the cluster after a restart",
+	                        group_names(&group), group.count == 1 ? "has" : "have");
+	finding_set_cause(finding, "the servers' arguments need %s, because `consul join` helps only temporarily",
+	                  flag);
+	if (remedy_keeps_data(state) || !remedy_move(diagnosis, finding))
+		remedy_edit_set(diagnosis, "that argument", finding);
+}
+
+const struct diagnosis_check join_checks[] = { { .server = check_node_id },
+	                                       { .server = check_gossip_key },
+	                                       { .cluster = check_service },
+	                                       { .cluster = check_join_address },
+	                                       { 0 } };

@@ -70,8 +70,11 @@ static bool explain_stuck(const struct diagnosis *diagnosis, const struct server
 		return false;
 	finding_guess(finding, "it sees no other live server, and has stopped trying to join. Consul stops retry_join "
 	                       "after the first successful join, even if the server only reached itself");
-	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
+	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0) {
 		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
+		finding_set_permanent(finding,
+		                      "that remedy is temporary; to make it permanent, add retry_join (see CON326)");
+	}
 	address = node_addresses_join_server(info->server, diagnosis->members_of);
 	remedy_join(diagnosis, info, address, finding);
 	return true;

@@ -164,8 +164,11 @@ static void explain_not_registered(const struct diagnosis *diagnosis, const stru
 	_cleanup_free_ char *services = list_names(&instances->doubtful_services);
 
 	if (reaches_several_servers(diagnosis, failure))
-		finding_set_cause(finding, "the requests of one client reach several servers, but a service or check "
-		                           "is known only to the agent where it was registered");
+		finding_set_cause(
+		    finding,
+		    "the requests of one client reach several servers, but a service or check "
+		    "is known only to the agent where it was registered. The temporary remedy is sessionAffinity: "
+		    "ClientIP in the Service, and the permanent remedy is a client agent on each node");
 	else
 		finding_guess(
 		    finding,

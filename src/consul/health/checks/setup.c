@@ -69,6 +69,13 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 
 /* ------------------------------------------------------------------------------- number, version, node */
 
+/* In bootstrap mode, only a tool that manages the servers can change their number together with that setting. */
+static bool can_grow_in_place(const struct cluster_state *state)
+{
+	return state->set.workload == KUBE_STATEFULSET && remedy_keeps_data(state) &&
+	       (state->set.replicas != 1 || state->owner.kind != OWNER_NONE || !remedy_starts_alone(state));
+}
+
 static void check_few_replicas(struct diagnosis *diagnosis)
 {
 	int64_t replicas = cluster_state_size(diagnosis->state);
@@ -87,7 +94,8 @@ static void check_few_replicas(struct diagnosis *diagnosis)
 	else
 		finding = diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL,
 		                        "there are only two servers, so any failure causes an outage");
-	if (diagnosis->state->other_count == 0)
+	if (diagnosis->state->other_count == 0 &&
+	    (can_grow_in_place(diagnosis->state) || !remedy_move(diagnosis, finding)))
 		remedy_scale(diagnosis, 3, finding);
 }
 

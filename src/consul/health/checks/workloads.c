@@ -41,7 +41,8 @@ static void check_no_statefulset(struct diagnosis *diagnosis)
 	                  set->workload == KUBE_DAEMONSET
 	                      ? "the number of nodes determines the number of servers"
 	                      : "each new pod joins as a new server, and an update may replace all servers at once");
-	remedy_explain(finding);
+	if (!remedy_move(diagnosis, finding))
+		remedy_explain(finding);
 }
 
 /*

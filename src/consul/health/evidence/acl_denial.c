@@ -2,6 +2,7 @@
 
 #include "consul/model/access.h"
 #include "consul/model/errors/permission_error.h"
+#include "consul/model/settings/data_volume.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -162,4 +163,50 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	    !*missing && diagnosis_has_only_status(diagnosis)
 	        ? "; if all management tokens are lost, you can reset the ACL bootstrap on the leader to get a new one"
 	        : "");
+}
+
+/* Returns when the oldest storage that holds the servers' data was created, or 0 if that is unknown. */
+static int64_t storage_created_at(const struct cluster_state *state)
+{
+	int64_t oldest_at = 0;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct kube_claim *claim = data_volume_claim(state, server);
+		const enum data_volume_kind kind = data_volume_of(state, server).kind;
+		const int64_t created_at = claim ? claim->created_at : server->pod.created_at;
+
+		if (!claim && kind != DATA_VOLUME_POD && kind != DATA_VOLUME_CONTAINER)
+			return 0;
+		if (oldest_at == 0 || created_at < oldest_at)
+			oldest_at = created_at;
+	}
+	return oldest_at;
+}
+
+const char *acl_denial_compare_ages(const struct diagnosis *diagnosis, const char *event, int64_t at,
+                                    struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct {
+		int64_t at;
+		int64_t margin_s; /* An installation creates its Secrets and clients shortly before its volumes. */
+		const char *change, *reason;
+	} changes[] = {
+		{ state->diagnostics.restored_at, 0, "a snapshot was restored",
+		  "the restored snapshot does not contain the token" },
+		{ storage_created_at(state), STARTING_S, "the servers' oldest storage was created",
+		  "the token belongs to an earlier installation, or to data that was lost" },
+	};
+
+	for (size_t i = 0; at > 0 && i < ARRAY_SIZE(changes); i++) {
+		_cleanup_free_ char *age = diagnosis_age(diagnosis, at),
+		                    *change_age = diagnosis_age(diagnosis, changes[i].at);
+
+		if (changes[i].at <= at + changes[i].margin_s)
+			continue;
+		finding_add_evidence(finding, EVIDENCE_CHANGE, "%s %s ago, and %s later, %s ago", event, age,
+		                     changes[i].change, change_age);
+		return changes[i].reason;
+	}
+	return NULL;
 }

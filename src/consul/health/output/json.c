@@ -373,6 +373,8 @@ static cJSON *findings_json(const struct findings *findings)
 						       "evidence", evidence_json(finding),
 						       "consequenceOf", root != finding ? json_int(root - findings->items) : NULL,
 						       "command", json_string(finding->command),
+						       "permanentRemedy", json_string(finding->permanent),
+						       "permanentCommand", json_string(finding->permanent_command),
 						       "discardCommand", json_string(finding->discard_command),
 						       "usageCommand", json_string(finding->space_command),
 						       NULL));

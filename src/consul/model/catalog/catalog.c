@@ -36,6 +36,7 @@ static const struct reason_row reasons[REASONS] = {
 	[REASON_POD_EXISTS] = { ENTRY_ALIVE, "pod-exists", "the pod exists", NULL },
 	[REASON_NAME_IN_USE] = { ENTRY_ALIVE, "name-in-use", "the agent of an existing pod uses this node name", NULL },
 	[REASON_ADDRESS_IN_USE] = { ENTRY_ALIVE, "address-in-use", "a pod uses this address", NULL },
+	[REASON_POD_NAME] = { ENTRY_ALIVE, "pod-name", "the address is the name of an existing pod", NULL },
 	[REASON_CHECK_PASSES] = { ENTRY_ALIVE, "check-passes", "an agent's check passes", NULL },
 	[REASON_AGENT_LIVES] = { ENTRY_ALIVE, "agent-lives", "a live agent has the same address as the instance", NULL },
 	[REASON_NODE_EXISTS] = { ENTRY_ALIVE, "node-exists", "the Kubernetes node exists", NULL },
@@ -118,6 +119,10 @@ void catalog_count(const struct catalog *catalog, struct instance_counts *ret_co
 				.address = xstrdup(entry->address),
 				.name = entry->is_stray ? xasprintf("%s/%s", entry->node->name, entry->id) : NULL,
 			};
+		if (entry->has_pod_name)
+			strv_add_once(&ret_counts->pod_named_services, entry->group);
+		if (entry->is_failing && (entry->has_pod_name || entry->reason == REASON_CHECK_FAILS))
+			strv_add_once(&ret_counts->running_services, entry->group);
 		if (verdict == ENTRY_DEAD) {
 			ret_counts->dead_passing += !entry->is_critical;
 			strv_add_once(entry->is_critical ? &failing : &ret_counts->dead_services, entry->group);
@@ -139,6 +144,8 @@ void instance_counts_release(struct instance_counts *counts)
 		free(stray->name);
 	}
 	free(counts->strays);
+	strv_release(&counts->pod_named_services);
+	strv_release(&counts->running_services);
 	strv_release(&counts->dead_services);
 	strv_release(&counts->doubtful_services);
 	err_release(&counts->err);

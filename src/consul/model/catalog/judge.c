@@ -36,6 +36,8 @@ static enum entry_reason judge_address(const struct judge *judge, const char *ad
 		return REASON_ADDRESS_IN_USE;
 	if (strv_search(&index->nodes, address))
 		return REASON_NODE_EXISTS;
+	if (strv_search(&index->names, address))
+		return REASON_POD_NAME;
 	if (!index->has_all_pods)
 		return REASON_NOT_LISTED;
 	if (!was_pod_here && !is_in_range(judge, address))
@@ -428,6 +430,10 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		entry->is_stray = (entry->reason == REASON_ONLY_ADDRESS || entry->reason == REASON_OTHER_CLUSTER) &&
 		                  cidr_any_contains(&index->networks, entry->address);
+	/* A pod that is named like its service usually has a Kubernetes Service with that name. */
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		entry->has_pod_name = strv_search(&index->names, entry->address) &&
+		                      (entry->is_failing || !str_equal(entry->address, entry->group));
 	if (unused)
 		strv_add_except(unused, &word->names, &judge.used);
 	strv_release(&judge.used);

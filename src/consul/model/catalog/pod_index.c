@@ -96,6 +96,7 @@ void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 		return;
 	add_node(index, node, pod->host_ip);
 	add_address(index, pod->ip, name);
+	strv_add(&index->names, name);
 	JSON_FOR_EACH (item, json_at(json, "status.podIPs"))
 		if (!str_equal(json_string_at(item, "ip"), pod->ip))
 			add_address(index, json_string_at(item, "ip"), name);
@@ -183,6 +184,7 @@ void pod_index_sort(struct pod_index *index)
 	strv_sort(&index->counted);
 	strv_sort(&index->namespaces);
 	strv_sort(&index->addresses);
+	strv_sort(&index->names);
 	strv_sort(&index->nodes);
 	strv_sort(&index->ready_nodes);
 	strv_sort(&index->ingresses);
@@ -244,6 +246,7 @@ void pod_index_release(struct pod_index *index)
 	strv_release(&index->counted);
 	strv_release(&index->namespaces);
 	strv_release(&index->addresses);
+	strv_release(&index->names);
 	strv_release(&index->nodes);
 	strv_release(&index->ready_nodes);
 	strv_release(&index->ingresses);

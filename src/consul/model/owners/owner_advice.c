@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "consul/model/tls/encryption.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -185,6 +186,23 @@ char *owner_agents_warning(const struct cluster_state *state)
 	return NULL;
 }
 
+/* A partition holds back the new template until `restart` replaces the servers under the plugin's safety rules. */
+static void add_partition_steps(const struct cluster_state *state, int64_t replicas, struct strv *lines)
+{
+	_cleanup_free_ char *name = shell_quote(state->set.name);
+
+	strv_add(lines, "if the pod template depends on the number of servers, for example in bootstrap_expect, that "
+	                "change restarts all servers");
+	if (state->agent.container && !state->agent.container->has_readiness_probe)
+		strv_add(lines, "the servers have no readiness probe, so such a restart can cause a loss of quorum");
+	strv_take(lines,
+	          printed_text(cluster_state_target(state),
+	                       "to hold back the restart until `health` tells you to run it, first run: kubectl patch "
+	                       "statefulset %s {namespace} -p "
+	                       "'{\"spec\":{\"updateStrategy\":{\"rollingUpdate\":{\"partition\":%" PRId64 "}}}}'",
+	                       name, state->set.ordinal_start + replicas));
+}
+
 void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines)
 {
 	const struct owner *owner = &state->owner;
@@ -209,6 +227,8 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 		strv_take(lines, printed_text(cluster_state_target(state),
 		                              "the new replica count also changes the chart's pod template; to roll "
 		                              "out that change: kubectl consul restart {set}"));
+	else if (!statefulset_is_ours(&state->set) && !str_equal(state->set.update_strategy, "OnDelete"))
+		add_partition_steps(state, replicas, lines);
 }
 
 /* ------------------------------------------------------------------------------------------ updates */

@@ -5,6 +5,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tokens/record.h"
+#include "kube/objects/pod_sources.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/resource.h"
 #include "util/json_stream.h"
@@ -75,7 +76,9 @@ static void add_stored(struct holders_check *check, const cJSON *secret, const c
 	if (token)
 		*ARRAY_PUSH(check->stored, check->stored_count) = (struct stored_token){
 			.secret = token,
-			.holder = { .place = client_secret_text(secret), .command = xstrdup(command) },
+			.holder = { .place = client_secret_text(secret),
+			            .command = xstrdup(command),
+			            .written_at = kube_key_written_at(secret, token_key(secret)) },
 		};
 }
 

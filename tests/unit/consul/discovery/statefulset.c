@@ -38,8 +38,9 @@ Test(discover, the_only_one_that_runs_servers_is_taken)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err), 0,
-	             "%s", err.message);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), 0,
+	    "%s", err.message);
 	cr_assert_str_eq(name, "registry");
 }
 
@@ -52,8 +53,9 @@ Test(discover, a_program_that_gets_the_server_flag_may_start_a_server)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	json_set(container, "command", json_array(json_string("/start")));
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err), 0,
-	             "%s", err.message);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), 0,
+	    "%s", err.message);
 	cr_assert_str_eq(name, "registry");
 }
 
@@ -63,7 +65,8 @@ Test(discover, an_explicit_name_is_never_replaced)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "mine" }, true, &name, &err), -1);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "mine", false }, true, &name, &err), -1);
 	cr_assert_eq(err.kind, ERR_NOT_FOUND);
 	cr_assert_not_null(strstr(err.message, "mine"));
 	cr_assert_not_null(strstr(err.hint, "registry"));
@@ -76,8 +79,8 @@ Test(discover, lists_several_candidates)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err),
-	             -1);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), -1);
 	cr_assert_not_null(strstr(err.message, "a and b"));
 	cr_assert_not_null(strstr(err.hint, "--name"));
 }
@@ -88,8 +91,8 @@ Test(discover, a_client_daemon_is_not_a_server)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err),
-	             -1);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), -1);
 	cr_assert_not_null(strstr(err.hint, "client"));
 }
 
@@ -99,8 +102,8 @@ Test(discover, an_empty_namespace_points_to_deploy)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err),
-	             -1);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), -1);
 	cr_assert_not_null(strstr(err.hint, "deploy -n ns"));
 }
 
@@ -111,8 +114,8 @@ Test(discover, client_agents_are_not_servers)
 	_cleanup_free_ char *name = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err),
-	             -1);
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), -1);
 	cr_assert(str_starts_with(err.hint, "vault and off run Consul client agents, not servers"), "%s", err.hint);
 	cr_assert_null(strstr(err.hint, "deploy"));
 }
@@ -145,9 +148,11 @@ Test(discover, a_config_map_shows_whether_it_is_a_server)
 	cr_assert_eq(discover_missing(list, &missing, &err), 0);
 	cr_assert_eq(missing.count, 1);
 	cr_assert_str_eq(missing.items[0], "registry");
-	cr_assert_eq(discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul" }, false, &name, &err), 0,
-	             "it may be one");
+	cr_assert_eq(
+	    discover_other(list, NULL, (struct command_target){ NULL, "ns", "consul", false }, false, &name, &err), 0,
+	    "it may be one");
 	cr_assert_str_eq(name, "a");
-	cr_assert_eq(discover_other(list, maps, (struct command_target){ NULL, "ns", "consul" }, false, &other, &err),
-	             -1, "it is none");
+	cr_assert_eq(
+	    discover_other(list, maps, (struct command_target){ NULL, "ns", "consul", false }, false, &other, &err), -1,
+	    "it is none");
 }

@@ -731,6 +731,37 @@ Test(app, looks_for_the_instance_of_the_pod)
 	}
 }
 
+Test(app, fails_an_instance_at_the_name_of_the_pod_unless_a_service_has_that_name)
+{
+	SCENE(.spec = ENV("{name: SPRING_CLOUD_CONSUL_HOST, value: consul.consul.svc}"));
+
+	cJSON_Delete(scene->app.instances);
+	scene->app.instances =
+	    parsed_yaml("[{Service: {Service: shop, Address: shop-1}, Checks: [{Status: passing}]}]");
+	expect_step(scene, APP_SERVICE, APP_FAILED,
+	            "kubectl set env deployment/shop SPRING_CLOUD_CONSUL_DISCOVERY_PREFER_IP_ADDRESS=true");
+	cJSON_AddItemToArray(scene->app.services, parsed_yaml("{metadata: {name: shop-1, namespace: shop}}"));
+	expect_step(scene, APP_SERVICE, APP_OK, "shop is registered");
+}
+
+Test(app, reports_heartbeats_that_a_service_spreads_over_several_agents)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	cJSON *spec = json_member(scene->app.services->child, "spec");
+
+	cJSON_Delete(scene->app.instances);
+	scene->app.instances =
+	    parsed_yaml("[{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Type: ttl, Status: passing}]}]");
+	expect_step(scene, APP_SERVICE, APP_OK, "shop is registered");
+	scene->app.route.ready = 3;
+	expect_step(scene, APP_SERVICE, APP_WARNING,
+	            "kubectl patch service consul -n consul -p '{\"spec\":{\"sessionAffinity\":\"ClientIP\"}}'");
+	json_set(spec, "sessionAffinity", json_string("ClientIP"));
+	expect_step(scene, APP_SERVICE, APP_OK, "shop is registered");
+	json_set(spec, "clusterIP", json_string("None"));
+	expect_step(scene, APP_SERVICE, APP_WARNING, "kubectl consul explain agents");
+}
+
 /* ------------------------------------------------------------------------------------------------- DNS */
 
 Test(app, judges_consul_as_the_resolver)

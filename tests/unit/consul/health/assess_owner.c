@@ -70,6 +70,35 @@ Test(assess_owner, another_number_names_what_undoes_it)
 	              "kubectl consul explain helm");
 }
 
+static bool scale_advice_has(const struct cluster_state *snapshot, const char *words)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	owner_advice_scale(snapshot, 5, &lines);
+	text = strv_join(&lines, "\n", "\n");
+	return strstr(text, words) != NULL;
+}
+
+Test(assess_owner, scale_warns_that_another_chart_can_restart_all_servers)
+{
+	struct cluster_state snapshot;
+	struct kube_container container = { 0 };
+
+	init_helm(&snapshot, 3);
+	cr_expect_not(scale_advice_has(&snapshot, "restarts all servers"));
+	snapshot.owner.is_chart = false;
+	snapshot.agent.container = &container;
+	cr_expect(scale_advice_has(&snapshot, "restarts all servers") &&
+	          scale_advice_has(&snapshot, "\"partition\":5"));
+	cr_expect(scale_advice_has(&snapshot, "no readiness probe"));
+	container.has_readiness_probe = true;
+	cr_expect_not(scale_advice_has(&snapshot, "no readiness probe"));
+	replace_string(&snapshot.set.update_strategy, xstrdup("OnDelete"));
+	cr_expect_not(scale_advice_has(&snapshot, "restarts all servers"));
+	cluster_state_release(&snapshot);
+}
+
 Test(assess_owner, scale_gives_back_the_field_and_corrects_min_quorum)
 {
 	struct cluster_state snapshot;

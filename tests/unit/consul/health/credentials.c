@@ -97,6 +97,52 @@ Test(credentials, warns_until_the_pod_has_a_token)
 	cr_expect_null(find("login-token-lost"));
 }
 
+Test(credentials, compares_the_age_of_a_refused_token_with_the_age_of_the_data)
+{
+	const struct finding *finding;
+
+	add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-2")->pods[0].started_at = HOUR_AGO;
+	ARRAY_FOR_EACH (server, state.servers, state.server_count) {
+		_cleanup_free_ char *name = xasprintf("data-%s", server->name);
+
+		sample_add_claim(&state, name, 7200);
+	}
+	finding = find("login-token-lost");
+	cr_assert(finding && finding->evidence_count == 0 && strstr(finding->cause, "deleted or has expired"));
+
+	state.claims[0].created_at = state.claims[1].created_at = SAMPLE_NOW - 600;
+	finding = find("login-token-lost");
+	cr_assert(finding && finding->evidence_count == 0, "one server still has its old volume");
+
+	state.claims[2].created_at = SAMPLE_NOW - 600;
+	finding = find("login-token-lost");
+	cr_assert(finding && finding->evidence_count == 1 && strstr(finding->cause, "earlier installation"));
+	cr_expect(strstr(finding->evidence[0].text, "oldest storage was created later, 10m ago"), "%s",
+	          finding->evidence[0].text);
+
+	state.diagnostics.restored_at = SAMPLE_NOW - 60;
+	finding = find("login-token-lost");
+	cr_expect(finding && strstr(finding->cause, "the restored snapshot does not contain the token"));
+}
+
+Test(credentials, says_that_a_refused_secret_is_older_than_the_volumes)
+{
+	const struct finding *finding;
+
+	state.token = (struct token_state){ .source = TOKEN_FOUND, .written_at = HOUR_AGO };
+	for (size_t i = 0; i < state.server_count; i++) {
+		_cleanup_free_ char *name = xasprintf("data-%s", state.servers[i].name);
+
+		sample_silence(&state, i, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
+		sample_add_claim(&state, name, 600);
+	}
+	finding = find("acl-denied");
+	cr_expect(finding && strstr(finding->cause, "older than the servers' storage"));
+	state.token.written_at = SAMPLE_NOW - 590;
+	finding = find("acl-denied");
+	cr_expect(finding && strstr(finding->cause, "the ACLs were reset"));
+}
+
 Test(credentials, accepts_a_token_that_names_no_pod)
 {
 	static const char *const metas[] = { "", "{\"pod\":\"shop/\"}",

@@ -5,7 +5,7 @@
 
 options=(--fail-on=clients)
 cause=CON606
-says=(3 'fault CON606' 'HEALTHY' 'clients agents 0/3 ready' 'next kubectl rollout restart daemonset/agents')
+says=(3 'fault CON606' 'HEALTHY' 'clients agents 0/3 ready' 'next for p in consul-0; do kubectl consul exec .* join')
 
 make_state() {
 	apply_single '' '-hcl=leave_on_terminate = true' &&

@@ -4,8 +4,8 @@
 # their checks are critical.
 # shellcheck disable=SC2154,SC2034
 
-cause=CON608
-says=(0 'CON608 .* orders .2 critical' 'lookup orders-' 'next kubectl consul reap --services')
+cause=CON617
+says=(0 'CON617 .* orders is the name of a pod' 'so CON608 .* orders .2 critical' 'next kubectl consul explain pod-name-address')
 
 run_orders() {
 	run_application orders 2 "CONSUL_HOST=consul-1.consul.$namespace.svc" <<-'END'

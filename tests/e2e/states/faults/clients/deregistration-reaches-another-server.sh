@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON607
-says=(0 'CON607 requests from deployment/shop .* PUT /v1/agent/service/deregister' 'cause the requests of one client reach several'
+says=(0 'CON607 requests from deployment/shop .* PUT /v1/agent/service/deregister' 'cause the requests of one client reach several .* sessionAffinity'
 	'[0-9]+ service instances may be dead' 'next kubectl consul health --from')
 
 make_state() {

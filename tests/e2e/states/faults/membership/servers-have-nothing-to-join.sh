@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON303
-says=(2 'cause it has no retry_join.* so CON402' 'next kubectl exec')
+says=(2 'cause it has no retry_join.* so CON402' 'next kubectl exec' 'then that remedy is temporary')
 
 make_state() {
 	apply_bare . -bootstrap-expect=3 && until_true 300 on_all log_has 'No cluster leader'
