@@ -220,6 +220,8 @@ def printed(sources):
 def written(pages):
     """(page:line, command, True) for each kubectl command in the manual's code; tests/unit/cmd/cli/manual.c has those of the plugin."""
     for path in sorted(pathlib.Path(pages).glob("*.md")):
+        if path.name == "move.md":  # Its commands share shell variables, and tests/e2e/advice/move.sh runs them on a cluster.
+            continue
         text = path.read_text()
         for match in re.finditer(r"^    kubectl (?!consul |krew )(?:.*\\\n)*.*$", text, re.M):
             line = text.count("\n", 0, match.start()) + 1
