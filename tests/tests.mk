@@ -120,12 +120,13 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 
 # The simulated cluster: plan and act against random faults. SEEDS says how many are tried, DEPLOY_SEEDS the same for
 # `deploy`, YEAR_SEEDS for an operator's year, and CHART_SEEDS for rotations on HashiCorp's chart. SEED replays one; add
-# GOAL=deploy, year, chart or matrix for those stories.
+# GOAL=deploy, year, chart, matrix or operator for those stories.
 SEEDS         ?= 3000
 DEPLOY_SEEDS  ?= 1000
 YEAR_SEEDS    ?= 500
 CHART_SEEDS   ?= 50
 CATALOG_SEEDS ?= 6000
+OPERATOR_SEEDS ?= 600
 
 $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(call say,LINK,$@)
@@ -137,6 +138,7 @@ sim: $(BUILD)/sim
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DEPLOY_SEEDS) deploy)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) year)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(CHART_SEEDS) chart)
+	$(Q)$(if $(SEED),,tests/tools/run sim $< $(OPERATOR_SEEDS) operator)
 	$(Q)$(if $(SEED),,tests/tools/run script sim-catalog $< --catalog --seeds $(CATALOG_SEEDS))
 
 # Only the years.
@@ -144,6 +146,11 @@ sim: $(BUILD)/sim
 years: $(BUILD)/sim
 	$(Q)tests/tools/run sim $< $(YEAR_SEEDS) year
 	$(Q)tests/tools/run sim $< $(CHART_SEEDS) chart
+
+# Only the operator who follows the advice of `health`.
+.PHONY: operator
+operator: $(BUILD)/sim
+	$(Q)tests/tools/run sim $< $(OPERATOR_SEEDS) operator
 
 # Every change, interrupted after each of its writes, and followed by every command. 0 seeds stands for all rows.
 .PHONY: matrix
@@ -248,7 +255,7 @@ suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60 CHART_SEEDS=8 all unit cli sim fuzz-replay
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 YEAR_SEEDS=60 CHART_SEEDS=8 OPERATOR_SEEDS=60 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
 # ------------------------------------------------------------------------------------------- fuzzing

@@ -12,6 +12,7 @@
 #include "cmd/health/from.h"
 #include "cmd/health/output.h"
 #include "cmd/screen/health.h"
+#include "consul/advice/advice.h"
 #include "consul/health/assess.h"
 #include "consul/health/output/monitoring.h"
 #include "consul/run/agents_rejoin.h"
@@ -188,7 +189,7 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	 * the containers every second.
 	 */
 	if (health->options->watch || health->options->wait)
-		assess(&ret_check->state, &ret_check->assessment);
+		advice_assess(&ret_check->state, &ret_check->assessment);
 	else if (examine(health->cluster, &ret_check->state, &ret_check->assessment, err) < 0)
 		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;

@@ -65,7 +65,7 @@ static void show_step(struct report_run *run, const char *line)
 static void redact_in_findings(struct redactor *redactor, struct findings *findings)
 {
 	for (struct finding *finding = findings->items; finding < findings->items + findings->count; finding++) {
-		char **texts[] = { &finding->message, &finding->cause, &finding->command };
+		char **texts[] = { &finding->message, &finding->cause, &finding->command, &finding->obstacle };
 
 		for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 			if (*texts[i])

@@ -117,7 +117,7 @@ Test(handle, printed_commands_repeat_the_options_but_no_secret)
 	    scene.cluster,
 	    RUN_ARGV("health", "--context", "test", "--as", "100% {set}", "--via", "tunnel", "--token", "hidden"),
 	    &result);
-	cli_assert_says(&result, "kubectl consul replace vault-consul-1 -n consul --name vault-consul --context test "
+	cli_assert_says(&result, "kubectl consul recover -n consul --name vault-consul --context test "
 	                         "--as '100% {set}' --via tunnel");
 	cr_expect_null(strstr(result.output, "hidden"));
 }

@@ -265,7 +265,7 @@ Test(recover, yes_carries_it_out)
 	cr_expect_eq(play.crashes, 1);
 	cr_expect(str_starts_with(play.order, "consul-0 "), "%s", play.order);
 	cr_expect(str_ends_with(play.order, " [{\"id\":\"5d3e4a62-66fb-3971-84a9-000000000000\","
-	                                    "\"address\":\"10.244.0.2:8300\",\"non_voter\":false}]"),
+	                                    "\"address\":\"10.244.0.2:8300\",\"non_voter\":false}] "),
 	          "%s", play.order);
 	cli_assert_says(&play.result, "started: write raft/peers.json on consul-0, and kill its Consul process");
 	cli_assert_says(&play.result, "s: the cluster has a leader");

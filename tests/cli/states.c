@@ -238,6 +238,54 @@ static void assert_pod_facts(const struct state *state)
 		cr_expect(strstr(screen, *fact), "%s: no \"%s\" in:\n%s", state->name, *fact, result.output);
 }
 
+static void replay_command(const struct state *state, const char *const *words, struct run_result *ret_result)
+{
+	struct replay *replay = replay_start(state->recording, "fault");
+	_cleanup_free_ char *kubeconfig =
+	    kubeconfig_text(&(struct kubeconfig){ .server = apiserver_url(replay_api(replay)) });
+
+	cli_run_untimed(replay_api(replay), kubeconfig, CLI_WAITS, words, ret_result);
+	free(replay_stop(replay));
+}
+
+/* The planners of `deploy`, `rotate` and `reap --services` need objects that `health` does not read. */
+static bool can_be_replayed(const struct strv *words)
+{
+	return words->count > 2 && str_equal(words->items[1], "consul") && !strv_contains(words, "--services") &&
+	       !strv_contains(words, "--agents") &&
+	       str_is_one_of(words->items[2], WORDS("scale", "reap", "restart", "replace", "recover"));
+}
+
+/*
+ * Runs the whole plan of each recommended command as a dry run, and returns how many it has run. Requests that only the
+ * command sends get the response 404.
+ */
+static size_t assert_advice_is_accepted(const struct state *state)
+{
+	_cleanup_(run_result_release) struct run_result health;
+	size_t count = 0;
+
+	run_health(state, "fault", "jsonpath={range .findings[*]}{.command}{\"\\n\"}{end}", &health);
+	for (const char *rest = health.output; *rest;) {
+		_cleanup_(run_result_release) struct run_result result = { 0 };
+		_cleanup_free_ char *command = str_next_line(&rest);
+		_cleanup_strv_ struct strv words = STRV_INIT;
+
+		strv_split(&words, command, ' ');
+		if (!can_be_replayed(&words))
+			continue;
+		if (!str_equal(words.items[2], "recover"))
+			strv_add(&words, "--dry-run");
+		if (!str_is_one_of(words.items[2], WORDS("recover", "reap")))
+			strv_add(&words, "--skip-preflight");
+		replay_command(state, (const char *const *)words.items + 2, &result);
+		cr_assert(result.exit_code == 0 && strstr(result.output, "dry run: nothing was changed"),
+		          "%s: %s:\n%s%s", state->name, command, result.output, result.error_output);
+		count++;
+	}
+	return count;
+}
+
 static struct criterion_test_params list_states(void)
 {
 	static struct state_name names[STATES_MAX];
@@ -270,6 +318,7 @@ ParameterizedTest(const struct state_name *name, states, health_names_the_cause_
 	assert_findings(&state, "fault", (int)strtol(state.says.items[0], NULL, 10));
 	assert_screen(&state);
 	assert_pod_facts(&state);
+	assert_advice_is_accepted(&state);
 	/* If the servers are HEALTHY, the evidence is mostly in logs, where it remains after a repair. */
 	if (str_equal(state.says.items[0], "0") && !str_equal(getenv("REPLAY_PARTS"), "fault"))
 		assert_findings(&state, "cured", 0);
@@ -347,6 +396,14 @@ Test(states, a_replay_rejects_a_script_that_differs_after_its_first_line)
 	mismatches = replay_health(&state, "fault", "table", &result);
 	cr_assert_str_eq(mismatches, "the script has changed since its output was recorded: "
 	                             "consul-0 exec sh -c b=$0 k=$1 <boundary>");
+}
+
+Test(states, a_recommended_command_is_run_against_the_recording)
+{
+	_cleanup_(state_release) struct state state;
+
+	read_state("node-id-file-is-empty", &state);
+	cr_assert_eq(assert_advice_is_accepted(&state), 1);
 }
 
 /* With the real clock, `health` would time out. */

@@ -44,6 +44,7 @@ struct crash_order {
 	const char *pod;
 	const char *data_dir;   /* The server's data directory, or NULL to skip the check for raft/peers.json. */
 	const char *peers_json; /* One line to write to peers.json before the signal, or NULL. */
+	const char *node_id;    /* An ID to write to the node-id file together with peers_json, or NULL. */
 	struct err err;         /* Output: why the server was not killed. Empty on success. */
 };
 

@@ -39,6 +39,13 @@ bool condition_is_sealed(const struct cluster_state *state, const struct server 
  */
 bool condition_stores_nothing(const struct cluster_state *state, const struct server *server);
 
+/*
+ * Returns whether the server has started with Raft data, but with a node ID that this data does not list. That happens
+ * after its node-id file was lost. A server that was removed from Raft looks the same, so the result is true only if
+ * the data lists a peer for every server, or if no running server is among its own peers.
+ */
+bool condition_has_new_id(const struct cluster_state *state, const struct server *server);
+
 /* Returns 1 if writes commit, 0 if they do not, or -1 if no leader reported enough to decide. */
 int64_t condition_writes_commit(const struct cluster_state *state, const struct assessment *assessment);
 

@@ -209,6 +209,10 @@ bool finding_has_cure(const struct finding *finding);
  */
 void finding_set_permanent(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Records the typed form of the command that the caller has just set. Copies the servers. */
+void finding_set_advice(struct finding *finding, struct advice advice);
+void finding_copy_command(struct finding *finding, const struct finding *from);
+
 /* Returns how long ago the given time was, for example "40s". The caller frees the string. */
 char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__((warn_unused_result));
 

@@ -101,6 +101,30 @@ enum cause_basis {
 	CAUSE_GUESS_PROXY,   /* A guess that blames a sidecar proxy. A guess from a log line does not replace it. */
 };
 
+/* What a finding's command asks for. consul/advice/advice.h asks the planners about the plugin's commands. */
+enum advice_kind {
+	ADVICE_TEXT, /* The command has no typed form. */
+	ADVICE_SCALE,
+	ADVICE_REAP,
+	ADVICE_RESTART,
+	ADVICE_REPLACE,
+	ADVICE_ROTATE_CERTS,
+	ADVICE_ROTATE_CA,
+	ADVICE_ROTATE_GOSSIP_KEY,
+	ADVICE_RECOVER,
+	/* No planner is asked about the remaining kinds. */
+	ADVICE_INSPECT,    /* `recover` as a dry run, which reads the volumes and prints the possible repairs. */
+	ADVICE_SCALE_BACK, /* Raise the replicas, so that the servers in `servers` start again. */
+	ADVICE_JOIN,       /* Make the finding's server join the others. */
+	ADVICE_PARALLEL,   /* Change the podManagementPolicy to Parallel. */
+};
+
+struct advice {
+	enum advice_kind kind;
+	int64_t replicas;    /* For ADVICE_SCALE. */
+	struct strv servers; /* The command's operands. */
+};
+
 /* One finding in one cluster. It owns its strings, except where noted. */
 struct finding {
 	const struct finding_kind *kind;
@@ -119,6 +143,9 @@ struct finding {
 	char *command;   /* The command to run next, or NULL. */
 	char *permanent; /* One line that describes the lasting remedy if `command` is not that remedy, or NULL. */
 	char *permanent_command; /* The first command of that remedy, or NULL. */
+	struct advice advice; /* The typed form of `command`. */
+	char *fallback;  /* The lookup to print if the planner refuses `advice`, or NULL for the finding's page. */
+	char *obstacle;  /* Why the planner refuses the usual command, and what must come first, in lines. May be NULL. */
 	char *space_command; /* The `kubectl consul top` command if memory or disk space is running out, or NULL. */
 	char *discard_command; /* An alternative to `command` that deletes the data, or NULL. */
 	const char *setting;   /* The setting of the servers that causes the fault, or NULL. A static string. */

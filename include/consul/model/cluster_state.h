@@ -255,6 +255,9 @@ bool server_has_address(const struct server *server, const char *address);
  */
 const struct member *server_member_in(const struct agent_view *view, const struct server *server);
 
+/* Returns the node ID that the server reports, or NULL if it is unknown. */
+const char *server_node_id(const struct server *server);
+
 /*
  * Returns the server's entry in the Raft peer list of `view`, or NULL. Peers are matched by node ID, or by address if
  * an ID is unknown.

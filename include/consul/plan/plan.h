@@ -235,6 +235,7 @@ struct decision {
 	char *subject;      /* for a wait or a refusal: the affected pod, or NULL for the whole cluster */
 	char *text;         /* the reason for a wait ("consul-3: joined, not voting yet") or a refusal, or NULL */
 	char *hint;         /* for a refusal: what the user should do; may be NULL */
+	const char *precondition; /* what must be true first, if the hint only adds the `health` command; static */
 	bool needs_events; /* the Kubernetes events for `subject` might contain more details */
 	bool awaits_pod;     /* no step is expected until the pod of `subject` has stopped, started or is ready */
 	bool broken;         /* waiting is unlikely to help, for example because the image cannot be pulled */

@@ -17,9 +17,9 @@
  *
  * Each server has a role. Raft has no names for servers that are no longer in gossip, so the role is derived from the
  * server's pod, its ordinal in the StatefulSet, or its leftover PVC:
- *   - remains: The server is running with data, and the ID in its data directory belongs to a Raft peer.
- *   - empty: The server is running without Raft data or with a different ID, and joins automatically. The server
- *     that it replaced is gone.
+ *   - remains: The server is running with data, and is a Raft peer, or was one before it got a new node ID
+ *     (condition_has_new_id). The recovery writes the ID from peers.json to the node-id file if the two differ.
+ *   - empty: The server is running without Raft data, and joins automatically. The server that it replaced is gone.
  *   - may return: The server has no pod, is not running or does not respond, but its PVC may hold its data. This
  *     is the case if the PVC is not newer than the surviving servers' last contact with a leader (or than the last
  *     vote that they granted, which Raft counts as contact). Without volumeClaimTemplates, only a newer pod proves
@@ -72,6 +72,8 @@ struct recovery_server {
 	bool peer;                     /* Whether the server is, or might be, in the best server's peer set. */
 	/* Whether it is a voter in that peer set, or could be one of its unnamed voters. */
 	bool voter;
+	bool has_new_id;               /* Whether it runs with a node ID that its data does not list. */
+	bool has_repair;               /* Whether recovery.commands repair the files on its volume. */
 	bool differs;                  /* For RECOVERY_TIDY: whether the server did not get the leader's peers. */
 	bool log_known;
 	uint64_t last_index, last_term;
@@ -101,6 +103,7 @@ struct recovery {
 	enum recovery_kind kind;
 	char *text;        /* For RECOVERY_REFUSED: the reason. Otherwise NULL. */
 	char *hint;        /* For RECOVERY_REFUSED: what the user should do next. May be NULL. */
+	bool refers_to_health; /* Whether the hint is only the `health` command. */
 	bool forceable;
 	bool is_transient; /* Whether the cause may be temporary (an election, a restart or a lost response). */
 	enum err_kind exit_is; /* For RECOVERY_REFUSED: ERR_REFUSED, or ERR_FAILED if a read or write fails. */
@@ -122,6 +125,7 @@ struct recovery {
 	char *peers_json;
 	struct strv notes;     /* Warnings to show with the plan, for example about the data that will be lost. */
 	struct strv commands;  /* Commands for the user to paste, in this order. Comment lines start with "# ". */
+	struct strv replaced;  /* If `commands` is a `replace` command, its servers. */
 };
 
 #define RECOVERY_INIT { 0 }
@@ -149,6 +153,9 @@ bool recovery_equal(const struct recovery *a, const struct recovery *b);
 
 /* Returns whether the plan writes peers_json to this server and restarts it. */
 bool recovery_gets_peers(const struct recovery *recovery, const struct recovery_server *row);
+
+/* Returns the ID that the plan writes to the node-id file of this server, or NULL if the file stays as it is. */
+const char *recovery_gets_id(const struct recovery *recovery, const struct recovery_server *row);
 
 /* Returns whether the plan removes a leftover peers.json from this server. */
 bool recovery_loses_file(const struct recovery *recovery, const struct recovery_server *row);

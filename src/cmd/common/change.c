@@ -13,7 +13,7 @@
 #include "cmd/screen/health.h"
 #include "consul/history/collect.h"
 #include "consul/deploy/read/record_configmap.h"
-#include "consul/health/assess.h"
+#include "consul/advice/advice.h"
 #include "consul/observe/catalog/applications.h"
 #include "consul/plan/preview.h"
 #include "consul/run/agents_rejoin.h"
@@ -309,7 +309,7 @@ static void print_verdict(const struct cmd_context *context, const struct cluste
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	assess(state, &assessment);
+	advice_assess(state, &assessment);
 	health_screen_verdict(state, &assessment, term, &out);
 	if (with_findings && assessment.verdict != VERDICT_HEALTHY)
 		health_screen_findings(&assessment, &options, term, &out);

@@ -1,6 +1,7 @@
 #include "cmd/common/examine.h"
 
 #include "cmd/screen/health.h"
+#include "consul/advice/advice.h"
 #include "consul/health/machine_symptoms.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/inventory/helm_release.h"
@@ -63,7 +64,7 @@ int examine(struct consul_cluster *cluster, struct cluster_state *state, struct 
 	bool of_servers, of_clients, of_release;
 	int status = 0;
 
-	assess(state, ret_assessment);
+	advice_assess(state, ret_assessment);
 	of_servers = is_wrong(ret_assessment);
 	of_clients = find_questions(state, &ret_assessment->findings, &questions);
 	of_release = state->owner.is_chart && owner_takes_helm(state) && !state->owner.chart_version &&
@@ -78,7 +79,7 @@ int examine(struct consul_cluster *cluster, struct cluster_state *state, struct 
 	if (status == 0 && of_release)
 		status = helm_release_read(cluster->client, state, cluster_deadline(cluster, REQUEST_OPTIONAL), err);
 	if (status == 0)
-		assess(state, ret_assessment);
+		advice_assess(state, ret_assessment);
 	strv_release(&questions.addresses);
 	strv_release(&questions.machines);
 	return status;

@@ -151,6 +151,16 @@ static void add_consequences(const struct findings_screen *screen, const struct 
 	}
 }
 
+static void add_obstacle(const struct findings_screen *screen, const struct finding *finding)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	if (finding->obstacle)
+		strv_split(&lines, finding->obstacle, '\n');
+	for (size_t i = 0; i < lines.count; i++)
+		add_labelled(screen, i == 0 ? "note" : i == 1 ? "first" : "", lines.items[i]);
+}
+
 static void add_finding(struct findings_screen *screen, const struct finding *finding)
 {
 	screen->forms[finding - screen->findings->items] = FORM_NONE;
@@ -162,6 +172,7 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 	if (finding->cause && finding->basis != CAUSE_SEEN)
 		add_labelled(screen, "guess", finding->cause);
 	add_consequences(screen, finding);
+	add_obstacle(screen, finding);
 	if (finding->command)
 		add_command(screen->out, screen->term, "next", finding->command);
 	if (finding->permanent)

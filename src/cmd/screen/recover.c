@@ -140,6 +140,10 @@ static void add_steps(const struct recovery_observation *observation, const char
 
 	if (directory)
 		add_step(out, term, &number, xasprintf("save the raft directory of %s in %s", best, directory));
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+		if (recovery_gets_id(recovery, row))
+			add_step(out, term, &number,
+			         xasprintf("write %s to the node-id file of %s", row->id, row->name));
 	add_step(out, term, &number, xasprintf("write this raft/peers.json on %s: %s", names, recovery->peers_json));
 	add_step(out, term, &number,
 	         xasprintf("kill the process%s of %s; Kubernetes restarts the container%s", one ? "" : "es", names,

@@ -19,8 +19,8 @@ enum {
 };
 
 /*
- * This script kills Consul's process. $1 is the data directory, or empty. $2 is a one-line peers.json, or empty. The
- * script needs only shell builtins, mv, rm and sleep.
+ * This script kills Consul's process. $1 is the data directory, or empty. $2 is a one-line peers.json, or empty. $3 is
+ * a node ID, or empty. The script needs only shell builtins, mv, rm and sleep.
  *
  * The script looks for "consulagent" in /proc/PID/cmdline. NUL bytes separate the arguments in that file, and `read`
  * drops them, so `consul agent -server` is read as "consulagent-server". A wrapper such as `sh -c 'consul agent'` does
@@ -48,6 +48,9 @@ static const char crash_script[] = POD_SCRIPT_TO_ITS_END(
     "printf '%s\\n' \"$2\" >\"$f.tmp\" && IFS= read -r l <\"$f.tmp\" && [ \"$l\" = \"$2\" ] && mv -f \"$f.tmp\" \"$f\" "
     "||\n"
     "{ rm -f \"$f.tmp\"; exit 73; }\n"
+    "i=$1/node-id\n"
+    "[ ! \"$3\" ] || { printf %s \"$3\" >\"$i.tmp\" && mv -f \"$i.tmp\" \"$i\"; } ||\n"
+    "{ rm -f \"$f\" \"$i.tmp\"; exit 73; }\n"
     "elif [ \"$1\" ] && [ -e \"$f\" ]; then exit 74\n"
     "fi\n"
     "m=/dev/termination-log; [ ! -w $m ] || echo '" CRASH_MESSAGE "' >$m\n"
@@ -157,8 +160,9 @@ int crash(struct kube_client *client, const struct cluster_state *seen, struct c
 	for (size_t i = 0; i < count; i++) {
 		struct crash_order *order = &orders[i];
 
-		commands[i] = pod_script(find_server(seen, order->pod, &order->err), crash_script,
-		                         or_empty(order->data_dir), or_empty(order->peers_json), NULL);
+		commands[i] =
+		    pod_script(find_server(seen, order->pod, &order->err), crash_script, or_empty(order->data_dir),
+		               or_empty(order->peers_json), or_empty(order->node_id), NULL);
 		commands[i].purpose = "killing Consul's process";
 	}
 	status = pod_run_all(client, commands, count, deadline_ms, err);

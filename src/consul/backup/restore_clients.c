@@ -3,6 +3,7 @@
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/plan/agents.h"
+#include "consul/plan/request.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -356,6 +357,21 @@ static bool needs_later_restart(const struct inventory_workload *workload, const
 	return needs_restart(workload, context) && !(agents_are_in(workload) && agents_need_mesh_ca(context));
 }
 
+/* The state is from before the restore, so a temporary refusal may no longer apply. */
+static void advise_restart(const struct cluster_state *state, struct strv *lines)
+{
+	_cleanup_err_ struct err refusal = ERR_INIT;
+
+	if (request_check(state, &(struct advice){ .kind = ADVICE_RESTART }, &refusal) < 0 &&
+	    refusal.kind == ERR_REFUSED) {
+		strv_addf(lines, "Wait for that, because the plugin cannot restart the servers safely: %s.",
+		          refusal.message);
+		return;
+	}
+	strv_add(lines, "To reload it now, restart the servers:");
+	add_command(lines, state, "restart");
+}
+
 static void conclude_mesh(const struct restore_clients *clients, struct strv *lines)
 {
 	const struct mesh_ca *mesh = &clients->mesh;
@@ -364,9 +380,9 @@ static void conclude_mesh(const struct restore_clients *clients, struct strv *li
 	if (mesh->stale_servers.count > 0) {
 		strv_addf(lines,
 		          "These servers still use the previous mesh CA, so proxies may get no certificates: %s. "
-		          "Agents reload the CA within about 11 minutes. To reload it now, restart the servers:",
+		          "Agents reload the CA within about 11 minutes.",
 		          servers);
-		add_command(lines, clients->state, "restart");
+		advise_restart(clients->state, lines);
 	} else if (err_is_set(&mesh->failure)) {
 		strv_addf(lines,
 		          "The mesh CA does not work: %s. The CA now uses the provider and settings from the snapshot. "

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "consul/advice/advice.h"
 #include "consul/deploy/progress.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
@@ -74,7 +75,7 @@ static int observe_set(struct set_wait *wait, struct observation *ret_observatio
 	wait->cluster->is_polling = false;
 	if (status < 0)
 		return -1;
-	assess(&ret_observation->state, &ret_observation->assessment);
+	advice_assess(&ret_observation->state, &ret_observation->assessment);
 	deploy_progress(&ret_observation->state, &ret_observation->assessment, &ret_observation->progress);
 	return deploy_explain(wait->cluster->client, &ret_observation->state, &ret_observation->progress, deadline_ms,
 	                      err);

@@ -178,7 +178,7 @@ void causes_link(struct diagnosis *diagnosis)
 		if (effect->basis == CAUSE_SEEN && !effect->setting)
 			continue;
 		finding_drop_guess(effect);
-		replace_string(&effect->command, xstrdup_null(cause->command));
+		finding_copy_command(effect, cause);
 	}
 }
 

@@ -199,3 +199,24 @@ bool server_exceeds_memory_request(const struct server *server)
 
 	return factor >= 1.5 && used - used / factor >= 64 * 1024 * 1024;
 }
+
+static bool may_be_own_peer(const struct server *server)
+{
+	ARRAY_FOR_EACH (peer, server->view.peers, server->view.peer_count)
+		if (!peer_has_other_id(peer, server_node_id(server)))
+			return true;
+	return false;
+}
+
+bool condition_has_new_id(const struct cluster_state *state, const struct server *server)
+{
+	const struct agent_view *view = &server->view;
+
+	if (!cluster_state_wants(state, server) || !view->self_known || view->self.commit_index > 0 ||
+	    view->peer_count == 0 || may_be_own_peer(server))
+		return false;
+	ARRAY_FOR_EACH (other, state->servers, state->server_count)
+		if (may_be_own_peer(other))
+			return (int64_t)view->peer_count >= cluster_state_size(state);
+	return true;
+}

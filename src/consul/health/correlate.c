@@ -217,7 +217,8 @@ static bool peer_matches(const struct peer *peer, const struct server_info *info
 
 	switch (pass) {
 	case 0:
-		return parse_address_is(peer->address, info->server->pod.ip) && !peer_has_other_id(peer, self->id);
+		return parse_address_is(peer->address, info->server->pod.ip) &&
+		       !peer_has_other_id(peer, server_node_id(info->server));
 	case 1:
 		return peer->id &&
 		       (str_equal(peer->id, self->id) || (info->member && str_equal(peer->id, info->member->id)));
@@ -301,7 +302,7 @@ static bool is_live(const struct server_info *info)
 
 	if (!info->running || !info->answered || self->role == RAFT_SHUTDOWN)
 		return false;
-	if (info->peer && peer_has_other_id(info->peer, self->id))
+	if (info->peer && peer_has_other_id(info->peer, server_node_id(info->server)))
 		return false;
 	if (!info->peer || server_has_address(info->server, info->peer->address))
 		return true;

@@ -74,6 +74,24 @@ void finding_put_command(struct finding *finding, bool is_lookup, const char *fo
 	replace_string(&finding->command, PRINTED_ARGUMENTS(finding->target, format));
 	finding->is_lookup = is_lookup;
 	finding->shows_log = false;
+	finding_set_advice(finding, (struct advice){ .kind = ADVICE_TEXT });
+}
+
+void finding_set_advice(struct finding *finding, struct advice advice)
+{
+	struct strv servers = STRV_INIT;
+
+	strv_add_all(&servers, &advice.servers);
+	strv_release(&finding->advice.servers);
+	finding->advice = advice;
+	finding->advice.servers = servers;
+}
+
+void finding_copy_command(struct finding *finding, const struct finding *from)
+{
+	replace_string(&finding->command, xstrdup_null(from->command));
+	replace_string(&finding->fallback, xstrdup_null(from->fallback));
+	finding_set_advice(finding, from->advice);
 }
 
 bool finding_has_cure(const struct finding *finding)

@@ -100,6 +100,9 @@ void findings_release(struct findings *findings)
 		free(finding->command);
 		free(finding->permanent);
 		free(finding->permanent_command);
+		strv_release(&finding->advice.servers);
+		free(finding->fallback);
+		free(finding->obstacle);
 		free(finding->space_command);
 		free(finding->discard_command);
 	}

@@ -183,7 +183,7 @@ static bool add_quorum_lost(struct diagnosis *diagnosis)
 	                        "no leader, and at most %zu of %zu Raft peers are running with data", others, peers);
 	finding_set_cause(finding, "%s run%s without Raft data and cannot replace the lost voters", group_names(&empty),
 	                  empty.count == 1 ? "s" : "");
-	remedy_plugin(diagnosis, "recover", finding);
+	remedy_request(diagnosis, ADVICE_RECOVER, finding);
 	return true;
 }
 
@@ -206,5 +206,5 @@ void diagnosis_infer_from_status(struct diagnosis *diagnosis)
 	finding_guess(
 	    finding,
 	    "an election is in progress, or voters are lost; Consul reports no further details without a token");
-	remedy_plugin(diagnosis, "recover", finding);
+	remedy_request(diagnosis, ADVICE_RECOVER, finding);
 }

@@ -206,6 +206,14 @@ const struct member *server_member_in(const struct agent_view *view, const struc
 }
 
 /* With Raft protocol 2, the ID of a peer is its address, so such peers are matched by address. */
+/* `consul info` omits the node ID, but the server's own member list has it. */
+const char *server_node_id(const struct server *server)
+{
+	const struct member *own = server->view.self.id ? NULL : server_member_in(&server->view, server);
+
+	return own ? own->id : server->view.self.id;
+}
+
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server)
 {
 	const char *id = node_id_of(server);

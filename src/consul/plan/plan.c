@@ -137,6 +137,7 @@ bool plan_hint(struct planner *planner, const char *format, ...)
 
 bool plan_hint_health(struct planner *planner, const char *what)
 {
+	planner->decision->precondition = what;
 	return plan_hint(planner, "%s; details: kubectl consul health {set}", what);
 }
 

@@ -226,6 +226,7 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 		if (removing ? recovery_loses_file(recovery, row) : recovery_gets_peers(recovery, row))
 			orders[count++] = (struct crash_order){ .pod = row->server->name,
 				                                .data_dir = row->dir->path,
+				                                .node_id = recovery_gets_id(recovery, row),
 				                                .peers_json = removing ? NULL : recovery->peers_json };
 	return count;
 }

@@ -1,6 +1,7 @@
 /* This file determines which server has the newest data, and the role of each server and of each other Raft peer. */
 #include <inttypes.h>
 
+#include "consul/health/conditions.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/labels.h"
 #include "consul/model/logs/data_too_new.h"
@@ -53,15 +54,12 @@ const char *recovery_id(const struct recovery_planner *planner, const struct ser
 	return dir->known ? dir->node_id : NULL;
 }
 
-/*
- * Returns whether the data directory still belongs to the running process. If the directory was emptied or replaced,
- * the server would restart with a different identity.
- */
+/* Returns false if the data directory was emptied while the process was running. */
 static bool is_on_disk(const struct recovery_planner *planner, const struct server *server)
 {
 	const struct data_dir *dir = data_dir_of(planner, server);
 
-	return !dir->known || (dir->has_raft && str_equal(dir->node_id, recovery_id(planner, server)));
+	return !dir->known || dir->has_raft;
 }
 
 /* --------------------------------------------------------------------------------------------- the best */
@@ -100,7 +98,9 @@ void recovery_choose_best(struct recovery_planner *planner)
 		const struct agent_view *view = &server->view;
 
 		if (!reports_itself(server) || !(view->self_known || view->status.known) || !view->peers_known ||
-		    !recovery_peer(view, recovery_id(planner, server)) || !is_on_disk(planner, server))
+		    !is_on_disk(planner, server))
+			continue;
+		if (!recovery_peer(view, recovery_id(planner, server)) && !condition_has_new_id(state, server))
 			continue;
 		if (!planner->best || is_further(&view->self, &planner->best->view.self) ||
 		    (votes(planner, server) && !votes(planner, planner->best) &&
@@ -234,13 +234,12 @@ static enum recovery_role judge_speaker(struct recovery_planner *planner, const 
 		return ROLE_RETURNS;
 	}
 	if (!is_on_disk(planner, server)) {
-		buf_adds(why, data_dir_of(planner, server)->has_raft
-		                  ? "its node-id file is missing or contains a different ID"
-		                  : "its data directory was emptied: it will restart without data");
+		buf_adds(why, "its data directory was emptied: it will restart without data");
 		return ROLE_EMPTY;
 	}
 	if (!planner->peers) {
-		buf_adds(why, "is running with data, but does not report which cluster it belongs to");
+		buf_adds(why, server->view.peers_known ? "is running with data, but was removed from Raft"
+		                                       : "is running with data, but does not report its Raft peers");
 		return ROLE_RETURNS;
 	}
 	if (recovery_peer(planner->peers, recovery_id(planner, server))) {
@@ -251,6 +250,10 @@ static enum recovery_role judge_speaker(struct recovery_planner *planner, const 
 		else
 			buf_adds(why,
 			         server == planner->best ? "is running with the newest data" : "is running with data");
+		return ROLE_REMAINS;
+	}
+	if (condition_has_new_id(planner->state, server)) {
+		buf_adds(why, "is running with data that does not list its current node ID");
 		return ROLE_REMAINS;
 	}
 	buf_addf(why, "has data, but is not a raft peer of %s", planner->best->name);
@@ -328,6 +331,7 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 {
 	const struct data_dir *dir = data_dir_of(planner, server);
 	const struct log_pattern *pattern = dir->exit_message ? log_pattern_of(dir->exit_message) : NULL;
+	const char *message = server->exit_message ? NULL : dir->exit_message; /* The reason quotes the former. */
 	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 	enum recovery_role role;
 
@@ -335,8 +339,7 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 		return ROLE_BROKEN;
 	if (server->has_pod) {
 		not_ready_explain(server, false, false, &not_ready);
-		buf_addf(why, "%s%s%s; ", not_ready.reason, dir->exit_message ? ": " : "",
-		         dir->exit_message ? dir->exit_message : "");
+		buf_addf(why, "%s%s%s; ", not_ready.reason, message ? ": " : "", message ? message : "");
 		if (pattern && pattern->cause)
 			buf_addf(why, "%s; ", pattern->cause);
 	} else {
@@ -382,6 +385,7 @@ static void classify_server(struct recovery_planner *planner, const struct serve
 	row->dir = data_dir_of(planner, server);
 	row->id = xstrdup_null(id);
 	row->why = buf_detach(&why);
+	row->has_new_id = role == ROLE_REMAINS && !peer;
 	row->peer = peer != NULL;
 	row->voter = peer && peer->voter;
 	row->address = address_of(planner->state, server, peer);
@@ -601,13 +605,13 @@ static struct open_places open_places(struct recovery_planner *planner, bool *is
 	for (size_t i = 0; i < recovery->count; i++) {
 		struct recovery_server *row = &recovery->servers[i];
 		bool open = is_open(row);
+		bool is_successor = row->has_new_id || (row->server && row->role == ROLE_EMPTY && !row->peer);
 
 		if (open && row->role != ROLE_GONE) {
 			row->peer = row->voter = true;
 			places.returning++;
 		}
-		places.all +=
-		    open || (row->server && row->role == ROLE_EMPTY && !row->peer && !is_predecessor_known[i]);
+		places.all += open || (is_successor && !is_predecessor_known[i]);
 	}
 	return places;
 }
@@ -655,6 +659,21 @@ static void place_named(struct recovery_planner *planner, const struct peer *pee
 	}
 }
 
+/*
+ * Gives the only server the ID of the only peer back, unless its new ID comes from the configuration. With another ID,
+ * the agent could not update the catalog, which reserves its node name for the former ID.
+ */
+static void take_former_id(struct recovery_planner *planner)
+{
+	struct recovery_server *row = planner->recovery->servers;
+
+	if (planner->recovery->count != 1 || planner->peers->peer_count != 1 || !row->has_new_id ||
+	    !str_equal(row->dir->node_id, row->id))
+		return;
+	replace_string(&row->id, xstrdup(planner->peers->peers[0].id));
+	row->peer = row->voter = true;
+}
+
 void recovery_match_peers(struct recovery_planner *planner)
 {
 	const struct agent_view *view = planner->peers;
@@ -664,6 +683,7 @@ void recovery_match_peers(struct recovery_planner *planner)
 
 	if (!view)
 		return;
+	take_former_id(planner);
 	nameless = xcalloc(view->peer_count + 1, sizeof(*nameless));
 	is_predecessor_known = xcalloc(places + view->peer_count + 1, sizeof(bool));
 	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {

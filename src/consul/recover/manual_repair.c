@@ -3,11 +3,12 @@
  * possible in a container that is not running, so the commands mount the PVC in a separate pod.
  */
 
-#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/data_too_new.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/owners/injector.h"
 #include "consul/model/user.h"
+#include "consul/plan/request.h"
 #include "kube/objects/sidecar.h"
 #include "planner.h"
 #include "util/format.h"
@@ -199,14 +200,18 @@ static void go_back(struct recovery_planner *planner, const struct recovery_serv
 	strv_add_once(commands, command);
 }
 
-static void add_commands(struct recovery_planner *planner, const struct recovery_server *row)
+static void add_commands(struct recovery_planner *planner, struct recovery_server *row)
 {
 	struct strv *commands = &planner->recovery->commands;
 	_cleanup_(repair_target_release) struct repair_target target = { 0 };
+	const bool has_target = repair_target_begin(planner, row, &target);
+	const bool would_split = row->dir->startup_error == STARTUP_CORRUPT && remedy_starts_alone(planner->state) &&
+	                         cluster_state_size(planner->state) > 1;
 
+	row->has_repair = has_target && !would_split;
 	if (data_too_new(row->dir->startup_error))
 		go_back(planner, row);
-	else if (!repair_target_begin(planner, row, &target))
+	else if (!has_target)
 		strv_take(commands,
 		          printed_text(target.target,
 		                       "# %s: find the volume with its data: kubectl describe pod %s {namespace}",
@@ -223,31 +228,39 @@ static void add_commands(struct recovery_planner *planner, const struct recovery
 		remove_file(commands, &target,
 		            "can start after the commands below delete its unreadable server_metadata.json",
 		            "server_metadata.json");
+	else if (row->dir->startup_error == STARTUP_BAD_NODE_ID)
+		remove_file(
+		    commands, &target,
+		    "can start with a new node ID after the commands below delete its invalid node-id file; then "
+		    "run health again",
+		    "node-id");
+	else if (would_split)
+		strv_addf(commands,
+		          "# %s must start without data, but would then start a separate cluster; first raise "
+		          "bootstrap_expect: kubectl consul explain bootstrap-mode",
+		          row->name);
 	else
 		start_empty(commands, &target);
 }
 
-/*
- * Adds a `replace` command for the corrupt servers. `replace` requires all other servers to be live voters. Returns
- * false if it cannot be used, and the user must repair the servers manually.
- */
+/* Adds a `replace` command for the corrupt servers. Returns false if there are none, or if `replace` would refuse. */
 static bool add_replace(struct recovery_planner *planner)
 {
-	const struct recovery *recovery = planner->recovery;
-	_cleanup_strv_ struct strv pods = STRV_INIT;
-	_cleanup_free_ char *words = NULL;
-	int64_t size = cluster_state_size(planner->state);
+	struct recovery *recovery = planner->recovery;
+	struct advice advice = { .kind = ADVICE_REPLACE };
+	_cleanup_err_ struct err refusal = ERR_INIT;
 
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (row->role == ROLE_BROKEN && row->dir->startup_error == STARTUP_CORRUPT &&
 		    row->server->ordinal >= 0 && data_volume_claim(planner->state, row->server))
-			strv_add(&pods, row->name);
-	if (pods.count == 0 || size < 3 || planner->led_voters + (int64_t)pods.count < size)
+			strv_add(&advice.servers, row->name);
+	if (advice.servers.count == 0 || request_check(planner->state, &advice, &refusal) < 0) {
+		strv_release(&advice.servers);
 		return false;
-	words = shell_quote_all(&pods);
-	strv_add(&planner->recovery->commands, "# create a new volume, and copy the data from the leader");
-	strv_take(&planner->recovery->commands,
-	          printed_text(cluster_state_target(planner->state), "kubectl consul replace%s {set}", words));
+	}
+	strv_add(&recovery->commands, "# create a new volume, and copy the data from the leader");
+	strv_take(&recovery->commands, remedy_request_text(cluster_state_target(planner->state), &advice));
+	recovery->replaced = advice.servers;
 	return true;
 }
 
@@ -256,7 +269,7 @@ void recovery_add_commands(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
 
-	if (planner->led_voters > 0 && add_replace(planner))
+	if (add_replace(planner))
 		return;
 	for (int whole = 1; whole >= 0; whole--)
 		ARRAY_FOR_EACH (row, recovery->servers, recovery->count)

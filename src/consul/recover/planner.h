@@ -24,11 +24,6 @@ struct recovery_planner {
 	const struct agent_view *peers; /* The view of `best`, whose peer set is authoritative, or NULL. */
 	int64_t heard_at;               /* The time of the last contact with a leader (consul/model/claim_age.h). */
 	/*
-	 * The number of live voters. It is set only when a server with unusable data must be repaired while the cluster
-	 * still has a leader and a quorum. Otherwise, it is 0.
-	 */
-	int64_t led_voters;
-	/*
 	 * True if the situation may soon change without help: a server is starting, is stopping or did not respond, or
 	 * enough voters are alive to elect a leader.
 	 */

@@ -13,6 +13,8 @@
 #include "util/json.h"
 #include "util/mem.h"
 
+#define LONE_ELECTION_S 60
+
 const char *role_name(enum recovery_role role)
 {
 	static const char *const names[] = {
@@ -35,6 +37,7 @@ __attribute__((format(printf, 4, 5))) static bool refuse(struct recovery_planner
 	recovery->kind = RECOVERY_REFUSED;
 	recovery->is_transient = is_transient;
 	recovery->exit_is = kind;
+	recovery->refers_to_health = !recovery->hint;
 	if (!recovery->hint)
 		recovery->hint = printed_command(cluster_state_target(planner->state), "health");
 	return true;
@@ -178,7 +181,7 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		recovery->hint = strv_join(&planner->hints, "\n", "\n");
 	list = list_names(&places);
 	return refuse(planner, planner->is_transient, nobody_told ? ERR_FAILED : ERR_REFUSED,
-	              "no server has data that can be used: %s", list);
+	              "a recovery needs a running server that reports its Raft data and peers: %s", list);
 }
 
 /*
@@ -327,6 +330,21 @@ static const struct server *find_sealed(const struct cluster_state *state)
 	return NULL;
 }
 
+/*
+ * Returns whether the only voter will not elect itself. A server that rejects the token does not show that it has a new
+ * node ID, but it would not need a minute for the election otherwise.
+ */
+static bool is_lone_voter_stuck(const struct recovery_planner *planner)
+{
+	const struct server *best = planner->best;
+
+	if (planner->recovery->quorum.voters != 1 || condition_is_full(planner->state, best))
+		return false;
+	if (best->view.self_known)
+		return planner->recovery->best->has_new_id;
+	return best->container && planner->state->taken_at - best->container->started_at > LONE_ELECTION_S;
+}
+
 static void object_to_haste(struct recovery_planner *planner)
 {
 	const struct recovery *recovery = planner->recovery;
@@ -338,7 +356,7 @@ static void object_to_haste(struct recovery_planner *planner)
 		       "volume",
 		       sealed->name);
 		recovery_hint_health(planner);
-	} else if (recovery->quorum.live_voters >= recovery->quorum.quorum) {
+	} else if (recovery->quorum.live_voters >= recovery->quorum.quorum && !is_lone_voter_stuck(planner)) {
 		object(planner,
 		       "%" PRId64 " of %" PRId64 " voters are alive: they need a few seconds to find each other",
 		       recovery->quorum.live_voters, recovery->quorum.voters);
@@ -561,8 +579,8 @@ static bool differs(const struct recovery_planner *planner, const struct server 
 	const struct data_dir *dir = &planner->dirs[server - planner->state->servers];
 
 	return leader && leader->view.self_known && dir->known && dir->writable && leader->view.peers_known &&
-	       server != leader && server_is_running(server) && view->self_known && view->peers_known &&
-	       view->self.last_log_term == leader->view.self.last_log_term &&
+	       !condition_is_sealed(planner->state, server) && server != leader && server_is_running(server) &&
+	       view->self_known && view->peers_known && view->self.last_log_term == leader->view.self.last_log_term &&
 	       recovery_peer(&leader->view, recovery_id(planner, server)) &&
 	       !(recovery_has_ids(view, &leader->view) && recovery_has_ids(&leader->view, view));
 }
@@ -667,8 +685,6 @@ static void refuse_for_broken(struct recovery_planner *planner, const struct ass
 {
 	_cleanup_free_ char *watch = printed_command(cluster_state_target(planner->state), "health --watch");
 
-	if (assessment->quorum.live_voters >= assessment->quorum.quorum)
-		planner->led_voters = assessment->quorum.live_voters;
 	judge_servers(planner, assessment->leader);
 	planner->recovery->hint =
 	    xasprintf("repair %s with the commands above; to watch the progress: %s", broken, watch);
@@ -872,6 +888,11 @@ bool recovery_gets_peers(const struct recovery *recovery, const struct recovery_
 	return recovery->kind == RECOVERY_TIDY ? row->differs : row->role == ROLE_REMAINS;
 }
 
+const char *recovery_gets_id(const struct recovery *recovery, const struct recovery_server *row)
+{
+	return recovery_gets_peers(recovery, row) && !str_equal(row->id, row->dir->node_id) ? row->id : NULL;
+}
+
 bool recovery_loses_file(const struct recovery *recovery, const struct recovery_server *row)
 {
 	return recovery->kind == RECOVERY_TIDY && !row->differs && row->dir && row->dir->known &&
@@ -911,5 +932,6 @@ void recovery_release(struct recovery *recovery)
 	free(recovery->peers_json);
 	strv_release(&recovery->notes);
 	strv_release(&recovery->commands);
+	strv_release(&recovery->replaced);
 	*recovery = (struct recovery)RECOVERY_INIT;
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "consul/advice/advice.h"
 #include "consul/discovery/all_namespaces.h"
 #include "consul/health/output/json.h"
 #include "util/json.h"
@@ -97,7 +98,7 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 		if (!one->state.set.name)
 			one->state.set.name = xstrdup(name);
 	} else {
-		assess(&one->state, &one->assessment);
+		advice_assess(&one->state, &one->assessment);
 	}
 	if (one->assessment.hidden > all->hidden)
 		all->hidden = one->assessment.hidden;

@@ -21,7 +21,7 @@ enum { JOIN_TRIES = 3 };
 
 static int observe_agents(struct consul_cluster *cluster, struct cluster_state *ret_state, struct err *err)
 {
-	if (cluster_observe(cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, ret_state, err) < 0)
+	if (cluster_observe(cluster, OBSERVE_INVENTORY | OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, ret_state, err) < 0)
 		return -1;
 	return inventory_read_agent_pods(cluster->client, ret_state, cluster_deadline(cluster, REQUEST_VERDICT), err);
 }

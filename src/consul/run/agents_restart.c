@@ -41,7 +41,7 @@ static int observe_with(struct agents_restart *restart, unsigned wants, struct e
 	struct consul_cluster *cluster = restart->cluster;
 	struct cluster_state seen = CLUSTER_STATE_INIT;
 
-	if (cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &seen, err) < 0 ||
+	if (cluster_observe(cluster, wants | OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &seen, err) < 0 ||
 	    inventory_read_agent_pods(cluster->client, &seen, cluster_deadline(cluster, REQUEST_REQUIRED), err) < 0) {
 		cluster_state_release(&seen);
 		return -1;

@@ -78,6 +78,19 @@ follow_repair() { # CODE
 runs_empty() { (reports CON124 '') && exactly 1; }
 restores_key() { eventually runs_empty && fails_with 'No key' consul_in consul-0 kv get kept && follow && has_key && eventually succeeds health; }
 
+registers_service() { consul_in consul-0 services register -name web && eventually eval 'consul_in consul-0 catalog services | grep -x web'; }
+
+node_id() {
+	given deploy_ours --replicas 1 --no-tls
+	given write_key
+	given in_pod consul-0 sh -c ': >/consul/data/node-id'
+	given interrupt consul-0
+	check 'CON107: the commands of recover delete an empty node-id file' follow_repair CON107
+	check 'CON401: recover brings back the only server, which has a new ID' eval \
+		'eventually reports CON401 "consul recover" && succeeds recover --yes && has_key'
+	check 'the server can update the catalog again' registers_service
+}
+
 data() {
 	local restore
 	given deploy_ours --replicas 1 --no-tls
@@ -137,5 +150,5 @@ deny_updates_by_tenant() {
 
 patch_retention() { kube patch statefulset other -p 'spec: {persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}'; }
 
-[ $# -gt 0 ] || set -- objects settings+downgrade+data removal
+[ $# -gt 0 ] || set -- objects settings+downgrade+data node_id removal
 run_parts "$@"

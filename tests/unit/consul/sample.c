@@ -4,6 +4,7 @@
 
 #include <criterion/criterion.h>
 
+#include "consul/advice/advice.h"
 #include "util/buf.h"
 #include "util/mem.h"
 
@@ -293,6 +294,7 @@ void sample_no_leader(struct cluster_state *snapshot)
 	sample_set_leader(snapshot, -1, NULL);
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		snapshot->servers[i].view.self.role = RAFT_CANDIDATE;
+		snapshot->servers[i].view.self.last_log_term = 3;
 		snapshot->servers[i].view.self.last_contact_ms = 30000;
 	}
 }
@@ -457,7 +459,7 @@ char *sample_judge(const struct cluster_state *snapshot)
 	struct assessment assessment;
 	struct buf out = BUF_TEXT;
 
-	assess(snapshot, &assessment);
+	advice_assess(snapshot, &assessment);
 	buf_adds(&out, verdict_name(assessment.verdict));
 	for (size_t i = 0; i < assessment.findings.count; i++) {
 		const struct finding *finding = &assessment.findings.items[i];
@@ -501,7 +503,7 @@ void sample_check_finding(const struct cluster_state *snapshot, const char *name
 	struct assessment assessment;
 	const struct finding *finding;
 
-	assess(snapshot, &assessment);
+	advice_assess(snapshot, &assessment);
 	finding = sample_finding(&assessment, name);
 	if (message)
 		cr_expect_str_eq(finding->message, message);

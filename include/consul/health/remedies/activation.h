@@ -10,7 +10,7 @@
 /* Returns why `restart` could not finish if it activated the change, as a static string, or NULL if it could. */
 const char *activation_obstacle(const struct cluster_state *state, const struct pending_config *pending);
 
-/* Returns the command that activates the change, or that reverts a harmful change. The caller frees the string. */
+/* For a change with an obstacle, returns the command that activates or reverts it. The caller frees the string. */
 char *activation_command(const struct cluster_state *state, const struct pending_config *pending);
 
 #endif

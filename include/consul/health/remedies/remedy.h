@@ -64,8 +64,8 @@ void remedy_health(const char *option, struct finding *finding);
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /*
- * Suggests `replace`, which gives the server a new volume. Returns false, and leaves the finding unchanged, if
- * `replace` would refuse.
+ * Suggests `replace`, which gives the server a new volume. Returns false, and leaves the finding unchanged, if the
+ * server has no PVC of its StatefulSet.
  */
 bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
@@ -211,6 +211,9 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
  */
 char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods);
 
+/* Suggests the command of remedy_scale_back. */
+void remedy_start_again(const struct cluster_state *state, const struct strv *pods, struct finding *finding);
+
 /*
  * Returns a prefix such as "env CONSUL_HTTP_ADDR=… " for a consul command in the server's container. Returns an empty
  * string if the container's own environment already points to the agent. The caller frees the string.
@@ -252,9 +255,19 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 
 /*
  * Suggests a plugin command that needs a StatefulSet, or `explain` if the servers run in another kind of workload. The
- * parameter `words` is the command, for example "recover" or "deploy --tls".
+ * parameter `words` is the command, for example "deploy --tls". Use remedy_request for a command that has a kind.
  */
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
+
+/*
+ * Like remedy_plugin, for a command whose planner can be asked (consul/advice/advice.h). The caller therefore does not
+ * check the command's preconditions. A lookup that the finding already has becomes its fallback.
+ */
+void remedy_request_with(const struct diagnosis *diagnosis, struct advice advice, struct finding *finding);
+#define remedy_request(diagnosis, kind_, finding) remedy_request_with(diagnosis, (struct advice){ .kind = (kind_) }, finding)
+
+/* Returns the command line for advice of the plugin, as a new string. */
+char *remedy_request_text(struct command_target target, const struct advice *advice);
 
 /*
  * Suggests the first of these commands that applies to an ACL denial:

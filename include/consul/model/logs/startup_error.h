@@ -13,6 +13,7 @@ enum startup_error {
 	STARTUP_CORRUPT,    /* The Raft log store or snapshot cannot be opened. */
 	STARTUP_BAD_PEERS,  /* raft/peers.json cannot be used */
 	STARTUP_BAD_METADATA, /* server_metadata.json cannot be read. The data is intact. */
+	STARTUP_BAD_NODE_ID,  /* The file node-id is empty or damaged. */
 	STARTUP_OTHER,      /* Consul logged some other error before it exited. */
 };
 

@@ -79,17 +79,16 @@ static void check_sealed(struct diagnosis *diagnosis)
 	struct finding *finding =
 	    add_logged(diagnosis, LOG_ERROR_SEALED, FINDING_STORE_SEALED,
 	               "Raft cannot store entries until Consul restarts with free space on its volume", &sealed);
-	_cleanup_free_ char *words = NULL;
 
 	condition_group(diagnosis, condition_is_full, &full);
 	for (size_t i = 0; i < sealed.count; i++)
 		if (sealed.infos[i]->server->diagnostics.volume.size > 0 && !sealed.infos[i]->server->other)
 			strv_add(&with_room, server_name(sealed.infos[i]));
-	words = shell_quote_all(&with_room);
 	if (finding && full.count > 0)
 		remedy_volumes(diagnosis, &full, finding);
 	else if (finding && with_room.count == sealed.count)
-		finding_set_command(finding, "kubectl consul restart%s {set}", words);
+		remedy_request_with(diagnosis, (struct advice){ .kind = ADVICE_RESTART, .servers = with_room },
+		                    finding);
 }
 
 /*
@@ -103,7 +102,7 @@ static void check_checksums(struct diagnosis *diagnosis)
 	                                     "Consul's log verifier has found a damaged Raft log", &group);
 
 	if (group.count == 1)
-		(void)remedy_replace(diagnosis, group.infos[0], finding);
+		remedy_replace(diagnosis, group.infos[0], finding);
 }
 
 static const struct usage *volume_of(const struct diagnosis *diagnosis, const struct server_info *info)

@@ -52,7 +52,7 @@ static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *
 
 	if ((cert->uses & 1u << CERT_USE_RPC) && !state->diagnostics.certs.renewer &&
 	    (state->owner.is_chart || encryption_has_our_certificates(&state->set)))
-		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
+		remedy_request(diagnosis, cert->is_leaf ? ADVICE_ROTATE_CERTS : ADVICE_ROTATE_CA, finding);
 	else
 		remedy_describe_certificates(diagnosis, finding);
 }

@@ -315,7 +315,7 @@ static void check_trust_domain(struct diagnosis *diagnosis)
 	                                           "the servers reject requests for mesh certificates");
 
 	if (finding)
-		remedy_plugin(diagnosis, "restart", finding);
+		remedy_request(diagnosis, ADVICE_RESTART, finding);
 }
 
 const struct diagnosis_check credential_checks[] = {

@@ -101,8 +101,10 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	    group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",
 	                  names.count == 1 ? " was" : "s were", names.count == 1 ? "it" : "each");
-	remedy_save(diagnosis, finding);
 	group_mark(&group, finding, false);
+	remedy_save(diagnosis, finding);
+	finding->is_lookup = true; /* A snapshot does not end the finding, so it is only the fallback. */
+	remedy_replace(diagnosis, group.infos[0], finding);
 }
 
 static void check_former_claims(struct diagnosis *diagnosis)

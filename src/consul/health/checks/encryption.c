@@ -43,7 +43,7 @@ static void advise_rotation(const struct diagnosis *diagnosis, struct finding *f
 {
 	if (diagnosis->state->owner.is_chart ||
 	    (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer))
-		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
+		remedy_request(diagnosis, authority_ends(diagnosis) ? ADVICE_ROTATE_CA : ADVICE_ROTATE_CERTS, finding);
 	else
 		remedy_describe_certificates(diagnosis, finding);
 }
@@ -76,7 +76,7 @@ static void advise_loading(const struct diagnosis *diagnosis, const struct cert_
 	finding_set_cause(finding, "%s contains a newer certificate (valid until %.*s), which has not been loaded yet",
 	                  renewal->place, DATE_LENGTH, date);
 	if (encryption_has_our_certificates(&diagnosis->state->set) || diagnosis->state->owner.is_chart)
-		remedy_plugin(diagnosis, "rotate certs", finding);
+		remedy_request(diagnosis, ADVICE_ROTATE_CERTS, finding);
 	else
 		remedy_reload(diagnosis, group, finding);
 }
@@ -233,7 +233,7 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	    diagnosis_add(diagnosis, FINDING_CERTIFICATES_DIFFER, NULL, "%s %s not use the newest certificate yet",
 	                  group_names(&group), group.count == 1 ? "does" : "do");
 	finding_guess(finding, "a certificate rotation is in progress, or was interrupted");
-	remedy_plugin(diagnosis, "rotate certs", finding);
+	remedy_request(diagnosis, ADVICE_ROTATE_CERTS, finding);
 }
 
 /*

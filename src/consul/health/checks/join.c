@@ -3,19 +3,6 @@
 #include "util/json.h"
 
 /*
- * Returns the node ID that the server reports, or else the ID in its own member list. Returns NULL if the ID is
- * unknown.
- */
-static const char *node_id_of(const struct server_info *info)
-{
-	const struct agent_view *view = &info->server->view;
-	const struct member *own = server_member_in(view, info->server);
-	const char *id = view->self_known && view->self.id ? view->self.id : own ? own->id : NULL;
-
-	return str_is_empty(id) ? NULL : id;
-}
-
-/*
  * Returns whether the member list of diagnosis->members_of, usually the leader, shows the server as alive at its
  * current address.
  */
@@ -31,12 +18,13 @@ static bool has_joined(const struct server_info *info)
  */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const char *id = node_id_of(info);
+	const char *id = server_node_id(info->server);
 
-	if (!id)
+	if (str_is_empty(id))
 		return NULL;
 	FOR_EACH_SERVER (other, diagnosis)
-		if (other != info && str_equal(node_id_of(other), id) && (has_joined(other) || other < info))
+		if (other != info && str_equal(server_node_id(other->server), id) &&
+		    (has_joined(other) || other < info))
 			return other;
 	return NULL;
 }
@@ -49,7 +37,7 @@ static bool check_node_id(struct diagnosis *diagnosis, struct server_info *info)
 	if (!other)
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_NODE_ID_SHARED, info, "%s and %s have the same node ID, %s",
-	                        server_name(info), server_name(other), node_id_of(info));
+	                        server_name(info), server_name(other), server_node_id(info->server));
 	finding_guess(finding, "a volume was copied, or the configuration sets a node ID; Consul rejects a second "
 	                       "server with the same ID");
 	remedy_node_id(diagnosis, info, finding);

@@ -4,7 +4,6 @@
 #include "consul/health/conditions.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/logs/data_too_new.h"
-#include "consul/model/errors/not_ready_reason.h"
 
 #include <inttypes.h>
 
@@ -12,6 +11,9 @@
 #include "consul/model/tls/encryption.h"
 #include "util/format.h"
 #include "util/mem.h"
+
+/* Servers that have returned with their data elect a leader well within this time. */
+#define ELECTION_OVERDUE_S 120
 
 /*
  * The voters that are treated as dead, grouped by whether they can return. Each string is a name, or an address if the
@@ -61,7 +63,7 @@ static void sort_place(const struct diagnosis *diagnosis, const struct server_in
 	enum volume volume = volume_of(diagnosis, server_name(info), loss->heard_at);
 
 	strv_add(&loss->dead, server_name(info));
-	if (server_is_empty(info))
+	if (server_is_empty(info) || condition_has_new_id(diagnosis->state, info->server))
 		return;
 	if (!info->wanted && !info->running && volume == VOLUME_OLD)
 		strv_add(&loss->scaled, server_name(info));
@@ -142,6 +144,22 @@ static bool only_moved(const struct diagnosis *diagnosis)
 	return true;
 }
 
+/* Returns false, and leaves the finding unchanged, if no server has a new node ID. */
+static bool explain_new_ids(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+
+	condition_group(diagnosis, condition_has_new_id, &group);
+	if (group.count == 0)
+		return false;
+	finding_set_cause(finding,
+	                  "the Raft data of %s is present, but does not list the node ID that the server now has; "
+	                  "keep the volume, because a recovery can use that data",
+	                  group_names(&group));
+	remedy_request(diagnosis, ADVICE_RECOVER, finding);
+	return true;
+}
+
 static void explain_gone(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
 	const struct strv *names = loss->empty.count > 0 ? &loss->empty : &loss->renewed;
@@ -157,22 +175,21 @@ static void explain_gone(const struct diagnosis *diagnosis, const struct loss *l
 		                  list, rest);
 	else
 		finding_set_cause(finding, "the lost voters have no pods, and cannot return by themselves%s", rest);
-	remedy_plugin(diagnosis, "recover", finding);
+	remedy_request(diagnosis, ADVICE_RECOVER, finding);
 }
 
-/* Returns whether a quorum is impossible without the servers that crash at every start. */
-static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *loss)
+/* Returns whether all voters that could return have long been running and responding, at least without a token. */
+static bool have_all_returned(const struct diagnosis *diagnosis, const struct loss *loss)
 {
-	int64_t starting = (int64_t)loss->back.count;
-
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct kube_container *container = info->server->container;
 
-		if (container && not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED &&
-		    strv_contains(&loss->back, server_name(info)))
-			starting--;
+		if (strv_contains(&loss->back, server_name(info)) &&
+		    (!container || !(info->answered || info->server->view.status.known) ||
+		     diagnosis->state->taken_at - container->started_at < ELECTION_OVERDUE_S))
+			return false;
 	}
-	return diagnosis->assessment->quorum.live_voters + starting < diagnosis->assessment->quorum.quorum;
+	return true;
 }
 
 static bool needs_newer_image(const struct server_info *info)
@@ -234,7 +251,7 @@ static void offer_discarding(const struct diagnosis *diagnosis, struct finding *
 static void explain_unwanted(const struct diagnosis *diagnosis, const struct strv *pods, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
-	_cleanup_free_ char *names = list_names(pods), *command = remedy_scale_back(state, pods);
+	_cleanup_free_ char *names = list_names(pods);
 
 	/* A StatefulSet in its first generation has never been scaled. */
 	if (has_inherited_claims(state) && state->set.generation == 1) {
@@ -255,7 +272,7 @@ static void explain_unwanted(const struct diagnosis *diagnosis, const struct str
 	if (remedy_starts_alone(state))
 		finding_add_evidence(finding, EVIDENCE_STATE,
 		                     "bootstrap_expect is 1, and must be raised before more servers start");
-	finding_set_command(finding, "%s", command);
+	remedy_start_again(state, pods, finding);
 }
 
 /* Explains whether the dead voters can return, and suggests what to do. */
@@ -281,19 +298,16 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		finding_set_cause(
 		    finding, "the kernel kills these servers when they reach their memory limit; their data is intact");
 		remedy_memory(diagnosis, killed, finding);
-	} else if (only_moved(diagnosis)) {
+	} else if (with_back >= quorum->quorum && have_all_returned(diagnosis, loss)) {
+		finding_guess(finding, "enough servers have been running for minutes without electing a leader: they "
+		                       "cannot reach each other, or their data does not list them as voters");
+		remedy_errors(finding);
+		remedy_request(diagnosis, ADVICE_RECOVER, finding);
+	} else if (loss->back.count == loss->dead.count && only_moved(diagnosis)) {
 		finding_guess(
 		    finding,
 		    "these servers are running again with new addresses; Raft needs a few seconds to find them");
 		remedy_health("--wait", finding);
-	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
-		finding_set_cause(finding, "these servers crash at every start");
-		remedy_plugin(diagnosis, "recover", finding);
-		/*
-		 * `recover` is suggested for diagnosis, and is not known to fix the problem. It reports whether the
-		 * servers' data causes the crashes.
-		 */
-		finding->is_lookup = true;
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding, "their pods are not running or not responding; the cluster recovers by "
 		                           "itself when they return with their PVCs");
@@ -304,6 +318,8 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		                  "recovers by itself when the servers with data return",
 		                  back);
 		remedy_list_pods(finding);
+	} else if (explain_new_ids(diagnosis, finding)) {
+		return;
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
 		explain_unwanted(diagnosis, &loss->scaled, finding);
 	} else {

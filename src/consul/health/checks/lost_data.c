@@ -12,7 +12,7 @@ static void link_lost_tokens(const struct diagnosis *diagnosis, const struct fin
 		    !finding_is(effect, FINDING_POD_NOT_READY))
 			continue;
 		effect->cause_id = loss->id;
-		replace_string(&effect->command, xstrdup_null(loss->command));
+		finding_copy_command(effect, loss);
 	}
 }
 
@@ -59,9 +59,10 @@ static void check_foreign_servers(struct diagnosis *diagnosis)
 	finding_set_cause(finding, "Raft may not notice the difference, and acknowledged writes can disappear if such "
 	                           "a server becomes the leader");
 	group_mark(&group, finding, false);
+	remedy_explain(finding);
 	/* Until the loss is resolved, these PVCs may have the last copy of the data. */
-	if (diagnosis->state->lineage.loss.evidence || !remedy_replace(diagnosis, group.infos[0], finding))
-		remedy_explain(finding);
+	if (!diagnosis->state->lineage.loss.evidence)
+		remedy_replace(diagnosis, group.infos[0], finding);
 }
 
 static void check_foreign_claims(struct diagnosis *diagnosis)

@@ -3,6 +3,7 @@
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/data_too_new.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/model/tls/encryption.h"
 
 #include <inttypes.h>
@@ -249,8 +250,8 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 
 	if (claim && claim->node_state == KUBE_NODE_GONE) {
 		finding_set_cause(finding, "its volume is on a node that is no longer in the cluster");
-		if (!remedy_replace(diagnosis, info, finding))
-			finding_set_command(finding, "kubectl consul explain node-lost");
+		finding_set_lookup(finding, "kubectl consul explain node-lost");
+		remedy_replace(diagnosis, info, finding);
 	} else if (claim && is_cordoned(claim, info)) {
 		_cleanup_free_ char *node = shell_quote(claim->node);
 
@@ -459,13 +460,24 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	info->explained = true;
 }
 
+/* A new pod discards an emptyDir. The command names all such servers, because it needs the others to be healthy. */
+static void advise_new_pods(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->answered && startup_error_text(info->server->startup_error))
+			strv_add(&pods, server_name(info));
+	remedy_request_with(diagnosis, (struct advice){ .kind = ADVICE_RESTART, .servers = pods }, finding);
+}
+
 /* If the server's data prevents it from starting, adds a finding that explains this and returns true. */
 static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 {
 	static const enum finding_id kinds[] = {
-		[STARTUP_CORRUPT] = FINDING_DATA_DAMAGED, [STARTUP_TOO_OLD] = FINDING_AWAY_TOO_LONG,
-		[STARTUP_BAD_PEERS] = FINDING_PEERS_FILE, [STARTUP_BAD_METADATA] = FINDING_METADATA_FILE,
-		[STARTUP_OTHER] = FINDING_NONE,
+		[STARTUP_CORRUPT] = FINDING_DATA_DAMAGED,     [STARTUP_TOO_OLD] = FINDING_AWAY_TOO_LONG,
+		[STARTUP_BAD_PEERS] = FINDING_PEERS_FILE,     [STARTUP_BAD_METADATA] = FINDING_METADATA_FILE,
+		[STARTUP_BAD_NODE_ID] = FINDING_POD_CRASHING, [STARTUP_OTHER] = FINDING_NONE,
 	};
 	const struct server *server = info->server;
 	struct finding *finding;
@@ -479,8 +491,11 @@ static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 	finding = diagnosis_add(diagnosis, kinds[server->startup_error], info, "%s does not start: %s",
 	                        server_name(info), startup_error_text(server->startup_error));
 	finding_set_cause(finding, "Consul reports: %s", server->exit_message);
-	if (server->startup_error != STARTUP_CORRUPT || !remedy_replace(diagnosis, info, finding))
-		remedy_plugin(diagnosis, "recover", finding);
+	remedy_request(diagnosis, ADVICE_RECOVER, finding);
+	if (data_volume_of(diagnosis->state, server).kind == DATA_VOLUME_POD)
+		advise_new_pods(diagnosis, finding);
+	else if (server->startup_error == STARTUP_CORRUPT || server->startup_error == STARTUP_BAD_NODE_ID)
+		remedy_replace(diagnosis, info, finding);
 	info->explained = true;
 	return true;
 }

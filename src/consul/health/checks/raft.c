@@ -60,6 +60,18 @@ static void list_differences(const struct diagnosis *diagnosis, const struct ser
 	}
 }
 
+/* A server that lost its data and started a separate cluster can still have its address. */
+static bool shares_only_addresses(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct agent_view *own = &info->server->view, *reference = &diagnosis->peers_of->view;
+
+	ARRAY_FOR_EACH (peer, own->peers, own->peer_count)
+		ARRAY_FOR_EACH (other, reference->peers, reference->peer_count)
+			if (!peer_has_other_id(peer, other->id))
+				return false;
+	return own->peer_count > 0 && !own->self.leader_address;
+}
+
 static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *info, const struct strv *differences)
 {
 	_cleanup_free_ char *list = list_names(differences);
@@ -73,6 +85,10 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 		finding_guess_network(finding, "it is lagging, or the leader cannot reach it on port %d",
 		                      node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
+	if (diagnosis_is_stranger(diagnosis, info) || shares_only_addresses(diagnosis, info)) {
+		finding_set_cause(finding, "two clusters: these servers have no Raft peer in common");
+		finding_set_lookup(finding, "kubectl consul explain CON403");
+	}
 	info->explained = true;
 }
 

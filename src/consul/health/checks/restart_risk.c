@@ -49,7 +49,7 @@ static void check_gossip_secret(struct diagnosis *diagnosis)
 		finding_guess(finding, "an old manifest of the Secret was applied after a rotation, or only the Secret "
 		                       "or only the keyring was changed");
 		if (statefulset_is_ours(&state->set) || state->owner.is_chart)
-			remedy_plugin(diagnosis, "rotate gossip-key", finding);
+			remedy_request(diagnosis, ADVICE_ROTATE_GOSSIP_KEY, finding);
 		else
 			remedy_explain(finding);
 	}

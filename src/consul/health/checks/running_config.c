@@ -49,13 +49,16 @@ static void check_not_loaded(struct diagnosis *diagnosis)
 		return;
 	objects = list_names(&worst->objects);
 	differences = list_names(&worst->differences);
-	command = activation_command(diagnosis->state, worst);
 	finding = diagnosis_add(diagnosis, FINDING_CONFIG_NOT_LOADED, NULL,
 	                        "the configuration in %s differs from what %s loaded: %s", objects, group_names(&group),
 	                        differences);
 	finding_set_cause(finding, "the configuration was changed without a restart; any restart activates the change");
-	if (activation_obstacle(diagnosis->state, worst))
-		finding_add_evidence(finding, EVIDENCE_STATE, "%s", activation_obstacle(diagnosis->state, worst));
+	if (!activation_obstacle(diagnosis->state, worst)) {
+		remedy_request(diagnosis, ADVICE_RESTART, finding);
+		return;
+	}
+	command = activation_command(diagnosis->state, worst);
+	finding_add_evidence(finding, EVIDENCE_STATE, "%s", activation_obstacle(diagnosis->state, worst));
 	finding_set_command(finding, "%s", command);
 }
 

@@ -128,7 +128,7 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	                           : "an upgrade is in progress, or was interrupted");
 	if (cluster_state_has_held_update(diagnosis->state) ||
 	    str_equal(diagnosis->state->set.update_strategy, "OnDelete"))
-		remedy_plugin(diagnosis, "restart", finding);
+		remedy_request(diagnosis, ADVICE_RESTART, finding);
 	else
 		finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
 		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);

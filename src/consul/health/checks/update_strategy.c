@@ -75,7 +75,7 @@ static void check_held_back(struct diagnosis *diagnosis)
 	 * voter.
 	 */
 	if (is_pending)
-		remedy_plugin(diagnosis, "restart", finding);
+		remedy_request(diagnosis, ADVICE_RESTART, finding);
 	else
 		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",
 		                     finding);

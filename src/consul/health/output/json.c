@@ -375,6 +375,7 @@ static cJSON *findings_json(const struct findings *findings)
 						       "command", json_string(finding->command),
 						       "permanentRemedy", json_string(finding->permanent),
 						       "permanentCommand", json_string(finding->permanent_command),
+						       "obstacle", json_string(finding->obstacle),
 						       "discardCommand", json_string(finding->discard_command),
 						       "usageCommand", json_string(finding->space_command),
 						       NULL));

@@ -36,15 +36,11 @@ const char *activation_obstacle(const struct cluster_state *state, const struct 
 char *activation_command(const struct cluster_state *state, const struct pending_config *pending)
 {
 	const struct command_target target = cluster_state_target(state);
-	const bool has_obstacle = activation_obstacle(state, pending) != NULL;
 	_cleanup_free_ char *objects = shell_quote_all(&pending->objects), *set = shell_quote(state->set.name);
 
-	if (has_obstacle && pending->effect >= PENDING_ISOLATES)
+	if (pending->effect >= PENDING_ISOLATES)
 		return printed_text(target, "kubectl edit%s {namespace}", objects);
-	if (has_obstacle && remedy_can_roll(state))
+	if (remedy_can_roll(state))
 		return printed_text(target, "kubectl rollout restart statefulset/%s {namespace}", set);
-	if (!has_obstacle && state->set.workload == KUBE_STATEFULSET &&
-	    (cluster_state_size(state) > 1 || remedy_keeps_data(state)))
-		return printed_command(target, "restart");
 	return xstrdup("kubectl consul explain config-not-loaded");
 }

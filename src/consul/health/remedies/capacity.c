@@ -100,15 +100,12 @@ void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group
 
 bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv pods = STRV_INIT;
 
-	if (!diagnosis_works(diagnosis) || cluster_state_size(state) < 3 || info->server->ordinal < 0 ||
-	    !data_volume_claim(state, info->server))
+	if (info->server->ordinal < 0 || !data_volume_claim(diagnosis->state, info->server))
 		return false;
-	FOR_EACH_SERVER (other, diagnosis)
-		if (other != info && other->wanted && !other->live)
-			return false;
-	finding_set_command(finding, "kubectl consul replace %s {set}", info->word);
+	strv_add(&pods, server_name(info));
+	remedy_request_with(diagnosis, (struct advice){ .kind = ADVICE_REPLACE, .servers = pods }, finding);
 	return true;
 }
 

@@ -1,5 +1,6 @@
 #include "consul/health/remedies/remedy.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "consul/health/evidence/acl_denial.h"
@@ -212,10 +213,11 @@ static const struct server_info *find_namesake(const struct diagnosis *diagnosis
 
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding)
 {
-	_cleanup_strv_ struct strv words = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-	bool all_ours = true;
+	struct advice advice = { .kind = ADVICE_REAP };
 
+	/* The planner would try, but the removal of a peer is a write. */
+	if (diagnosis_is_stalled(diagnosis))
+		return;
 	for (size_t i = 0; i < names->count; i++) {
 		const struct server_info *namesake = find_namesake(diagnosis, names->items[i]);
 
@@ -230,15 +232,11 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 			remedy_logs(namesake, false, finding);
 			return;
 		}
-		strv_take(&words, shell_quote(names->items[i]));
-		all_ours &= is_of_this_set(diagnosis, names->items[i]);
+		if (!is_of_this_set(diagnosis, names->items[i]))
+			advice.servers = *names;
 	}
-	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, names, finding))
-		return;
-	list = strv_join(&words, " ", " ");
-	if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul reap%s%s {set}", all_ours ? "" : " ",
-		                    all_ours ? "" : list);
+	if (diagnosis->state->set.workload == KUBE_STATEFULSET || !force_leave(diagnosis, names, finding))
+		remedy_request_with(diagnosis, advice, finding);
 }
 
 static bool syncs_our_render(const struct cluster_state *state)
@@ -368,8 +366,8 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 	/* `scale` refuses to add a server in bootstrap mode, unless it can change the setting. */
 	if (replicas > running && remedy_starts_alone(diagnosis->state) && !statefulset_is_ours(&diagnosis->state->set))
 		finding_set_lookup(finding, EXPLAIN_BOOTSTRAP);
-	else if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
+	else
+		remedy_request_with(diagnosis, (struct advice){ .kind = ADVICE_SCALE, .replicas = replicas }, finding);
 }
 
 /*
@@ -412,16 +410,30 @@ static void add_scale_back(const struct cluster_state *state, const struct kube_
 		                                 name, replicas));
 }
 
+static bool has_foreign_claim(const struct cluster_state *state, const struct strv *pods)
+{
+	return leftover_find(state, replicas_for(&state->set, pods), LEFTOVER_HARMLESS | LEFTOVER_UNKNOWN_ORIGIN).fault;
+}
+
 char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods)
 {
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
-	if (leftover_find(state, replicas_for(&state->set, pods), LEFTOVER_HARMLESS | LEFTOVER_UNKNOWN_ORIGIN).fault)
+	if (has_foreign_claim(state, pods))
 		return xstrdup("kubectl consul explain CON127");
 	add_scale_back(state, &state->set, pods, &commands);
 	for (size_t i = 0; i < state->other_count; i++)
 		add_scale_back(state, &state->others[i], pods, &commands);
 	return strv_join(&commands, " && ", " && ");
+}
+
+void remedy_start_again(const struct cluster_state *state, const struct strv *pods, struct finding *finding)
+{
+	_cleanup_free_ char *command = remedy_scale_back(state, pods);
+
+	finding_set_command(finding, "%s", command);
+	if (!has_foreign_claim(state, pods))
+		finding_set_advice(finding, (struct advice){ .kind = ADVICE_SCALE_BACK, .servers = *pods });
 }
 
 char *remedy_environment(const struct server *server)
@@ -453,6 +465,7 @@ void remedy_join(const struct diagnosis *diagnosis, const struct server_info *in
 	else
 		finding_set_command(finding, "kubectl exec %s {namespace} -c %s -- %sconsul join %s", info->word, name,
 		                    environment, address);
+	finding->advice.kind = ADVICE_JOIN;
 }
 
 void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
@@ -479,6 +492,7 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 	                    "kubectl get statefulset %s {namespace} -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
 	                    "kubectl replace --force --cascade=orphan -f - {context}",
 	                    diagnosis->set_word);
+	finding->advice.kind = ADVICE_PARALLEL;
 }
 
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
@@ -548,6 +562,38 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
 {
 	if (!explains_instead(diagnosis, finding))
 		finding_set_command(finding, "kubectl consul %s {set}", words);
+}
+
+char *remedy_request_text(struct command_target target, const struct advice *advice)
+{
+	static const char *const commands[] = {
+		[ADVICE_SCALE] = "kubectl consul scale",
+		[ADVICE_REAP] = "kubectl consul reap",
+		[ADVICE_RESTART] = "kubectl consul restart",
+		[ADVICE_REPLACE] = "kubectl consul replace",
+		[ADVICE_RECOVER] = "kubectl consul recover",
+		[ADVICE_INSPECT] = "kubectl consul recover",
+		[ADVICE_ROTATE_CERTS] = "kubectl consul rotate certs",
+		[ADVICE_ROTATE_CA] = "kubectl consul rotate ca",
+		[ADVICE_ROTATE_GOSSIP_KEY] = "kubectl consul rotate gossip-key",
+	};
+	_cleanup_free_ char *operands =
+	    advice->kind == ADVICE_SCALE ? xasprintf(" %" PRId64, advice->replicas) : shell_quote_all(&advice->servers);
+
+	assert(advice->kind < ARRAY_SIZE(commands) && commands[advice->kind]);
+	return printed_text(target, "%s%s {set}", commands[advice->kind], operands);
+}
+
+void remedy_request_with(const struct diagnosis *diagnosis, struct advice advice, struct finding *finding)
+{
+	_cleanup_free_ char *command = remedy_request_text(finding->target, &advice);
+
+	if (explains_instead(diagnosis, finding))
+		return;
+	if (finding->is_lookup)
+		replace_string(&finding->fallback, TAKE(finding->command));
+	finding_set_command(finding, "%s", command);
+	finding_set_advice(finding, advice);
 }
 
 /*
@@ -658,5 +704,8 @@ void remedy_resume(const struct diagnosis *diagnosis, enum unfinished_kind kind,
 	/* With this option, a paused deploy stays paused for as long as it finds an outdated client. */
 	if (kind == UNFINISHED_DEPLOY && change.phase == UNFINISHED_PAUSED)
 		replace_string(&arguments, xasprintf("%s --pause", arguments));
-	remedy_plugin(diagnosis, arguments, finding);
+	if (kind == UNFINISHED_RESTART)
+		remedy_request(diagnosis, ADVICE_RESTART, finding);
+	else
+		remedy_plugin(diagnosis, arguments, finding);
 }

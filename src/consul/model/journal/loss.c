@@ -24,14 +24,6 @@ void data_loss_release(struct data_loss *loss)
 	*loss = (struct data_loss){ 0 };
 }
 
-/* `consul info` omits the node ID, but the server's own member list has it. */
-const char *server_node_id(const struct server *server)
-{
-	const struct member *own = server->view.self.id ? NULL : server_member_in(&server->view, server);
-
-	return own ? own->id : server->view.self.id;
-}
-
 static bool is_among(const char *id, const struct strv *ids)
 {
 	ARRAY_FOR_EACH (start, ids->items, ids->count)

@@ -10,9 +10,6 @@
 /* The term of the first leader of a new cluster, unless the first election fails. */
 #define FIRST_TERM 2
 
-/* Returns the server's node ID, or NULL if it is unknown. */
-const char *server_node_id(const struct server *server);
-
 /* These functions look for a server or a Raft peer in `ids`, whose items are node IDs or their starts. */
 bool server_is_among(const struct server *server, const struct strv *ids);
 bool view_has_peer_among(const struct agent_view *view, const struct strv *ids);

@@ -45,6 +45,7 @@ static const struct log_pattern signs[] = {
 	ENDS_START(STARTUP_NEWER, "panic: failed to decode request", "invalid config entry kind"),
 	ENDS_START(STARTUP_TOO_OLD, "refusing to rejoin cluster", "server_rejoin_age_max"),
 	ENDS_START(STARTUP_BAD_METADATA, "error reading server metadata", ""),
+	ENDS_START(STARTUP_BAD_NODE_ID, "to setup node ID", "uuid"),
 	ENDS_START(STARTUP_BAD_PEERS, "recovery failed to parse peers.json", ""),
 	ENDS_START(STARTUP_BAD_PEERS, "recovery failed: refused to recover cluster with no initial state", ""),
 	ENDS_START(STARTUP_BAD_PEERS, "failed to delete peers.json", ""),

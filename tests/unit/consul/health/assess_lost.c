@@ -118,7 +118,7 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 	expect_lost(&snapshot,
 	            "consul-1, consul-2 and consul-3 run without Raft data and cannot replace the lost voters; "
 	            "consul-4 can return, but that is not enough for a quorum",
-	            "kubectl consul recover -n ns");
+	            "kubectl consul explain quorum-lost"); /* `recover` would wait for the data of consul-4. */
 }
 
 /* Its claim was made when there was no leader any more. */
@@ -147,8 +147,8 @@ Test(assess_lost, a_voter_with_a_new_volume_cannot_return)
 	}
 }
 
-/* What is wrong with their data only their logs tell, and recover reads them. */
-Test(assess_lost, a_crashing_majority_leads_to_recover)
+/* `recover` would refuse, because their data may be intact. The crashes have their own findings. */
+Test(assess_lost, a_crashing_majority_does_not_lead_to_recover)
 {
 	struct cluster_state snapshot;
 
@@ -158,7 +158,7 @@ Test(assess_lost, a_crashing_majority_leads_to_recover)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
 		sample_add_claim(&snapshot, i == 1 ? "data-consul-1" : "data-consul-2", 5000);
 	}
-	expect_lost(&snapshot, "these servers crash at every start", "kubectl consul recover -n ns");
+	expect_lost(&snapshot, NULL, "kubectl get pods -n ns -o wide");
 }
 
 /* `kubectl scale`, faster than servers can leave; gossip may have forgotten their names since. */
@@ -224,6 +224,12 @@ Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 		for (size_t k = 0; k < 3; k++)
 			replace_string(&snapshot.servers[k].view.members[i].address, xasprintf("10.0.0.7%zu", i));
 	}
+	sample_check_finding(
+	    &snapshot, "quorum-lost", NULL,
+	    "enough servers have been running for minutes without electing a leader: they cannot reach "
+	    "each other, or their data does not list them as voters",
+	    "kubectl consul logs --errors -n ns");
+	snapshot.servers[1].pod.containers[0].started_at = SAMPLE_NOW - 10;
 	sample_check_finding(
 	    &snapshot, "quorum-lost", NULL,
 	    "these servers are running again with new addresses; Raft needs a few seconds to find them",

@@ -2,6 +2,7 @@
  * marked. */
 #include <criterion/criterion.h>
 
+#include "consul/advice/advice.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics/diagnostics.h"
@@ -32,7 +33,7 @@ TestSuite(evidence, .init = begin, .fini = end);
 static const struct finding *find(const char *name)
 {
 	assessment_release(&assessment);
-	assess(&state, &assessment);
+	advice_assess(&state, &assessment);
 	return sample_finding(&assessment, name);
 }
 

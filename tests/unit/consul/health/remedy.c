@@ -109,6 +109,9 @@ Test(remedy, a_lost_majority_leads_to_recover)
 	sample_add_peer(&snapshot, "consul-8", "10.0.0.18", true);
 	sample_add_peer(&snapshot, "consul-9", "10.0.0.19", true);
 	sample_no_leader(&snapshot);
+	ARRAY_FOR_EACH (server, snapshot.servers, snapshot.server_count)
+		for (size_t i = 3; i < 6; i++)
+			replace_string(&server->view.peers[i].id, xasprintf("gone-%zu", i));
 	expect_command(&snapshot, "quorum-lost", "kubectl consul recover -n ns");
 	cr_expect_not_null(strstr(finding_kind_find("quorum-lost")->explanation, "/consul/data/raft/peers.json"));
 }

@@ -244,7 +244,7 @@ Test(journal, a_cleanly_removed_server_is_not_taken_for_a_missing_voter)
 		ARRAY_FOR_EACH (server, state.servers, state.server_count)
 			replace_string(&server->view.peers[3 + i].id, xasprintf("gone-%d", i));
 	}
-	sample_check_finding(&state, "quorum-lost", NULL, NULL, "kubectl consul recover -n ns");
+	sample_check_finding(&state, "quorum-lost", NULL, NULL, "kubectl consul explain quorum-lost");
 }
 
 Test(journal, replacements_after_an_unrecorded_scale_up_from_one_server_are_no_loss)

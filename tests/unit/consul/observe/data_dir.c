@@ -171,7 +171,7 @@ Test(remains, other_errors_are_quoted)
 	expect_log("1.8.7/log-not-a-file.txt", STARTUP_OTHER, START "open /consul/data/t/raft/raft.db: is a directory");
 	expect_log("1.8.7/log-denied.txt", STARTUP_OTHER,
 	           "CRITICAL: Permission denied for data folder at \"/consul/data/t/mdb\"!");
-	expect_log("1.8.7/log-node-id.txt", STARTUP_OTHER,
+	expect_log("1.8.7/log-node-id.txt", STARTUP_BAD_NODE_ID,
 	           "failed to setup node ID: NodeID in /consul/data/t/node-id is invalid: uuid string is wrong length");
 	expect_log("1.8.7/log-quit.txt", STARTUP_OTHER, "SIGQUIT: quit");
 }

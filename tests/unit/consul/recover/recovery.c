@@ -216,7 +216,7 @@ Test(recovery, no_server_has_data)
 	outage.options.force = true;
 	recovery_scene_expect(&outage, "NO consul-0:empty consul-1:empty consul-2:broken");
 	recovery_scene_text(&outage,
-	                    "no server has data that can be used*consul-2: Consul does not start: its raft data*");
+	                    "a recovery needs a running server*consul-2: Consul does not start: its raft data*");
 	cr_expect_eq(outage.recovery.exit_is, ERR_REFUSED);
 	cr_expect_gt(outage.recovery.commands.count, 0);
 }
@@ -415,8 +415,8 @@ Test(recovery, if_all_data_is_damaged_only_a_backup_helps)
 	recovery_scene_begin(&outage, 1);
 	recovery_scene_stop(&outage, 0, STARTUP_CORRUPT);
 	recovery_scene_expect(&outage, "NO consul-0:broken");
-	recovery_scene_text(&outage, "no server has data that can be used: consul-0: Consul does not start: its raft "
-	                             "data is damaged: it says why");
+	recovery_scene_text(&outage, "a recovery needs a running server that reports its Raft data and peers: "
+	                             "consul-0: Consul does not start: its raft data is damaged: it says why");
 	cr_expect(strstr(outage.recovery.hint,
 	                 "the data of consul-0 cannot be repaired: start it without data with the commands above; when "
 	                 "the cluster has a leader, restore a snapshot: kubectl consul snapshot restore FILE"),
@@ -504,10 +504,6 @@ Test(recovery, a_data_directory_that_was_emptied)
 	free(recovery_scene_judge(&outage));
 	cr_expect_str_eq(outage.recovery.best->name, "consul-0");
 	recovery_scene_text(&outage, "consul-1 has newer data than consul-0 (its data directory was emptied*");
-	outage.remains[1].has_raft = true;
-	replace_string(&outage.remains[1].node_id, NULL);
-	free(recovery_scene_judge(&outage));
-	recovery_scene_text(&outage, "*(its node-id file is missing or contains a different ID)");
 }
 
 /* ---------------------------------------------------------------------------------------------- equality */

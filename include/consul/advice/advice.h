@@ -1,0 +1,13 @@
+/* consul/advice/advice.h - asks the planners about the commands that an assessment recommends. Pure. */
+#ifndef CONSUL_ADVICE_H
+#define CONSUL_ADVICE_H
+
+#include "consul/health/assess.h"
+
+/*
+ * Like assess, but recommends no command that its planner refuses. Such a finding gets an obstacle, and the command that
+ * must come first or a lookup. Use this function for an assessment whose commands are shown.
+ */
+void advice_assess(const struct cluster_state *state, struct assessment *ret_assessment);
+
+#endif
