@@ -262,6 +262,16 @@ void disaster_strike(struct model *model)
 	model_advance(model, SECONDS(random_between(&model->random, 0, 90)));
 }
 
+void disaster_lose_id(struct model *model, int ordinal)
+{
+	struct claim *claim = &model->servers[ordinal].claim;
+
+	trace(model, "the node-id file of server %d is deleted", ordinal);
+	if (!claim->former_id)
+		claim->former_id = claim->data.id;
+	claim->data.id = 0;
+}
+
 void disaster_spread(struct model *model)
 {
 	fall(model, model->traits.start + random_int(&model->random, 0, model->set.replicas - 1), FALL_LOST);

@@ -268,7 +268,9 @@ static void remove_pod(struct model *model, int ordinal)
 
 	trace(model, "pod %d is gone", ordinal);
 	server->pod = (struct pod){ .phase = PHASE_NONE };
-	if (server->claim.deleting && server->trouble == TROUBLE_CORRUPT)
+	if (server->claim.deleting && (server->trouble == TROUBLE_CORRUPT || server->trouble == TROUBLE_NO_ID))
+		server->trouble = TROUBLE_NONE;
+	if (!has_claims(model) && server->trouble != TROUBLE_OTHER)
 		server->trouble = TROUBLE_NONE;
 	if (server->claim.deleting || !has_claims(model))
 		server->claim = (struct claim){ 0 };
@@ -287,7 +289,7 @@ void kubernetes_lose_disk(struct model *model, int ordinal)
 {
 	kubernetes_lose_pod(model, ordinal);
 	model->servers[ordinal].claim = (struct claim){ 0 };
-	if (model->servers[ordinal].trouble == TROUBLE_CORRUPT)
+	if (model->servers[ordinal].trouble == TROUBLE_CORRUPT || model->servers[ordinal].trouble == TROUBLE_NO_ID)
 		model->servers[ordinal].trouble = TROUBLE_NONE;
 }
 

@@ -8,7 +8,7 @@
  *
  * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
  * deploy (deploy_state.h). With --first year, it is a sequence of many commands (year.h). story_state.h describes
- * plain-year, chart and matrix. With --first matrix, --seeds 0 runs each row once.
+ * plain-year, chart, matrix and operator. With --first matrix, --seeds 0 runs each row once.
  * Exit code 0: no rule was violated.
  */
 #include <inttypes.h>
@@ -146,12 +146,27 @@ static void print_rotations(const struct totals *totals)
 	       totals->resumed);
 }
 
+static void print_operators(const struct totals *totals)
+{
+	const int64_t *endings = totals->endings;
+
+	printf("sim: %" PRId64 " commands followed, %" PRId64 " withheld; %" PRId64 " repairs of nodes or templates\n",
+	       totals->followed, totals->obstacles, totals->outside_repairs);
+	printf("sim: %" PRId64 " ended healthy; at a decision: %" PRId64 " about --force, %" PRId64
+	       " between two clusters, %" PRId64 " the same without a token, %" PRId64 " without any data, %" PRId64
+	       " about a manual repair\n",
+	       endings[END_HEALTHY], endings[END_FORCE], endings[END_TWO_CLUSTERS], endings[END_NO_ACCESS],
+	       endings[END_NO_DATA], endings[END_BY_HAND]);
+}
+
 static void print_details(int first, const struct totals *totals)
 {
 	if (first == story_kind("matrix"))
 		printf("sim: %" PRId64 " cells, %" PRId64 " faulty; %" PRId64
 		       " refused with a command that made progress, %" PRId64 " refused in the finished state too\n",
 		       totals->cells, totals->faulty_cells, totals->redirected_cells, totals->impossible_cells);
+	else if (first == story_kind("operator"))
+		print_operators(totals);
 	else if (first < story_kind("deploy"))
 		print_goals(totals);
 	else if (first != story_kind("chart"))

@@ -193,6 +193,7 @@ struct claim {
 	int64_t used_at;         /* last, by a process that has ended; Kubernetes does not know */
 	bool deleting;
 	struct raft_data data;
+	int former_id;           /* before its node-id file was lost; 0: it never was */
 	bool peers_waiting;      /* raft/peers.json is there: the next start takes it */
 	struct raft_config peers; /* what is in it */
 };
@@ -203,6 +204,7 @@ enum trouble {
 	TROUBLE_TOO_OLD, /* has been away for too long; its data is whole */
 	TROUBLE_CORRUPT, /* its data cannot be read */
 	TROUBLE_OTHER,   /* its configuration, say; its data is whole */
+	TROUBLE_NO_ID,   /* its node-id file is empty; its data is whole */
 };
 
 struct server_truth {
@@ -473,6 +475,9 @@ void faults_last_until(struct model *model, int64_t time);
 
 /* Servers are lost, mostly more than the quorum tolerates: for good, for a while, or without a sign which. */
 void disaster_strike(struct model *model);
+
+/* The node-id file of the server is deleted: it gets a new id at its next start. */
+void disaster_lose_id(struct model *model, int ordinal);
 
 /* One more server loses its data. */
 void disaster_spread(struct model *model);

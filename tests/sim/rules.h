@@ -195,6 +195,9 @@ const char *rules_missing_rollout(const struct rules *rules);
 
 /* These servers are crashed by order, each with these peers. */
 void rules_recover(struct rules *rules, const bool *servers, const struct raft_config *peers);
+
+/* Before that: this id is written to the server's node-id file. */
+void rules_recover_id(struct rules *rules, int ordinal, int id);
 void rules_tidy(struct rules *rules, int ordinal);
 
 /* A process has taken its peers.json. */
@@ -205,6 +208,12 @@ void rules_recovery_done(struct rules *rules);
 
 /* NULL: to refuse would be wrong; else what speaks against a recovery, which force would pass over or not. */
 const char *rules_against_recovery(const struct rules *rules, bool force);
+
+/* Returns whether a recovery is needed, but could lose data, or cannot be shown not to. */
+bool rules_against_unforced(const struct rules *rules);
+
+/* Returns whether a repair is needed that no command of the plugin can make. */
+bool rules_need_hands(const struct model *model);
 
 /* -------------------------------------------------------------------------------------- rules_drill.c */
 

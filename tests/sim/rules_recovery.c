@@ -219,6 +219,15 @@ void rules_recover(struct rules *rules, const bool *servers, const struct raft_c
 	rules->kept = raft_common(&promised(rules, servers, peers, best)->log, &rules->model->acknowledged);
 }
 
+void rules_recover_id(struct rules *rules, int ordinal, int id)
+{
+	const struct claim *claim = &rules->model->servers[ordinal].claim;
+
+	if (id != claim->data.id && id != claim->former_id && id != rules->seen.ids[ordinal])
+		rules_violation(rules, "recovery", "server %d gets the id %d, which it never had", ordinal, id);
+	rules->seen.ids[ordinal] = id;
+}
+
 void rules_recovered(struct rules *rules, int ordinal)
 {
 	struct model *model = rules->model;
@@ -428,4 +437,50 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 			return against;
 	}
 	return left > 0 ? NULL : "nothing runs that has data";
+}
+
+/* The only server runs with its data under a new id, and it is certain that no other claim exists. */
+static bool has_only_lost_its_id(const struct model *model)
+{
+	const struct server_truth *only = &model->servers[model->traits.start];
+	int claims = 0;
+
+	for (int i = 0; i < ORDINALS; i++)
+		claims += model->servers[i].claim.exists;
+	return claims == 1 && model->set.replicas == 1 && only->agent.up && only->claim.former_id &&
+	       only->claim.data.config.count == 1 && has_claims(model) && !model->traits.claims_hidden;
+}
+
+bool rules_against_unforced(const struct rules *rules)
+{
+	const struct model *model = rules->model;
+
+	if (has_only_lost_its_id(model))
+		return false;
+	for (int i = 0; i < ORDINALS; i++)
+		if (could_lead(model, i, true))
+			return false;
+	return raft_leader(model) < 0 && rules_against_recovery(rules, false);
+}
+
+bool rules_need_hands(const struct model *model)
+{
+	const bool needs_recovery = raft_leader(model) < 0;
+
+	for (int i = 0; i < ORDINALS; i++) {
+		const struct server_truth *server = &model->servers[i];
+		const bool is_sealed = server->agent.up && server->agent.sealed;
+
+		if (model->traits.claims_hidden && (is_sealed || server->claim.deleting))
+			return true;
+		if (is_sealed && (model->traits.ordered || model->traits.home != HOME_CLAIM))
+			return true;
+		/* The server must start without data, but would start a cluster, or has too few others to copy from. */
+		if ((server->claim.deleting || (server->trouble != TROUBLE_NONE && !has_claims(model))) &&
+		    (model->set.replicas < 3 || model->set.expect == 1 || needs_recovery))
+			return true;
+		if (server->trouble == TROUBLE_CORRUPT && model->set.expect == 1 && model->set.replicas > 1)
+			return true;
+	}
+	return needs_recovery && (model->traits.no_shell || model->traits.home == HOME_CONTAINER);
 }

@@ -22,6 +22,9 @@
 #define ROLLOUT_PERCENT 79
 #define RECOVER_PERCENT 92
 
+/* A story of its own, on the clusters of the random goals. */
+#define OPERATOR_KIND 200
+
 /* Not among the random goals, because they need a cluster that `deploy` has created. */
 #define DEPLOYED_KIND 100
 static const struct {
@@ -82,8 +85,7 @@ static void begin(struct story *story, uint64_t seed, bool verbose)
 
 /* ---------------------------------------------------------------------------------------------- goals */
 
-/* A user scales down with kubectl, and may wait for a while. */
-static void scale_down_bare(struct story *story, int seconds)
+void story_scale_down_bare(struct story *story, int seconds)
 {
 	struct model *model = &story->model;
 	int replicas = scaled_to(story), fewer;
@@ -109,7 +111,7 @@ static void choose_scale(struct story *story, struct goal *goal)
 	bool odd_one;
 
 	if (random_chance(&model->random, 150))
-		scale_down_bare(story, 10);
+		story_scale_down_bare(story, 10);
 	if (replicas == scaled_to(story))
 		replicas = random_int(&model->random, 1, 5);
 	odd_one = replicas % 2 == 0 || replicas < 3;
@@ -166,7 +168,7 @@ static void choose_reap(struct story *story, struct goal *goal)
 	struct wish *wish = &story->rules.wish;
 
 	if (random_chance(&model->random, 700))
-		scale_down_bare(story, 90);
+		story_scale_down_bare(story, 90);
 	*wish = (struct wish){ .replicas = scaled_to(story), .prune = random_chance(&model->random, 400) };
 	if (random_chance(&model->random, 300))
 		choose_names(story);
@@ -417,6 +419,8 @@ int story_kind(const char *name)
 	for (int i = 0; i < (int)ARRAY_SIZE(deployed_stories); i++)
 		if (str_equal(name, deployed_stories[i].name))
 			return DEPLOYED_KIND + i;
+	if (str_equal(name, "operator"))
+		return OPERATOR_KIND;
 	if (str_equal(name, "replace"))
 		return REPLACE_PERCENT - 1;
 	if (str_equal(name, "sealed"))
@@ -480,10 +484,14 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 
 	story.model.rules = &story.rules;
 	story.rules.model = &story.model;
-	if (first >= DEPLOYED_KIND)
+	if (first == OPERATOR_KIND) {
+		begin(&story, seed, verbose);
+		story_operator(&story);
+	} else if (first >= DEPLOYED_KIND) {
 		run_deployed(&story, seed, deployed_stories[first - DEPLOYED_KIND].tell, verbose);
-	else
+	} else {
 		run_goals(&story, seed, first, verbose);
+	}
 	if (story.rules.violations)
 		model_tell(&story.model);
 	totals->seeds++;

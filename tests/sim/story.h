@@ -9,6 +9,9 @@
 
 #define LEADERLESS_MAX 300
 
+/* Where the simulated operator stops. All but the first are decisions that only a person can make. */
+enum ending { END_HEALTHY, END_FORCE, END_TWO_CLUSTERS, END_NO_ACCESS, END_NO_DATA, END_BY_HAND, ENDINGS };
+
 /* Sums over all seeds; plain data, since workers hand it over in a pipe. */
 struct totals {
 	int64_t seeds;
@@ -31,6 +34,7 @@ struct totals {
 	int64_t resumed;     /* printed commands that the rule "resume" has run */
 	int64_t cells, redirected_cells, impossible_cells, faulty_cells; /* see story_matrix.c */
 	int64_t grants, revocations, revoked_again, given_back; /* see year_access.h */
+	int64_t endings[ENDINGS], followed, obstacles, outside_repairs; /* see story_operator.c */
 	int64_t minutes;     /* of the model's time */
 
 	/* Rollouts without faults, by how long there was no leader, in steps of the model; the last one: or longer. */

@@ -80,6 +80,12 @@ void story_chart(struct story *story);
 void story_matrix(struct story *story);
 int story_matrix_servers(uint64_t seed);
 
+/* Faults, and then an operator who does what `health` recommends. No goal may follow. */
+void story_operator(struct story *story);
+
+/* A user scales down with kubectl, and may wait for up to so many seconds. */
+void story_scale_down_bare(struct story *story, int seconds);
+
 /* A drill. */
 void story_drill(struct story *story);
 

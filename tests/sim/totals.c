@@ -41,6 +41,11 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->revocations += from->revocations;
 	to->revoked_again += from->revoked_again;
 	to->given_back += from->given_back;
+	for (int i = 0; i < ENDINGS; i++)
+		to->endings[i] += from->endings[i];
+	to->followed += from->followed;
+	to->obstacles += from->obstacles;
+	to->outside_repairs += from->outside_repairs;
 	to->minutes += from->minutes;
 	for (int i = 0; i < LEADERLESS_MAX; i++)
 		to->leaderless[i] += from->leaderless[i];

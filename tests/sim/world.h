@@ -53,6 +53,9 @@ bool forecast_make(struct sim_world *sim, const struct cluster_ops *world, const
 void forecast_check(struct sim_world *sim, const struct step *step);
 void forecast_end(struct sim_world *sim);
 
+/* Adds why containers have exited, as OBSERVE_LOGS does. */
+void sim_read_exits(const struct model *model, struct cluster_state *state);
+
 /* Events of act, for the trace. */
 void sim_tell(void *context, const struct reconcile_event *event);
 

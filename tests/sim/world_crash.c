@@ -88,6 +88,8 @@ static void crash_one(struct sim_world *sim, struct crash_order *order, const st
 		err_set(&order->err, ERR_UNREACHABLE, "connection reset by peer");
 	} else {
 		agent_crash(model, ordinal, peers);
+		if (order->node_id)
+			claim->data.id = view_id(order->node_id);
 		world_answer(sim, &order->err);
 	}
 	/* All at the same time, but for how long each takes. */
@@ -109,6 +111,8 @@ static void judge(struct sim_world *sim, const struct crash_order *orders, const
 		}
 		if (!str_equal(orders[i].peers_json, orders[0].peers_json))
 			rules_violation(sim->rules, "recovery", "not all of them get the same peers.json");
+		if (orders[i].node_id)
+			rules_recover_id(sim->rules, ordinal, view_id(orders[i].node_id));
 		crashed[ordinal] = true;
 	}
 	if (peers)
@@ -179,6 +183,7 @@ static const char *log_of(const struct server_truth *server)
 		"    [ERROR] agent: Error starting agent: error=\"Failed to start Consul server: Failed to start Raft: "
 		"failed to load any existing snapshots\"\n",
 		"==> data_dir: stat /consul/data: permission denied\n",
+		"==> failed to setup node ID: NodeID in /consul/data/node-id is invalid: uuid string is wrong length\n",
 	};
 
 	if (server->trouble != TROUBLE_NONE || (server->claim.peers_waiting && server->claim.data.log.last == 0))
@@ -205,6 +210,17 @@ static void look_at_data(const struct server_truth *server, struct data_dir *rem
 	remains->has_raft = claim->data.log.last > 0;
 	remains->raft_bytes = claim->data.log.last * 100;
 	remains->peers_waiting = claim->peers_waiting;
+}
+
+void sim_read_exits(const struct model *model, struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		struct data_dir dir = DATA_DIR_INIT;
+
+		look_at_log(&model->servers[server->ordinal], &dir);
+		server->startup_error = dir.startup_error;
+		replace_string(&server->exit_message, dir.exit_message);
+	}
 }
 
 int world_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_remains, struct err *err)
