@@ -61,6 +61,18 @@ static void say_why(const struct server *server, const struct data_volume *home,
 		        name, home->claim);
 }
 
+/* Returns true if a pair of servers has a lasting copy of the data, so that a third server can get the data too. */
+static bool can_add_third(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct data_volume home = data_volume_of(state, server);
+
+		if (cluster_state_size(state) == 2 && server_is_running(server) && data_volume_outlives_pod(&home))
+			return true;
+	}
+	return false;
+}
+
 static int refuse(const struct cluster_state *state, const struct server *server, const struct data_volume *home,
                   struct err *err)
 {
@@ -68,6 +80,10 @@ static int refuse(const struct cluster_state *state, const struct server *server
 	                    *restore = snapshot_save_command(state, "restore");
 
 	say_why(server, home, err);
+	if (home->claim_deleting && can_add_third(state))
+		return printed_hint(err, cluster_state_target(state),
+		                    "first add a third server: kubectl consul scale %lld {set}",
+		                    (long long)state->set.replicas + 1);
 	if (!snapshot_source(state) && !(server->container && server->container->running))
 		return err_hint(
 		    err,
