@@ -221,7 +221,8 @@ static void notify_workload(const struct cmd_context *context, const struct clus
 
 	if (state->other_installations.count > 0) {
 		cmd_notify(context,
-		           "Using %s \"%s\". Namespace \"%s\" also has Consul servers in %s; select them with --name.",
+		           "Using %s \"%s\". Namespace \"%s\" also has Consul servers in %s; use --name to select "
+		           "those instead.",
 		           kube_workload_kind(set->workload), name, state->namespace_name, others);
 		return;
 	}
