@@ -33,6 +33,9 @@
 #include "consul/plan/plan.h"
 #include "util/err.h"
 
+/* plan_predict_template gives this revision to a pod template that has not been applied. */
+#define PREDICTED_REVISION "predicted"
+
 /*
  * Checks whether the step, which was planned from `state`, could lose data. Returns 0 if the step is safe.
  *

@@ -61,15 +61,15 @@ static void say_why(const struct server *server, const struct data_volume *home,
 		        name, home->claim);
 }
 
-/* Returns true if a pair of servers has a lasting copy of the data, so that a third server can get the data too. */
-static bool can_add_third(const struct cluster_state *state)
+/* Returns true if the other one of two servers keeps its PVC, and no rollout has begun that `scale` would wait for. */
+static bool can_add_third(const struct cluster_state *state, const struct server *losing)
 {
-	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		const struct data_volume home = data_volume_of(state, server);
-
-		if (cluster_state_size(state) == 2 && server_is_running(server) && data_volume_outlives_pod(&home))
+	if (cluster_state_size(state) != 2 ||
+	    (cluster_state_has_old_pod(state, losing) && !str_equal(state->set.update_revision, PREDICTED_REVISION)))
+		return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->has_pod && !data_volume_of(state, server).claim_deleting)
 			return true;
-	}
 	return false;
 }
 
@@ -80,7 +80,7 @@ static int refuse(const struct cluster_state *state, const struct server *server
 	                    *restore = snapshot_save_command(state, "restore");
 
 	say_why(server, home, err);
-	if (home->claim_deleting && can_add_third(state))
+	if (home->claim_deleting && can_add_third(state, server))
 		return printed_hint(err, cluster_state_target(state),
 		                    "first add a third server: kubectl consul scale %lld {set}",
 		                    (long long)state->set.replicas + 1);

@@ -10,6 +10,7 @@
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/parse.h"
 #include "consul/plan/planner.h"
+#include "consul/plan/data_guard.h"
 #include "util/mem.h"
 
 /*
@@ -507,7 +508,7 @@ void plan_predict(struct cluster_state *state, const struct step *step)
 void plan_predict_template(struct cluster_state *state)
 {
 	replace_string(&state->set.update_strategy, xstrdup("OnDelete"));
-	replace_string(&state->set.update_revision, xstrdup("predicted"));
+	replace_string(&state->set.update_revision, xstrdup(PREDICTED_REVISION));
 	for (size_t i = 0; i < state->server_count; i++)
 		if (state->servers[i].has_pod && !state->servers[i].pod.revision)
 			state->servers[i].pod.revision = xstrdup("");

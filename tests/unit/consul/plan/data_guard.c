@@ -68,11 +68,14 @@ Test(data_guard, a_pair_with_a_deleted_claim_gets_a_third_server_first)
 	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 2);
-	sample_new_template(&snapshot);
 	sample_add_claim(&snapshot, "data-consul-1", 60)->deleting = true;
+	plan_check(&snapshot, SCALE(3), "step *");
+	plan_predict_template(&snapshot);
 	plan_check(&snapshot, ROLLOUT,
 	           "refuse -: consul-1 would lose its data: *; first add a third server: kubectl consul scale 3 -n ns");
-	plan_expect(&snapshot, SCALE(3), "step *");
+	/* Once the template is applied, `scale` would refuse. */
+	sample_new_template(&snapshot);
+	plan_expect(&snapshot, ROLLOUT, "refuse -: consul-1 would lose its data: *; save the data first: *");
 }
 
 Test(data_guard, scale_keeps_a_claim_that_is_not_being_deleted)
