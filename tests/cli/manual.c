@@ -53,7 +53,9 @@ struct screen {
 
 static const struct screen screens[] = {
 	{ "src/manual/health.md", "health -n consul", { TLS, .servers = well, .count = 3 } },
-	{ "src/manual/troubleshooting.md", "health -n consul", { TLS, .servers = crashing, .count = 3, .leader = 3 } },
+	{ "src/manual/troubleshooting.md",
+	  "health -n consul",
+	  { TLS, .servers = crashing, .has_claim_uids = true, .count = 3, .leader = 3 } },
 	{ "src/manual/history.md", "history servers.log", { .count = 1 } },
 	{ "src/manual/scale.md",
 	  "scale 5 -n consul --dry-run",

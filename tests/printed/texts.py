@@ -127,6 +127,10 @@ MENTIONS = [
 ]
 
 
+# remedy_request_text adds the operands and the cluster to these commands.
+REQUEST = re.compile(r"kubectl consul (scale|reap|restart|replace|recover|rotate [a-z-]+)")
+REQUEST_OPERANDS = {"kubectl consul scale": " 3", "kubectl consul replace": " consul-1"}
+
 # These take no operand: what follows is a sentence.
 WITHOUT_OPERAND = re.compile(r"kubectl consul (health|recover|deploy|failover)(?= [a-z])")
 
@@ -210,6 +214,8 @@ def printed(sources):
         for line, text, is_general in found:
             if "kubectl " not in text:
                 continue
+            if path.name == "remedy.c" and REQUEST.fullmatch(text):
+                text += REQUEST_OPERANDS.get(text, "") + " {set}"
             for one in filled(text):
                 for command in commands_of(one):
                     if (command, is_general) not in seen:

@@ -123,6 +123,7 @@ struct cluster_options {
 	bool acl_allows;        /* the default policy: without a token everything; with one that Consul does not know nothing */
 	const char *secret;     /* .data.token of Secret SET-acl-bootstrap; SET-acl is mounted then. NULL: neither */
 	const char *recovery;   /* every server's own token, and .data.recovery of that Secret; NULL: there is none */
+	bool has_claim_uids;    /* `replace` identifies PVCs by their UIDs */
 	bool secret_is_missing; /* though SET-acl is mounted */
 	bool secret_is_barred;  /* get on it is forbidden */
 	bool https;             /* the container declares 8501 only, and speaks TLS there */

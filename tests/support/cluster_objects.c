@@ -319,7 +319,8 @@ cJSON *cluster_claim(const struct cluster_state *state, int64_t ordinal, int64_t
 	cJSON *name = state->options->one_set_each && index < (int64_t)state->count
 	                  ? json_stringf("data-%s", state->names[index])
 	                  : json_stringf("data-%s-%" PRId64, state->set, ordinal);
-	cJSON *metadata = json_object("name", name, "namespace", json_string(state->namespace_name),
+	cJSON *uid = state->options->has_claim_uids ? json_stringf("claim-%" PRId64, ordinal) : NULL;
+	cJSON *metadata = json_object("name", name, "namespace", json_string(state->namespace_name), "uid", uid,
 	                              "creationTimestamp", ago(age_s ? age_s : DAY_S), NULL);
 	cJSON *requests = json_object("requests", json_object("storage", json_string("1Gi"), NULL), NULL);
 
