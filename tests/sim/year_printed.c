@@ -130,6 +130,8 @@ char *year_hinted_command(const struct year *year)
 		return xstrndup(line, strlen(line) - strlen(" --pause"));
 	if (line && hint && str_ends_with(hint, "specify --acls=false"))
 		return xasprintf("%s --acls=false", line);
+	if (line && hint && str_starts_with(hint, "add --delete-claims"))
+		return xasprintf("%s --delete-claims", line);
 	return command_in(hint);
 }
 
