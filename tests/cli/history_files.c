@@ -587,6 +587,9 @@ Test(history_files, reads_only_the_logs_of_a_report)
 /* The documents have the shapes that the log stores describe in their manuals. */
 Test(history_files, prints_a_command_that_converts_a_document)
 {
+	static const char open_telemetry[] =
+	    "jq -c '{resourceLogs: [{resource: {attributes: [{key: \"k8s.pod.name\", value: {stringValue: .pod}}]}, "
+	    "scopeLogs: [{logRecords: [{body: {stringValue: .message}}]}]}]}' records";
 	_cleanup_json_ cJSON *expected = plain_history(false);
 
 	write_story();
@@ -596,10 +599,7 @@ Test(history_files, prints_a_command_that_converts_a_document)
 	         "jq -sc '{data: {resultType: 1, result: map({stream: {pod}, values: [[1, .message]]})}}' records",
 	         "jq -s '{results: map(to_entries | map({field: .key, value}))}' records",
 	         "jq -s '{tables: [{columns: [{name: \"PodName\"}, {name: \"Log\"}], rows: map([.[]])}]}' records",
-	         "jq -c '{resourceLogs: [{resource: {attributes: [{key: \"k8s.pod.name\", value: {stringValue: "
-	         ".pod}}]}, "
-	         "scopeLogs: [{logRecords: [{body: {stringValue: .message}}]}]}]}' records",
-	         "paste -s records", "jq -Rs '{logs: .}' all");
+	         open_telemetry, "paste -s records", "jq -Rs '{logs: .}' all");
 	     *script; script++) {
 		_cleanup_free_ char *text = xasprintf("%s >export; kubectl consul history export", *script);
 		_cleanup_result_ struct run_result result;

@@ -947,6 +947,18 @@ static int ask_all(struct kube_client *client, struct observe_run *all, size_t c
 	return status;
 }
 
+static void take_journal(const struct kube_call *lease, struct cluster_state *state)
+{
+	journal_read_lineage(lease->json, &state->lineage);
+	journal_read_runs(lease->json, &state->runs);
+	state->lease_renewed_at = json_time_at(lease->json, "spec.renewTime");
+	state->recorded_outage_at = journal_last_outage(lease->json);
+	state->recorded_term = state->lineage.term;
+	state->recorded_term_at = state->lineage.at;
+	state->is_journal_unread = !lease->json && lease->err.kind != ERR_NOT_FOUND;
+	gaps_add_failure(&state->gaps, GAP_JOURNAL, "whether data was lost", &lease->err);
+}
+
 static int complete(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	const struct observe_options *options = run->options;
@@ -970,16 +982,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
 	take_nodes(run, state);
-	if (run->lease) {
-		journal_read_lineage(run->lease->json, &state->lineage);
-		journal_read_runs(run->lease->json, &state->runs);
-		state->lease_renewed_at = json_time_at(run->lease->json, "spec.renewTime");
-		state->recorded_outage_at = journal_last_outage(run->lease->json);
-		state->recorded_term = state->lineage.term;
-		state->recorded_term_at = state->lineage.at;
-		state->is_journal_unread = !run->lease->json && run->lease->err.kind != ERR_NOT_FOUND;
-		gaps_add_failure(&state->gaps, GAP_JOURNAL, "whether data was lost", &run->lease->err);
-	}
+	if (run->lease)
+		take_journal(run->lease, state);
 	if (run->services)
 		take_services(run, state);
 	if (run->policies)
