@@ -74,6 +74,7 @@ void deploy_clients_view(const struct deploy_story *deploy, unsigned wants, stru
 
 	if (wants & OBSERVE_SCHEDULE)
 		state->schedule = (struct schedule_state){ .exists = jobs->exists,
+			                                   .file = state->schedule.file,
 			                                   .uses_tls = jobs->uses_tls,
 			                                   .has_token = jobs->has_token };
 	if (!(wants & OBSERVE_HOLDERS))
