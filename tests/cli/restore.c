@@ -99,7 +99,8 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 #define CRON_JOB                                                                                                       \
 	"{\"metadata\":{\"name\":\"consul-snapshot\",\"labels\":{\"app.kubernetes.io/"                                 \
 	"managed-by\":\"kubectl-consul\"}},"                                                                           \
-	"\"spec\":{\"jobTemplate\":{\"spec\":{\"template\":{\"spec\":{\"volumes\":[{\"name\":\"snapshots\"}],"         \
+	"\"spec\":{\"jobTemplate\":{\"spec\":{\"template\":{\"metadata\":{},\"spec\":{\"volumes\":[{\"name\":"         \
+	"\"snapshots\"}],"                                                                                             \
 	"\"containers\":[{\"name\":\"snapshot\",\"image\":\"consul\"}]}}}}}}"
 
 Test(restore, a_script_still_restores_if_no_undo_copy_can_be_saved)
