@@ -1,5 +1,7 @@
 #include "consul/plan/data_guard.h"
 
+#include <inttypes.h>
+
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/observe/diagnostics/data_dir.h"
@@ -82,8 +84,8 @@ static int refuse(const struct cluster_state *state, const struct server *server
 	say_why(server, home, err);
 	if (home->claim_deleting && can_add_third(state, server))
 		return printed_hint(err, cluster_state_target(state),
-		                    "first add a third server: kubectl consul scale %lld {set}",
-		                    (long long)state->set.replicas + 1);
+		                    "first add a third server: kubectl consul scale %" PRId64 " {set}",
+		                    state->set.replicas + 1);
 	if (!snapshot_source(state) && !(server->container && server->container->running))
 		return err_hint(
 		    err,

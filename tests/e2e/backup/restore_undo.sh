@@ -51,6 +51,7 @@ undo_after_kills() { # PLACE
 	ours snapshot restore latest --yes
 	expect "$1: the resumed restore names both copies" 0 'The undo copy .*Z has the data' 'To undo the restore, including'
 	local newer_copy
+	# shellcheck disable=SC2034 # eval uses it
 	newer_copy=$(sed -n 's/^undo copy saved: //p' <<<"$out")
 	check "$1: latest is the backup, and not a copy" has_keys saved
 	check "$1: the printed command undoes the restore" eval 'follow_undo && has_keys all'
