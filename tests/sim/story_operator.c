@@ -95,7 +95,7 @@ static uint64_t mix(uint64_t hash, int64_t value)
 	return (hash ^ (uint64_t)value) * 0x100000001b3u;
 }
 
-/* Returns a number for everything that a command or a repair can change. Elections and restarts go on by themselves. */
+/* Hashes everything that a command or a repair can change. Elections and restarts need neither, and are omitted. */
 static uint64_t fingerprint(const struct model *model)
 {
 	uint64_t hash = mix(mix(1, model->set.replicas), model->traits.ordered);

@@ -34,7 +34,7 @@ struct deploy_wait_output {
  * waiting cannot help, or with ERR_INTERRUPTED.
  *
  * While it waits, the function deletes outdated pods that block the update (GOAL_UNBLOCK in consul/plan/plan.h). If the
- * user lacks permission to delete pods, it prints the command instead.
+ * user has no permission to delete pods, the function prints the command instead.
  */
 int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options *options,
 		const struct deploy_wait_output *output, struct err *err) __attribute__((warn_unused_result));

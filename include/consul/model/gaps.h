@@ -23,7 +23,7 @@ enum gap_source {
 	GAP_CAUSES,
 };
 
-/* The worst problem that the data of a source can reveal. The values correspond to those of `health --fail-on`. */
+/* The worst problem that the data of a source can reveal. `health --fail-on` uses the same levels. */
 enum gap_effect { GAP_HIDES_NOTHING, GAP_HIDES_CLIENTS, GAP_HIDES_DEGRADED, GAP_HIDES_CRITICAL };
 
 /* With the first two reasons, the request has failed, and another attempt may succeed. */

@@ -25,7 +25,7 @@ struct kube_exit {
 	const char *memory_limit;
 };
 
-/* These functions return the exit of the previous run, and that of a container that is terminated now. */
+/* These functions return how the previous run exited, and how a currently terminated container exited. */
 struct kube_exit kube_exit_previous(const struct kube_container *container);
 struct kube_exit kube_exit_current(const struct kube_container *container);
 

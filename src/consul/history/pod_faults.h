@@ -5,7 +5,7 @@
 #include "consul/history/objects.h"
 
 /*
- * Adds the exits of all containers. Those of a Consul agent become clues about its member, and the others become
+ * Adds the exits of all containers. The exits of a Consul agent become clues about its member. Other exits become
  * incidents. `member` is NULL for a pod without an agent.
  */
 void pod_faults_read_server(struct history *history, const struct server *server);
