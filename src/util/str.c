@@ -55,7 +55,10 @@ bool str_has_any_nocase(const char *text, const char *const *words)
 
 bool str_starts_with(const char *text, const char *prefix)
 {
-	return strncmp(text, prefix, strlen(prefix)) == 0;
+	/* For short prefixes, this loop is much faster than musl's strlen and strncmp. */
+	while (*prefix && *text == *prefix)
+		text++, prefix++;
+	return !*prefix;
 }
 
 bool str_ends_with(const char *text, const char *suffix)

@@ -89,14 +89,23 @@ static size_t clean(struct file *file, const char *data, size_t length, char *ou
 	return kept;
 }
 
+/* The compiler vectorizes this simple loop of constant length. musl's memchr is several times slower. */
+static bool has_control_character(const char *block)
+{
+	unsigned char found = 0;
+
+	for (size_t i = 0; i < BLOCK_BYTES; i++)
+		found |= (unsigned char)block[i] < ' ' && block[i] != '\n';
+	return found;
+}
+
 static void feed_text(struct file *file, const char *data, size_t length)
 {
 	char block[BLOCK_BYTES];
 
 	for (size_t part; length > 0; data += part, length -= part) {
 		part = length < BLOCK_BYTES ? length : BLOCK_BYTES;
-		if (file->follows_return || file->is_in_color || memchr(data, '\0', part) || memchr(data, '\r', part) ||
-		    memchr(data, '\033', part))
+		if (file->follows_return || file->is_in_color || part < BLOCK_BYTES || has_control_character(data))
 			log_scan_feed(file->scan, block, clean(file, data, part, block), NULL);
 		else
 			log_scan_feed(file->scan, data, part, NULL);

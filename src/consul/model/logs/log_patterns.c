@@ -8,6 +8,8 @@
  */
 #include "consul/model/logs/log_patterns.h"
 
+#include <assert.h>
+#include <limits.h>
 #include <string.h>
 
 #include "util/mem.h"
@@ -284,14 +286,32 @@ static const struct log_pattern signs[] = {
 	EVENT(NO_LEADER, "No cluster leader", NULL, .meaning = LOG_CONSEQUENCE),
 };
 
+/* Returns the events that start with this character. Bit N stands for the Nth row before the table's last row. */
+static uint64_t events_with_initial(unsigned char initial)
+{
+	static uint64_t rows[UCHAR_MAX + 1];
+	static bool is_filled;
+	const struct log_pattern *last = &signs[ARRAY_SIZE(signs) - 1];
+
+	for (int back = 1; !is_filled && last[-back].event != LOG_EVENT_NONE; back++) {
+		assert(back < 64);
+		rows[(unsigned char)last[-back].words[0][0]] |= (uint64_t)1 << back;
+	}
+	is_filled = true;
+	return rows[initial];
+}
+
 const struct log_pattern *log_event_of(const struct log_entry *entry)
 {
 	const struct log_pattern *last = &signs[ARRAY_SIZE(signs) - 1];
 	const char *message = entry->message;
 
-	for (const struct log_pattern *sign = last - 1; sign->event != LOG_EVENT_NONE; sign--)
-		if (message[0] == sign->words[0][0] && str_starts_with(message, sign->words[0]))
+	for (uint64_t rows = events_with_initial((unsigned char)*message); rows != 0; rows &= rows - 1) {
+		const struct log_pattern *sign = last - __builtin_ctzll(rows);
+
+		if (str_starts_with(message, sign->words[0]))
 			return log_entry_is_of_wan(entry) ? NULL : sign;
+	}
 	if (!entry->is_problem || !strstr(message, last->words[0]))
 		return NULL;
 	/* A server that forwards a request also logs this error if only another datacenter has no leader. */
