@@ -1,10 +1,12 @@
 /*
  * The floor of health: it asks the servers by tunnel (members, raft configuration, self), and reads their logs from a
- * time on, all at once. It lists no objects, judges nothing and prints nothing.
+ * time on, all at once. It lists no objects, judges nothing and prints nothing. If FLOOR_PATHS is set, it also requests
+ * these paths of the API server, which are separated by spaces, without parsing the responses.
  *
  *     health_floor KUBECONFIG NAMESPACE SINCE_TIME POD…
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "consul/agent/query.h"
 #include "consul/model/ports.h"
@@ -66,24 +68,30 @@ static int ask_and_read_logs(struct kube_client *client, const struct servers *s
 {
 	int64_t deadline_ms = clock_monotonic_ms() + TIMEOUT_MS;
 	_cleanup_strv_ struct strv paths = STRV_INIT;
-	struct kube_call logs[PODS_MAX];
-	size_t count = servers->count, left = count;
+	_cleanup_free_ struct kube_call *calls = NULL;
+	const char *more = getenv("FLOOR_PATHS");
+	size_t left;
 	int status;
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < servers->count; i++)
 		strv_addf(&paths, "/api/v1/namespaces/%s/pods/%s/log?timestamps=true&sinceTime=%s&tailLines=500",
 		          servers->namespace_name, servers->names[i], servers->since);
-		logs[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
-		kube_client_start(client, &logs[i], deadline_ms, count_down, &left);
+	if (more)
+		strv_split(&paths, more, ' ');
+	calls = xcalloc(paths.count, sizeof(*calls));
+	left = paths.count;
+	for (size_t i = 0; i < paths.count; i++) {
+		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
+		kube_client_start(client, &calls[i], deadline_ms, count_down, &left);
 	}
 	status = ask(client, servers, deadline_ms, err);
 	if (status == 0)
 		status = loop_run_all(kube_client_loop(client), &left, err);
-	for (size_t i = 0; i < count; i++) {
-		kube_client_cancel(client, &logs[i]);
+	for (size_t i = 0; i < paths.count; i++) {
+		kube_client_cancel(client, &calls[i]);
 		if (status == 0)
-			status = err_move(err, &logs[i].err);
-		kube_call_release(&logs[i]);
+			status = err_move(err, &calls[i].err);
+		kube_call_release(&calls[i]);
 	}
 	return status;
 }
