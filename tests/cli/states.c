@@ -248,7 +248,8 @@ static void replay_command(const struct state *state, const char *const *words, 
 	free(replay_stop(replay));
 }
 
-/* The planners of `deploy`, `rotate` and `reap --services` need objects that `health` does not read. */
+/* The planners of `deploy`, `rotate` and `reap --services` need objects that `health` does not read. states.sh runs
+ * them. */
 static bool can_be_replayed(const struct strv *words)
 {
 	return words->count > 2 && str_equal(words->items[1], "consul") && !strv_contains(words, "--services") &&

@@ -75,6 +75,16 @@ follow_advice() { # [FIELD]
 	command=$(judge "first_finding.${1:-command}") && PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command"
 }
 
+# Runs the whole plan of each change that the last answer recommends, as a dry run. The replay cannot do that for the commands that
+# read more objects than health.
+accepts_advice() {
+	local command
+	judge recommended_changes >"$scratch/changes" || return
+	while read -r command; do
+		PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$command" </dev/null || { echo "refused: $command" && return 1; }
+	done <"$scratch/changes"
+}
+
 has_no_wrong_cause() { prints_nothing sort -u "$scratch/wrong"; }
 
 # A recording counts only if its replay passes, which includes having the findings of the live run.
@@ -104,6 +114,8 @@ check "$state: is made" make_state
 until_seen 'health names the cause first' shows_it
 [ -z "${RECORD:-}" ] || until_seen 'the fault is recorded' records_fault
 check "$state: no wrong cause before that" has_no_wrong_cause
+check "$state: the plugin accepts each change that health recommends" accepts_advice
+sed "s/^/# $state: dry run: /" "$scratch/changes"
 check "$state: the cure" cure
 until_seen 'the fault has ended' has_ended
 [ "$code" = 0 ] || check "$state: the advice for a stale leave message" rejoin_if_advised

@@ -36,3 +36,9 @@ def wrong_causes:
 # After a cure, the state's finding and the others that report errors or failing clients must be gone. A recent restart stays.
 def is_quiet:
 	all(.findings[]; .code != $cause and (.code | test("CON(119|13[56]|205|313|322|52[68]|530|60[125-9]|61)") | not));
+
+# Returns a line for each change by the plugin that a finding recommends, as a dry run. `recover` is a dry run by default.
+def recommended_changes:
+	[.findings[] | .command, .permanentCommand | strings |
+		select(test("^kubectl consul (deploy|upgrade|rotate|scale|reap|restart|replace|recover|snapshot restore) ")) |
+		if test("^kubectl consul recover|--dry-run") then . else . + " --dry-run" end] | unique | map(. + "\n") | add // "";
