@@ -247,6 +247,7 @@ enum outcome operator_follow(struct story *story, const struct finding *finding)
 		model->traits.ordered = false;
 		break;
 	case ADVICE_TEXT:
+	case ADVICE_DEPLOY:
 	case ADVICE_ROTATE_CERTS:
 	case ADVICE_ROTATE_CA:
 	case ADVICE_ROTATE_GOSSIP_KEY:

@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 #include "consul/model/diagnostics.h"
+#include "consul/model/unfinished.h"
 #include "finding_ids.h"
 #include "kube/config/printed_command.h"
 
@@ -111,6 +112,7 @@ enum advice_kind {
 	ADVICE_ROTATE_CERTS,
 	ADVICE_ROTATE_CA,
 	ADVICE_ROTATE_GOSSIP_KEY,
+	ADVICE_DEPLOY, /* A deploy that changes the servers' settings or volumes. */
 	ADVICE_RECOVER,
 	/* No planner is asked about the remaining kinds. */
 	ADVICE_INSPECT,    /* `recover` as a dry run, which reads the volumes and prints the possible repairs. */
@@ -123,6 +125,7 @@ struct advice {
 	enum advice_kind kind;
 	int64_t replicas;    /* For ADVICE_SCALE. */
 	struct strv servers; /* The command's operands. */
+	struct change_request change; /* For ADVICE_DEPLOY. */
 };
 
 /* One finding in one cluster. It owns its strings, except where noted. */

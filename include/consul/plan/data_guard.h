@@ -58,4 +58,7 @@ int data_guard_crash(const struct cluster_state *state, const struct server *ser
 int data_guard_pod(const struct cluster_state *state, const struct server *server, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Returns whether a server reports that it has had a leader. Otherwise, no quorum is known that a rollout must protect. */
+bool data_guard_has_had_leader(const struct cluster_state *state);
+
 #endif

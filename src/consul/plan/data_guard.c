@@ -398,3 +398,13 @@ int data_guard_step(const struct cluster_state *state, const struct goal *goal, 
 	return err_set(err, ERR_REFUSED, "PVC %s may have the last copy of the data: too few other voters are alive",
 	               step->object);
 }
+
+/* The last log index is checked too, because a restart resets the commit index to 0 until there is a leader again. */
+bool data_guard_has_had_leader(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self_known &&
+		    (server->view.self.commit_index > 0 || server->view.self.last_log_index > 0))
+			return true;
+	return false;
+}

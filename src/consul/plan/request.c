@@ -1,6 +1,7 @@
 #include "consul/plan/request.h"
 
 #include "consul/model/settings/data_volume.h"
+#include "consul/plan/data_guard.h"
 #include "consul/plan/plan.h"
 #include "util/mem.h"
 
@@ -14,7 +15,7 @@ static struct goal goal_of(const struct cluster_state *state, const struct advic
 	if (advice->kind == ADVICE_REAP)
 		return (struct goal){ .kind = GOAL_REAP, .servers = goal.servers };
 	goal.created_before = state->taken_at + 1;
-	if (advice->kind == ADVICE_RESTART)
+	if (advice->kind != ADVICE_REPLACE)
 		return goal;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct kube_claim *claim = data_volume_claim(state, server);
@@ -62,6 +63,19 @@ static int check_rotation(const struct cluster_state *state, enum requested_chan
 	return unfinished_check(&state->unfinished, &request, "start a rotation", cluster_state_target(state), err);
 }
 
+/* New settings need a rollout. Whether larger volumes need one depends on the StorageClass, which is not in the state.
+ */
+static int check_deploy(const struct cluster_state *state, const struct advice *advice, struct err *err)
+{
+	const char *action = advice->change.changes_volumes ? "change the volumes" : "change other settings";
+
+	if (unfinished_check(&state->unfinished, &advice->change, action, cluster_state_target(state), err) < 0)
+		return -1;
+	if (advice->change.changes_volumes || !data_guard_has_had_leader(state))
+		return 0;
+	return check_goal(state, advice, err);
+}
+
 int request_check(const struct cluster_state *state, const struct advice *advice, struct err *err)
 {
 	if (state->set.workload != KUBE_STATEFULSET)
@@ -72,6 +86,8 @@ int request_check(const struct cluster_state *state, const struct advice *advice
 		return check_rotation(state, REQUESTED_CA, err);
 	if (advice->kind == ADVICE_ROTATE_GOSSIP_KEY)
 		return check_rotation(state, REQUESTED_GOSSIP_KEY, err);
+	if (advice->kind == ADVICE_DEPLOY)
+		return check_deploy(state, advice, err);
 	if (check_goal(state, advice, err) < 0)
 		return -1;
 	return advice->kind == ADVICE_RESTART ? check_each_server(state, advice, err) : 0;

@@ -255,7 +255,7 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 
 /*
  * Suggests a plugin command that needs a StatefulSet, or `explain` if the servers run in another kind of workload. The
- * parameter `words` is the command, for example "deploy --tls". Use remedy_request for a command that has a kind.
+ * parameter `words` is the command, for example "upgrade --rollback". Use remedy_request for a command that has a kind.
  */
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 
@@ -265,6 +265,10 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
  */
 void remedy_request_with(const struct diagnosis *diagnosis, struct advice advice, struct finding *finding);
 #define remedy_request(diagnosis, kind_, finding) remedy_request_with(diagnosis, (struct advice){ .kind = (kind_) }, finding)
+
+/* Declares that the finding's command is a deploy that makes this change, so that its planner is asked. */
+#define remedy_is_deploy(finding, ...) \
+	finding_set_advice(finding, (struct advice){ .kind = ADVICE_DEPLOY, .change = { REQUESTED_DEPLOY, __VA_ARGS__ } })
 
 /* Returns the command line for advice of the plugin, as a new string. */
 char *remedy_request_text(struct command_target target, const struct advice *advice);

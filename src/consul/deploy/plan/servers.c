@@ -94,14 +94,7 @@ int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assess(state, &assessment);
-	*ret_can = assessment.leader_name != NULL;
-	/*
-	 * A server with a commit index above 0 has had a leader. The last log index is checked too, because a restart
-	 * resets the commit index to 0 until there is a leader again.
-	 */
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		*ret_can |= server->view.self_known &&
-		            (server->view.self.commit_index > 0 || server->view.self.last_log_index > 0);
+	*ret_can = assessment.leader_name || data_guard_has_had_leader(state);
 	if (*ret_can)
 		return 0;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)

@@ -286,6 +286,7 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 	if (statefulset_is_ours(&diagnosis->state->set)) {
 		finding_set_cause(finding, "the cluster was deployed without TLS");
 		remedy_plugin(diagnosis, "deploy --tls", finding);
+		remedy_is_deploy(finding, .changes_values = true, .names_tls = true);
 	} else {
 		finding_set_cause(finding,
 		                  "the servers' configuration has no certificates, or `verify_outgoing` is disabled");

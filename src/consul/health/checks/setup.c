@@ -250,11 +250,12 @@ static void check_acls(struct diagnosis *diagnosis)
 	        : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
 	                        "any program that can reach the servers can read and write everything: the default ACL "
 	                        "policy is \"allow\"");
-	if (statefulset_is_ours(&diagnosis->state->set))
-		finding_set_command(finding, "kubectl consul deploy %s {set}",
-		                    off ? "--acls" : "--acl-default-policy deny");
-	else
+	if (!statefulset_is_ours(&diagnosis->state->set)) {
 		remedy_explain(finding);
+		return;
+	}
+	finding_set_command(finding, "kubectl consul deploy %s {set}", off ? "--acls" : "--acl-default-policy deny");
+	remedy_is_deploy(finding, .changes_values = true, .names_policy = !off);
 }
 
 static void check_leave_on_terminate(struct diagnosis *diagnosis)

@@ -92,10 +92,12 @@ void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group
 	_cleanup_free_ char *size = deploy_size(diagnosis->state);
 
 	point_to_top(finding);
-	if (size)
-		finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
-	else
+	if (!size) {
 		patch_claims(diagnosis, group, finding);
+		return;
+	}
+	finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
+	remedy_is_deploy(finding, .changes_volumes = true);
 }
 
 bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
@@ -203,13 +205,14 @@ void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *inf
 
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding)
 {
-	if (limit > 0 && limit < INT32_MAX && statefulset_is_ours(&diagnosis->state->set))
-		finding_set_command(finding,
-		                    "kubectl consul deploy --set-config 'limits { http_max_conns_per_client = %" PRId64
-		                    " }' {set}",
-		                    limit < 100 ? 200 : 2 * limit);
-	else
+	if (limit <= 0 || limit >= INT32_MAX || !statefulset_is_ours(&diagnosis->state->set)) {
 		remedy_explain(finding);
+		return;
+	}
+	finding_set_command(
+	    finding, "kubectl consul deploy --set-config 'limits { http_max_conns_per_client = %" PRId64 " }' {set}",
+	    limit < 100 ? 200 : 2 * limit);
+	remedy_is_deploy(finding, .changes_values = true);
 }
 
 static bool has_failed_name_in_use(const struct cluster_state *state)

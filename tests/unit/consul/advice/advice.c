@@ -5,6 +5,7 @@
 
 #include "consul/advice/advice.h"
 #include "consul/backup/restore_clients.h"
+#include "consul/model/labels.h"
 #include "consul/plan/request.h"
 #include "unit/consul/recover/recovery_scene.h"
 #include "util/mem.h"
@@ -105,6 +106,36 @@ Test(advice, a_paused_rotation_of_the_ca_comes_before_new_certificates)
 	    (struct unfinished_change){ .kind = UNFINISHED_CA, .phase = UNFINISHED_PAUSED };
 	cr_assert_eq(request_check(state, &advice, &err), -1);
 	cr_expect(strstr(err.hint, "kubectl consul rotate ca -n ns"), "%s", err.hint);
+}
+
+static void run_without_acls(void)
+{
+	sample_init(state, 3);
+	replace_string(&state->set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		server->view.self.acls_enabled = 0;
+}
+
+Test(advice, new_settings_wait_until_the_servers_can_be_restarted)
+{
+	run_without_acls();
+	cr_expect_str_eq(advise("acls-off")->command, "kubectl consul deploy --acls -n ns");
+	sample_no_leader(state);
+	expect_obstacle(advise("acls-off"), "`kubectl consul deploy --acls -n ns` cannot run now: there is no leader");
+	/* Kubernetes replaces servers that have never had a leader. */
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		server->view.self.commit_index = server->view.self.last_log_index = 0;
+	cr_expect_null(advise("acls-off")->obstacle);
+}
+
+Test(advice, new_settings_wait_for_a_paused_change_of_tls)
+{
+	run_without_acls();
+	state->unfinished.of[UNFINISHED_DEPLOY] = (struct unfinished_change){ .kind = UNFINISHED_DEPLOY,
+		                                                              .phase = UNFINISHED_PAUSED,
+		                                                              .goal.enables_tls = true,
+		                                                              .wants_pause = TRISTATE_YES };
+	expect_obstacle(advise("acls-off"), "finish the paused change: kubectl consul deploy --tls -n ns");
 }
 
 /* Returns the steps after a restore that has left the first server with the previous mesh CA. */
