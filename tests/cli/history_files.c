@@ -552,6 +552,31 @@ Test(history_files, takes_the_pod_from_the_column_that_the_header_names)
 		expect_layout((struct layout){ .header = (*table)[0], .record = (*table)[1], .path = "all" });
 }
 
+/* Only the quoted value shows that the failed member is a server. */
+Test(history_files, reads_a_quoted_value_however_it_is_escaped)
+{
+	static const char *const exports[] = {
+		"sed 's/.*/[0] kube: [1714557600.0, {\"log\"=>\"&\"}]/'",
+		"jq -Rr '[{log: ., stream: \"stdout\"} | tojson] | @csv'",
+		"jq -Rc '{message: ({log: ., stream: \"stdout\"} | tojson)}'",
+		"jq -Rr '\"msg=\\(tojson) stream=stdout\"'",
+	};
+	static const char log[] =
+	    "2024-05-01T10:00:00.000Z [INFO]  agent.server: Adding LAN server: server=\"b (Addr: tcp/10.0.0.2:8300)\"\n"
+	    "2024-05-01T10:01:00.000Z [INFO]  " SERF ": serf: EventMemberFailed: b 10.0.0.2\n"
+	    "2024-05-01T10:02:00.000Z [INFO]  " SERF ": serf: EventMemberJoin: b 10.0.0.2\n";
+
+	append("plain", log);
+	ARRAY_FOR_EACH (export, exports, ARRAY_SIZE(exports)) {
+		_cleanup_free_ char *script = xasprintf("%s <plain >a.log && kubectl consul history a.log", *export);
+		_cleanup_result_ struct run_result result;
+
+		run_script(script, "", &result);
+		cr_expect(cli_says(&result, "b was unreachable") && !cli_says(&result, "client agent b"), "%s\n%s%s",
+		          script, result.output, result.error_output);
+	}
+}
+
 Test(history_files, prefers_a_pod_to_a_namespace_or_an_image)
 {
 	expect_records(WORDS("consul-dc1 $P consul $L", "$T hashicorp/consul:1.21 $P $L"));

@@ -101,14 +101,32 @@ static char *printable(char *text)
 	return xstrdup_null(shown); /* The copy has no spare capacity. */
 }
 
-/* Ends a string of JSON or CSV at its closing quotation mark or its newline, and unescapes its quotation marks. */
-static void unquote(char *text)
+/*
+ * Ends a string of JSON or CSV at its closing quotation mark or its newline, and unescapes its quotation marks. An
+ * export can escape them twice or not at all, so a field's value ends with the same characters that have opened it.
+ */
+static void unquote(char *start)
 {
-	const char *at = text;
+	char *out = start;
+	size_t opening = 0; /* The number of characters that have opened the current value, or 0 outside a value. */
 
-	for (; *at && (*at != '"' || at[1] == '"') && (*at != '\\' || !strchr("nr", at[1])); *text++ = *at++)
-		at += (*at == '\\' || *at == '"') && at[1] == '"';
-	*text = '\0';
+	for (const char *at = start; *at; *out++ = *at++) {
+		const size_t marks = strspn(at, "\\\"");
+		const bool follows_key = out > start && out[-1] == '=';
+
+		if (opening > 0 && marks >= opening && at[opening - 1] == '"') {
+			at += opening - 1;
+			opening = 0;
+		} else if (follows_key && marks > 0 && at[marks - 1] == '"' && !strchr(",;}] \t", at[marks])) {
+			at += marks - 1;
+			opening = marks;
+		} else if (marks > 1 && at[1] == '"') {
+			at++;
+		} else if (*at == '"' || (*at == '\\' && strchr("nr", at[1]))) {
+			break;
+		}
+	}
+	*out = '\0';
 }
 
 static int64_t number_of(enum log_event event, const struct log_entry *entry)
