@@ -107,6 +107,20 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	remedy_replace(diagnosis, group.infos[0], finding);
 }
 
+/* A restore shows that the servers were given data on purpose, as after a move from other servers. */
+static void explain_former_claims(const struct diagnosis *diagnosis, int64_t created_at, struct finding *finding)
+{
+	const struct journal_runs *runs = &diagnosis->state->runs;
+
+	finding_guess(finding, "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
+	                       "without their data; the contents of the older PVCs were not checked");
+	ARRAY_FOR_EACH (run, runs->items, runs->count)
+		if (run->restore.is_finished && run->began_at >= created_at)
+			finding_set_cause(finding,
+			                  "the servers got their data from a snapshot restore; delete the older "
+			                  "PVCs when you no longer need their contents, which were not checked");
+}
+
 static void check_former_claims(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -136,8 +150,7 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_FORMER_CLAIMS, NULL,
 	                        "the servers' PVCs are only %s old, and there are older PVCs that no pod mounts: %s",
 	                        age, list);
-	finding_guess(finding, "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
-	                       "without their data; the contents of the older PVCs were not checked");
+	explain_former_claims(diagnosis, oldest_at, finding);
 	words = shell_quote_all(&names);
 	finding_set_lookup(finding, "kubectl describe pvc%s {namespace}", words);
 }

@@ -669,6 +669,10 @@ Test(evidence, unused_claims_matter_only_if_they_are_older_than_new_ones)
 	sample_check(&state, "HEALTHY");
 	state.unused_claims[0].created_at = 1;
 	cr_expect_eq(find("former-claims")->basis, CAUSE_GUESS);
+	*ARRAY_PUSH(state.runs.items, state.runs.count) =
+	    (struct journal_run){ .began_at = SAMPLE_NOW - 5, .ended_at = SAMPLE_NOW, .restore.is_finished = true };
+	cr_expect_eq(find("former-claims")->basis, CAUSE_SEEN);
+	cr_expect(strstr(find("former-claims")->cause, "got their data from a snapshot restore"));
 	present->created_at = SAMPLE_NOW - (int64_t)8 * 24 * 3600;
 	sample_check(&state, "HEALTHY");
 }
