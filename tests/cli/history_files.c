@@ -393,6 +393,7 @@ Test(history_files, joins_the_rotated_files_of_a_server)
 		{ "$P.log", "$P.log-20240501" },
 		{ "$P.txt", "$P-previous.txt" },
 		{ "$P.log", "$P-1714557600000000000.log" },
+		{ "sv/$P/log/current", "sv/$P/log/@400000006b39b9dd2b275d00.s" },
 		{ "logs/$P/consul.log", "logs/$P/consul.log.1" },
 		{ "pods/prod_$P_5f0c/consul/1.log", "pods/prod_$P_5f0c/consul/0.log.20240501-101000.gz" },
 	};
@@ -577,6 +578,24 @@ Test(history_files, reads_a_quoted_value_however_it_is_escaped)
 	}
 }
 
+Test(history_files, takes_the_pod_from_labels_that_follow_an_unquoted_entry)
+{
+	_cleanup_json_ cJSON *expected = plain_history(false);
+
+	write_story();
+	expect_incidents(
+	    "jq -r '(.message | if test(\"[,\\\"]\") then [.] | @csv else . end) as $cell | "
+	    "\"1,\\($cell),\\([{\"k8s.pod.name\": .pod} | tojson] | @csv)\"' records | kubectl consul history -",
+	    expected);
+}
+
+Test(history_files, warns_if_only_some_lines_name_their_pod)
+{
+	write_story();
+	expect_warning("grep pod/consul-1 all | sed '/WARN/s/^[^ ]* //' | kubectl consul history -",
+	               "only some lines name their pod");
+}
+
 Test(history_files, prefers_a_pod_to_a_namespace_or_an_image)
 {
 	expect_records(WORDS("consul-dc1 $P consul $L", "$T hashicorp/consul:1.21 $P $L"));
@@ -615,12 +634,14 @@ Test(history_files, prints_a_command_that_converts_a_document)
 	static const char open_telemetry[] =
 	    "jq -c '{resourceLogs: [{resource: {attributes: [{key: \"k8s.pod.name\", value: {stringValue: .pod}}]}, "
 	    "scopeLogs: [{logRecords: [{body: {stringValue: .message}}]}]}]}' records";
+	static const char rubydebug[] = "jq -r '\"{\\n  \\\"message\\\" => \\(.message | tojson),\\n  \\\"pod\\\" => "
+	                                "\\(.pod | tojson)\\n}\"' records";
 	_cleanup_json_ cJSON *expected = plain_history(false);
 
 	write_story();
 	for (const char *const *script = WORDS(
-	         "jq -s . records", "jq -sc . records | gzip", "jq --tab . records", "jq -s '{events: .}' records",
-	         "jq -sc '{hits: {hits: map({_source: .})}}' records",
+	         rubydebug, "jq -s . records", "jq -sc . records | gzip", "jq --tab . records",
+	         "jq -s '{events: .}' records", "jq -sc '{hits: {hits: map({_source: .})}}' records",
 	         "jq -sc '{data: {resultType: 1, result: map({stream: {pod}, values: [[1, .message]]})}}' records",
 	         "jq -s '{results: map(to_entries | map({field: .key, value}))}' records",
 	         "jq -s '{tables: [{columns: [{name: \"PodName\"}, {name: \"Log\"}], rows: map([.[]])}]}' records",

@@ -40,6 +40,8 @@ static const struct {
 	  "jq -c '.resourceLogs[] | (.resource.attributes | from_entries | map_values(.stringValue)) + "
 	  "{line: .scopeLogs[].logRecords[].body.stringValue}'",
 	  ALWAYS },
+	{ "{\n*\" => *", "in Logstash's rubydebug format",
+	  "awk '{ sub(/ => /, \":\"); printf \"%s%s\", $0, /^}/ ? \"\\n\" : \"\" }'", ALWAYS },
 	{ "*[!\t\n]\t*", "one line with tabs between the entries", "tr '\\t' '\\n'", IF_JOINED },
 	/* This filter loses the pods' names, but it also works for what the next filter could not convert. */
 	{ "{*", "a JSON document", "jq -r '.. | strings'", IF_JOINED_AND_PIPED },
@@ -159,7 +161,7 @@ static char *agent_name(const char *path)
 		end++;
 	stem = xstrndup(name, (size_t)(end - name));
 	if (!matches(stem, WORDS("consul", "*server", "agent", "*out", "*log", "logs", "messages", "current",
-	                         "previous", "[0-9]", "[0-9][0-9]", "0000??")))
+	                         "previous", "[0-9]", "[0-9][0-9]", "0000??", "@4000*")))
 		return TAKE(stem);
 	for (char *rest = folders, *word; (word = strsep(&rest, "/_."));)
 		if (matches(word, WORDS("*consul*-[0-9]", "*server-[0-9]")))

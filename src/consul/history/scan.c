@@ -129,6 +129,16 @@ static void unquote(char *start)
 	*out = '\0';
 }
 
+/* Ends an unquoted cell of a table. A comma within a sentence is followed by a space. */
+static void end_cell(char *text, char delimiter)
+{
+	for (char *at = text; (at = strchr(at, delimiter)); at++)
+		if (at[1] != ' ') {
+			*at = '\0';
+			return;
+		}
+}
+
 static int64_t number_of(enum log_event event, const struct log_entry *entry)
 {
 	static const char *const keys[LOG_EVENTS] = {
@@ -219,10 +229,13 @@ static void read_event(struct log_scan *scan, const struct log_pattern *sign, co
 	struct stream *stream = scan->current;
 	struct clue clue = { .event = sign->event, .witness = stream->witness, .at = entry->at_ms };
 	const char *quote = str_last(scan->line, (size_t)(entry->start - scan->line), '"');
+	char *message = scan->line + (entry->message - scan->line);
 	const bool names_server = clue.event == LOG_EVENT_IS_SERVER || clue.event == LOG_EVENT_ANNOUNCED;
 
 	if (!entry->is_json && quote && quote + 1 + strspn(quote + 1, " ") == entry->start)
-		unquote(scan->line + (entry->message - scan->line));
+		unquote(message);
+	else if (!entry->is_json && entry->start > scan->line && strchr(",;\t", entry->start[-1]))
+		end_cell(message + strlen(sign->words[0]), entry->start[-1]);
 	clue.subject = printable(log_event_subject(sign, entry));
 	if (names_server && clue.subject && history->servers.count < NAMES_MAX)
 		strv_add_once(&history->servers, clue.subject);
@@ -344,6 +357,16 @@ void log_scan_finish(struct log_scan *scan, struct span complete)
 	free(scan);
 }
 
+/* The unnamed lines would count as the log of a further agent. */
+static bool is_partly_named(const struct log_scan *scan)
+{
+	size_t named = 0;
+
+	ARRAY_FOR_EACH (stream, scan->streams, scan->stream_count)
+		named += *stream->origin != '\0';
+	return named > 0 && named < scan->stream_count;
+}
+
 bool log_scan_finish_file(struct log_scan *scan, bool is_cut_off, bool is_optional)
 {
 	bool has_entry;
@@ -356,6 +379,10 @@ bool log_scan_finish_file(struct log_scan *scan, bool is_cut_off, bool is_option
 		strv_add_once(&scan->history->caveats,
 		              "the lines seem to be cut off or wrapped at a fixed width, so names and events may be "
 		              "wrong; redirect the log to a file instead of copying it from a pager or a terminal");
+	if (is_partly_named(scan))
+		strv_add_once(&scan->history->caveats,
+		              "only some lines name their pod, so one agent may appear as two; export only the "
+		              "messages, with one file for each pod");
 	if (!has_entry && is_optional) {
 		scan->history->lines = scan->lines_before;
 		scan->history->lines_not_understood = scan->not_understood_before;

@@ -22,9 +22,9 @@ static size_t name_length(const char *text)
 static const char *origin_in_record(const char *line)
 {
 	static const char *const keys[] = {
-		"pod",      "pod_name", "k8s.pod.name",  "kubernetes.pod_name", "kubernetes.pod.name",
-		"PodName",  "podName",  "logStreamName", "@logStream",          "_HOSTNAME",
-		"hostname", "host"
+		"pod",       "pod_name", "k8s.pod.name",  "kubernetes.pod_name", "kubernetes.pod.name",
+		"PodName",   "podName",  "logStreamName", "@logStream",          "_pod_name_",
+		"_HOSTNAME", "hostname", "host"
 	};
 
 	ARRAY_FOR_EACH (key, keys, ARRAY_SIZE(keys)) {
@@ -115,6 +115,8 @@ const char *log_origin(const char *line, const struct log_entry *entry, struct l
 		origin = origin_in_record(line);
 	if (!*origin && !is_record)
 		origin = origin_in_columns(line, entry->start);
+	if (!*origin && !is_record && (cell = strstr(entry->message, ",\"{"))) /* A later column has the labels. */
+		origin = origin_in_record(cell);
 	if (!*origin && !is_record && memchr(line, '"', prefix))
 		origin = origin_after_entry(entry->start);
 	*ret_length = name_length(origin);
