@@ -67,6 +67,7 @@ void json_keep_last(cJSON *object);
 const cJSON *json_get(const cJSON *obj, const char *key);
 const cJSON *json_at(const cJSON *obj, const char *path);
 const char *json_string_at(const cJSON *obj, const char *path);                /* NULL if the value is not a string. */
+const char *json_string_or(const cJSON *obj, const char *path, const char *otherwise);
 bool json_bool_at(const cJSON *obj, const char *path, bool otherwise);
 int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise);    /* `otherwise` if it is not an integer. */
 int64_t json_time_at(const cJSON *obj, const char *path); /* Seconds since 1970, or 0 if the time is missing or earlier. */

@@ -59,6 +59,13 @@ const char *json_string_at(const cJSON *obj, const char *path)
 	return cJSON_IsString(value) ? value->valuestring : NULL;
 }
 
+const char *json_string_or(const cJSON *obj, const char *path, const char *otherwise)
+{
+	const char *text = json_string_at(obj, path);
+
+	return text ? text : otherwise;
+}
+
 const cJSON *json_named(const cJSON *list, const char *name)
 {
 	JSON_FOR_EACH (item, list)
