@@ -161,7 +161,7 @@ bool health_all_has_client_fault(const struct health_all *all)
 
 cJSON *health_all_json(const struct health_all *all)
 {
-	cJSON *items = cJSON_CreateArray(), *failures = cJSON_CreateArray(), *unread = cJSON_CreateArray();
+	cJSON *items = cJSON_CreateArray(), *failures = cJSON_CreateArray();
 
 	for (size_t i = 0; i < all->count; i++) {
 		const struct health_one *one = all->items[i];
@@ -173,8 +173,6 @@ cJSON *health_all_json(const struct health_all *all)
 		else
 			cJSON_AddItemToArray(items, health_json(&one->state, &one->assessment));
 	}
-	for (size_t i = 0; i < all->unread.count; i++)
-		cJSON_AddItemToArray(unread, json_string(all->unread.items[i]));
 	return json_object("apiVersion", json_string(OUTPUT_API_VERSION), "kind", json_string("HealthList"), "items",
-	                   items, "failures", failures, "unreadNamespaces", unread, NULL);
+	                   items, "failures", failures, "unreadNamespaces", json_strings(&all->unread), NULL);
 }

@@ -7,6 +7,7 @@
 #include "consul/agent/http.h"
 #include "consul/model/errors/exec_error.h"
 #include "consul/model/labels.h"
+#include "kube/objects/selector.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 
@@ -94,21 +95,13 @@ static bool is_claim(const struct collect_run *run, const cJSON *object)
 	return state->set.name && cluster_state_claim_pod(state, name);
 }
 
-static bool has_labels(const cJSON *labels, const cJSON *wanted)
-{
-	JSON_FOR_EACH (label, wanted)
-		if (!label->string || !cJSON_Compare(label, json_get(labels, label->string), true))
-			return false;
-	return true;
-}
-
 static bool selects_servers(const struct collect_run *run, const cJSON *selector)
 {
 	for (int kind = KIND_SETS; kind <= KIND_PODS; kind++)
 		JSON_FOR_EACH (object, run->objects[kind])
-			if (has_labels(json_at(object,
-			                       kind == KIND_PODS ? "metadata.labels" : "spec.template.metadata.labels"),
-			               selector))
+			if (kube_labels_match(selector,
+			                      json_at(object, kind == KIND_PODS ? "metadata.labels"
+			                                                        : "spec.template.metadata.labels")))
 				return true;
 	return false;
 }
@@ -259,11 +252,6 @@ static int read_step(struct collect_run *run, enum step step, struct err *err)
 
 /* ----------------------------------------------------------------------------------------------- files */
 
-static const char *text_at(const cJSON *event, const char *path, const char *otherwise)
-{
-	return json_string_at(event, path) ? json_string_at(event, path) : otherwise;
-}
-
 /*
  * Returns the message without any quoted shell script, as a new string. The event for a failed probe or hook may quote
  * the script.
@@ -286,13 +274,13 @@ static void add_events(struct report_archive *archive, const cJSON *events)
 	_cleanup_free_ char *text = NULL;
 
 	JSON_FOR_EACH (event, events) {
-		_cleanup_free_ char *message = without_script(text_at(event, "message", ""));
-		_cleanup_free_ char *line =
-		    xasprintf("%s %s %s/%s %s (x%" PRId64 "): %s",
-		              text_at(event, "lastTimestamp", text_at(event, "metadata.creationTimestamp", "?")),
-		              text_at(event, "type", "?"), text_at(event, "involvedObject.kind", "?"),
-		              text_at(event, "involvedObject.name", "?"), text_at(event, "reason", "?"),
-		              json_int_at(event, "count", 1), message);
+		_cleanup_free_ char *message = without_script(json_string_or(event, "message", ""));
+		_cleanup_free_ char *line = xasprintf(
+		    "%s %s %s/%s %s (x%" PRId64 "): %s",
+		    json_string_or(event, "lastTimestamp", json_string_or(event, "metadata.creationTimestamp", "?")),
+		    json_string_or(event, "type", "?"), json_string_or(event, "involvedObject.kind", "?"),
+		    json_string_or(event, "involvedObject.name", "?"), json_string_or(event, "reason", "?"),
+		    json_int_at(event, "count", 1), message);
 
 		strv_take(&lines, str_one_line(line, strlen(line)));
 	}

@@ -363,14 +363,9 @@ static int check_services(struct rollout *rollout, char **ret_reason, struct err
 static int await_services(struct rollout *rollout, const struct agent_step *step, const struct strv *services,
                           struct err *err)
 {
-	cJSON *names;
-
 	if (services->count == 0)
 		return 0;
-	names = cJSON_CreateArray();
-	for (size_t i = 0; i < services->count; i++)
-		cJSON_AddItemToArray(names, json_string(services->items[i]));
-	json_set(rollout->restart->awaited, step->member, names);
+	json_set(rollout->restart->awaited, step->member, json_strings(services));
 	return record_awaited(rollout, err);
 }
 

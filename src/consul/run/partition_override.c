@@ -25,9 +25,7 @@
  */
 static char *key_of(const cJSON *entry)
 {
-	const char *manager = json_string_at(entry, "manager"), *operation = json_string_at(entry, "operation");
-
-	return xasprintf("%s/%s", manager ? manager : "", operation ? operation : "");
+	return xasprintf("%s/%s", json_string_or(entry, "manager", ""), json_string_or(entry, "operation", ""));
 }
 
 /*

@@ -54,13 +54,11 @@ static int count_items(void *context, const void *data, size_t length, struct er
 
 static bool count_instances(const struct buf *body, uint64_t *ret_count)
 {
-	_cleanup_err_ struct err ignored = ERR_INIT;
-	_cleanup_json_ cJSON *services = NULL;
-	const cJSON *service;
+	_cleanup_json_ cJSON *services = json_parse_or_null(buf_text(body), body->len);
 
-	if (json_parse(buf_text(body), body->len, &services, &ignored) < 0)
+	if (!services)
 		return false;
-	cJSON_ArrayForEach (service, services) {
+	JSON_FOR_EACH (service, services) {
 		int64_t instances = json_int_at(service, "InstanceCount", -1);
 
 		if (instances < 0)

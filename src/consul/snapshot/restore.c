@@ -55,11 +55,10 @@ int restore_find_taken(const char *nodes, size_t length, const struct agent_view
                        struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *node;
 
 	if (json_parse(nodes, length, &list, err) < 0)
 		return err_wrap(err, "cannot parse the list of nodes in Consul's catalog");
-	cJSON_ArrayForEach (node, list)
+	JSON_FOR_EACH (node, list)
 		if (is_taken(node, view))
 			strv_add(ret_names, json_string_at(node, "Node"));
 	return 0;

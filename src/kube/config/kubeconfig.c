@@ -152,7 +152,6 @@ static int decode_extra(const cJSON *item, struct impersonation *as, struct err 
 static int decode_plugins(const cJSON *item, const char *path, struct kubeconfig_user *user, struct err *err)
 {
 	const cJSON *exec = json_at(item, "user.exec"), *provider = json_at(item, "user.auth-provider");
-	const char *name = json_string_at(item, "user.auth-provider.name");
 
 	if (exec && !cJSON_IsObject(exec) && !cJSON_IsNull(exec))
 		return wrong_type("user.exec", err);
@@ -161,7 +160,7 @@ static int decode_plugins(const cJSON *item, const char *path, struct kubeconfig
 	if (cJSON_IsObject(exec))
 		user->exec = cJSON_Duplicate(exec, true);
 	if (cJSON_IsObject(provider))
-		user->auth_provider = xstrdup(name ? name : "");
+		user->auth_provider = xstrdup(json_string_or(provider, "name", ""));
 	user->file = xstrdup(path);
 	return 0;
 }

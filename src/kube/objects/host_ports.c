@@ -9,9 +9,8 @@
 char *kube_host_port_name(const cJSON *port)
 {
 	const int64_t number = json_int_at(port, "hostPort", 0);
-	const char *protocol = json_string_at(port, "protocol");
 
-	return number > 0 ? xasprintf("%" PRId64 "/%s", number, protocol ? protocol : "TCP") : NULL;
+	return number > 0 ? xasprintf("%" PRId64 "/%s", number, json_string_or(port, "protocol", "TCP")) : NULL;
 }
 
 static void add_ports(const cJSON *container, struct strv *ports)

@@ -112,16 +112,12 @@ void kube_lease_free(struct kube_lease *lease)
 
 static const char *holder_of(const struct kube_lease *lease)
 {
-	const char *holder = json_string_at(lease->object, "spec.holderIdentity");
-
-	return holder ? holder : "";
+	return json_string_or(lease->object, "spec.holderIdentity", "");
 }
 
 static const char *acquired_at(const struct kube_lease *lease)
 {
-	const char *acquired = json_string_at(lease->object, "spec.acquireTime");
-
-	return acquired ? acquired : "";
+	return json_string_or(lease->object, "spec.acquireTime", "");
 }
 
 static bool is_ours(const struct kube_lease *lease)
@@ -319,9 +315,8 @@ struct watch {
 
 static char *renewal(const struct kube_lease *lease)
 {
-	const char *renewed = json_string_at(lease->object, "spec.renewTime");
-
-	return xasprintf("%s\n%s\n%s", holder_of(lease), acquired_at(lease), renewed ? renewed : "");
+	return xasprintf("%s\n%s\n%s", holder_of(lease), acquired_at(lease),
+	                 json_string_or(lease->object, "spec.renewTime", ""));
 }
 
 static int refuse(const struct kube_lease *lease, struct err *err)

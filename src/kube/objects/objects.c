@@ -13,9 +13,7 @@
 /* Adds the prefix 'KIND "NAME": ' to the error message. Returns -1. */
 static int wrap_error(const cJSON *json, const char *kind, struct err *err)
 {
-	const char *name = json_string_at(json, "metadata.name");
-
-	return err_wrap(err, "%s \"%s\"", kind, name ? name : "");
+	return err_wrap(err, "%s \"%s\"", kind, json_string_or(json, "metadata.name", ""));
 }
 
 /* Checks the object's kind. A missing kind is accepted, because the items of a List have no kind field. */
@@ -521,11 +519,9 @@ static int decode_conditions(const cJSON *json, struct kube_pod *pod, struct err
 			pod->unready_since = 0;
 		if (str_equal(type, "ContainersReady"))
 			containers_ready = str_equal(status, "True");
-		if (str_equal(type, "PodScheduled") && str_equal(status, "False")) {
-			const char *message = json_string_at(condition, "message");
-
-			replace_string(&pod->unscheduled_message, xstrdup(message ? message : "not scheduled"));
-		}
+		if (str_equal(type, "PodScheduled") && str_equal(status, "False"))
+			replace_string(&pod->unscheduled_message,
+			               xstrdup(json_string_or(condition, "message", "not scheduled")));
 	}
 	pod->node_lost = pod->node && ((containers_ready && !pod->ready && !has_gates(json)) ||
 	                               str_equal(pod->status_reason, "NodeLost"));

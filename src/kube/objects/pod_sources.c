@@ -1,8 +1,8 @@
 #include "kube/objects/pod_sources.h"
 
 #include "util/base64.h"
-#include "util/clock.h"
 #include "util/json.h"
+#include "util/spans.h"
 #include "util/str.h"
 
 /* Kubernetes limits a Secret or ConfigMap to this size. */
@@ -79,11 +79,10 @@ void kube_contents_release(struct kube_contents *contents)
 int64_t kube_key_written_at(const cJSON *object, const char *key)
 {
 	_cleanup_free_ char *field = xasprintf("f:%s", key);
-	int64_t last = 0, at;
+	int64_t last = 0;
 
 	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields"))
-		if (json_get(json_at(entry, "fieldsV1.f:data"), field) &&
-		    clock_parse_rfc3339(json_string_at(entry, "time"), &at) == 0 && at > last)
-			last = at;
+		if (json_get(json_at(entry, "fieldsV1.f:data"), field))
+			last = later(last, json_time_at(entry, "time"));
 	return last;
 }

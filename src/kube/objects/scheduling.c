@@ -13,7 +13,6 @@ static bool tolerates(const cJSON *toleration, const cJSON *taint)
 {
 	const char *key = json_string_at(toleration, "key"), *effect = json_string_at(toleration, "effect");
 	const char *relation = json_string_at(toleration, "operator");
-	const char *wanted = json_string_at(toleration, "value"), *value = json_string_at(taint, "value");
 
 	if (!str_is_empty(effect) && !str_equal(effect, json_string_at(taint, "effect")))
 		return false;
@@ -21,7 +20,8 @@ static bool tolerates(const cJSON *toleration, const cJSON *taint)
 		return false;
 	if (str_equal(relation, "Exists"))
 		return true;
-	return !str_is_empty(key) && str_equal(wanted ? wanted : "", value ? value : "");
+	return !str_is_empty(key) &&
+	       str_equal(json_string_or(toleration, "value", ""), json_string_or(taint, "value", ""));
 }
 
 /*

@@ -68,13 +68,6 @@ int secret_patch(struct kube_client *client, const char *manager, cJSON **secret
 
 /* ----------------------------------------------------------------------------------------- values */
 
-static const char *name_of(const cJSON *secret)
-{
-	const char *name = json_string_at(secret, "metadata.name");
-
-	return name ? name : "";
-}
-
 int secret_bytes(const cJSON *secret, const char *key, struct buf *bytes, struct err *err)
 {
 	const char *value = cJSON_GetStringValue(json_get(json_get(secret, "data"), key));
@@ -92,7 +85,7 @@ int secret_text(const cJSON *secret, const char *key, char **ret_text, struct er
 		return 0;
 	if (secret_bytes(secret, key, &text, &cause) < 0 || strlen(buf_text(&text)) != text.len)
 		return err_set(err, ERR_INVALID, "secret/%s: the value of key \"%s\" cannot be decoded as text",
-		               name_of(secret), key);
+		               json_string_or(secret, "metadata.name", ""), key);
 	*ret_text = buf_detach(&text);
 	return 0;
 }
@@ -102,6 +95,7 @@ int secret_required_text(const cJSON *secret, const char *key, char **ret_text, 
 	if (secret_text(secret, key, ret_text, err) < 0)
 		return -1;
 	if (!*ret_text)
-		return err_set(err, ERR_REFUSED, "secret/%s has no key \"%s\"", name_of(secret), key);
+		return err_set(err, ERR_REFUSED, "secret/%s has no key \"%s\"",
+		               json_string_or(secret, "metadata.name", ""), key);
 	return 0;
 }

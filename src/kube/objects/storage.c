@@ -25,15 +25,15 @@ const cJSON *kube_default_class(const cJSON *classes, size_t *ret_count)
 
 	*ret_count = 0;
 	JSON_FOR_EACH (class, classes) {
-		const char *at = json_string_at(class, "metadata.creationTimestamp");
+		const char *at = json_string_or(class, "metadata.creationTimestamp", "");
 
 		if (!kube_class_is_default(class))
 			continue;
 		(*ret_count)++;
 		/* RFC 3339 timestamps in UTC sort chronologically when they are compared as text. */
-		if (!newest || (at && strcmp(at, made) > 0)) {
+		if (!newest || strcmp(at, made) > 0) {
 			newest = class;
-			made = at ? at : "";
+			made = at;
 		}
 	}
 	return newest;
@@ -48,11 +48,8 @@ int64_t kube_free_volumes(const cJSON *volumes, const char *class)
 {
 	int64_t count = 0;
 
-	JSON_FOR_EACH (volume, volumes) {
-		const char *own = json_string_at(volume, "spec.storageClassName");
-
-		count +=
-		    str_equal(json_string_at(volume, "status.phase"), "Available") && str_equal(own ? own : "", class);
-	}
+	JSON_FOR_EACH (volume, volumes)
+		count += str_equal(json_string_at(volume, "status.phase"), "Available") &&
+		         str_equal(json_string_or(volume, "spec.storageClassName", ""), class);
 	return count;
 }

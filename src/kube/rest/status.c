@@ -238,9 +238,8 @@ static int hint(const struct connection_flags *connection, long http_status, con
 static bool set_invalid(const cJSON *status, struct err *err)
 {
 	const cJSON *causes = json_at(status, "details.causes");
-	const char *kind = json_string_at(status, "details.kind"), *name = json_string_at(status, "details.name");
-	_cleanup_free_ char *shown_kind = str_visible(kind ? kind : "", WORD_SHOWN);
-	_cleanup_free_ char *shown_name = str_visible(name ? name : "", WORD_SHOWN);
+	_cleanup_free_ char *shown_kind = str_visible(json_string_or(status, "details.kind", ""), WORD_SHOWN);
+	_cleanup_free_ char *shown_name = str_visible(json_string_or(status, "details.name", ""), WORD_SHOWN);
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_free_ char *joined = NULL;
 
