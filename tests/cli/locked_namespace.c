@@ -57,18 +57,24 @@ Test(locked_namespace, the_policies_only_go_if_the_servers_do_not_need_them)
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", POLICIES "*"), 3);
 }
 
+/* Returns whether the policies allow a TCP connection between two pods of one namespace. */
+static bool is_allowed(const cJSON *policies, const cJSON *from, const cJSON *to, int port)
+{
+	const struct kube_flow flow = { .from.pod = from, .to.pod = to, .protocol = "TCP", .port = port };
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	return !kube_policies_deny_flow(policies, &flow, KUBE_EGRESS, &names) &&
+	       !kube_policies_deny_flow(policies, &flow, KUBE_INGRESS, &names);
+}
+
 static bool reaches_servers(const char *app, int port)
 {
 	_cleanup_json_ cJSON *policies =
 	    json_array(cJSON_Duplicate(json_get(kept.objects, POLICIES "consul-servers"), true));
 	_cleanup_json_ cJSON *pod =
 	    json_object("metadata", json_object("labels", json_object("app", json_string(app), NULL), NULL), NULL);
-	const struct kube_connection connection = { NULL, pod,
-		                                    json_at(json_get(kept.objects, SET_PATH), "spec.template"), "TCP",
-		                                    port };
-	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	return !kube_policies_deny(policies, &connection, &names);
+	return is_allowed(policies, pod, json_at(json_get(kept.objects, SET_PATH), "spec.template"), port);
 }
 
 Test(locked_namespace, only_the_named_clients_connect_and_not_to_raft)
@@ -108,10 +114,8 @@ static int reach_web(int port)
 		_cleanup_json_ cJSON *policies = json_array(cJSON_Duplicate(policy, true));
 		_cleanup_json_ cJSON *labels = cJSON_Duplicate(json_at(policy, "spec.podSelector.matchLabels"), true);
 		_cleanup_json_ cJSON *pod = json_object("metadata", json_object("labels", TAKE(labels), NULL), NULL);
-		_cleanup_strv_ struct strv names = STRV_INIT;
 
-		count +=
-		    !kube_policies_deny(policies, &(struct kube_connection){ NULL, pod, web, "TCP", port }, &names);
+		count += is_allowed(policies, pod, web, port);
 	}
 	return count;
 }

@@ -14,20 +14,6 @@
 
 #include "util/str.h"
 
-/* This struct describes a connection between two pods in one namespace. All pointers are borrowed. */
-struct kube_connection {
-	const cJSON *namespace_labels; /* NULL if the labels are unknown. */
-	const cJSON *from, *to;        /* Pod templates. A NULL `to` means any peer outside the namespace. */
-	const char *protocol;
-	int port;
-};
-
-/*
- * Returns true if the array of NetworkPolicies denies the connection. In that case, adds the names of the policies that
- * isolate the pod to `names`.
- */
-bool kube_policies_deny(const cJSON *policies, const struct kube_connection *connection, struct strv *names);
-
 /* This struct describes one endpoint of a connection that may cross namespaces. All pointers are borrowed. */
 struct kube_flow_end {
 	const char *namespace_name;
@@ -44,10 +30,10 @@ struct kube_flow {
 enum kube_direction { KUBE_EGRESS, KUBE_INGRESS };
 
 /*
- * Works like kube_policies_deny, but checks only one direction. For egress, pass the policies of the source's
- * namespace. For ingress, pass the policies of the destination's namespace. The peer (the destination for egress, the
- * source for ingress) may have a NULL pod. The result is then true only if the policies deny the flow for every pod in
- * the peer's namespace.
+ * Returns true if the array of NetworkPolicies denies the flow in one direction. In that case, adds the names of the
+ * policies that isolate the pod to `names`. For egress, pass the policies of the source's namespace. For ingress, pass
+ * the policies of the destination's namespace. The peer (the destination for egress, the source for ingress) may have a
+ * NULL pod. The result is then true only if the policies deny the flow for every pod in the peer's namespace.
  */
 bool kube_policies_deny_flow(const cJSON *policies, const struct kube_flow *flow, enum kube_direction direction,
 			     struct strv *names);

@@ -125,13 +125,17 @@ void traffic_check(const struct traffic_party *from, const struct traffic_party 
 
 void traffic_check_dns(const struct traffic_party *servers, struct denied_traffic *denied)
 {
-	struct kube_connection lookup = { .from = servers->template, .protocol = "UDP", .port = PORT_KUBE_DNS };
+	/* The source has no namespace name, so the DNS server always counts as a pod in another namespace. */
+	struct kube_flow lookup = { .from.pod = servers->template,
+		                    .to.namespace_name = "kube-system",
+		                    .protocol = "UDP",
+		                    .port = PORT_KUBE_DNS };
 	_cleanup_strv_ struct strv unused = STRV_INIT;
 
-	if (has_host_network(servers) || !kube_policies_deny(servers->policies, &lookup, &unused))
+	if (has_host_network(servers) || !kube_policies_deny_flow(servers->policies, &lookup, KUBE_EGRESS, &unused))
 		return;
 	lookup.port = PORT_OPENSHIFT_DNS;
-	if (kube_policies_deny(servers->policies, &lookup, &denied->policies))
+	if (kube_policies_deny_flow(servers->policies, &lookup, KUBE_EGRESS, &denied->policies))
 		strv_add(&denied->connections, "the servers' DNS lookups");
 }
 

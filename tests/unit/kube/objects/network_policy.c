@@ -60,12 +60,17 @@ Test(network_policy, both_ends_must_allow_a_connection)
 	          "{name: udp, containerPort: 8300, protocol: UDP}]}]}}");
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
-		const struct kube_connection connection = { labels, job, row->leaves ? NULL : server, "TCP", 8300 };
+		const struct kube_flow_end inside = { "ours", labels, server },
+		                           outside = { .namespace_name = "theirs" };
+		const struct kube_flow flow = { { "ours", labels, job }, row->leaves ? outside : inside, "TCP", 8300 };
 		_cleanup_free_ char *text = xasprintf("[%s]", row->policies), *joined = NULL;
 		_cleanup_json_ cJSON *policies = parse(text);
 		_cleanup_strv_ struct strv names = STRV_INIT;
+		bool is_denied = kube_policies_deny_flow(policies, &flow, KUBE_EGRESS, &names);
 
-		cr_expect_eq(kube_policies_deny(policies, &connection, &names), *row->denying != '\0', "%s", text);
+		if (!row->leaves)
+			is_denied |= kube_policies_deny_flow(policies, &flow, KUBE_INGRESS, &names);
+		cr_expect_eq(is_denied, *row->denying != '\0', "%s", text);
 		joined = strv_join(&names, " ", " ");
 		cr_expect_str_eq(joined, row->denying, "%s: %s", text, joined);
 	}
