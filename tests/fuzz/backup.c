@@ -19,17 +19,16 @@ static const char good_meta[] = "{\"Index\":1,\"Term\":1}\n";
 
 static void check(const char *bytes, size_t length, size_t step)
 {
-	struct snapshot_check *archive = snapshot_check_new();
 	struct snapshot_info info = { 0 };
 	struct err err = ERR_INIT;
 	struct snapshot_services services = { 0 };
 	struct saved_keys keys = { 0 };
+	const struct snapshot_visitor visitor = { .kind = SNAPSHOT_KEYS, .visit = keys_collect, .context = &keys };
+	struct snapshot_check *archive =
+	    snapshot_check_new((struct snapshot_check_options){ .visitor = visitor, .services = &services });
 	int status = 0;
 
 	strv_add(&keys.prefixes, "");
-	snapshot_check_visit(
-	    archive, (struct snapshot_visitor){ .kind = SNAPSHOT_KEYS, .visit = keys_collect, .context = &keys });
-	snapshot_check_list_services(archive, &services);
 	for (size_t at = 0; status == 0 && at < length; at += step)
 		status = snapshot_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
 	if (status == 0)
@@ -45,13 +44,12 @@ static void check(const char *bytes, size_t length, size_t step)
 
 static bool measure(struct space *space, const uint8_t *data, size_t size, size_t step)
 {
-	struct snapshot_check *archive = snapshot_check_new();
+	struct snapshot_check *archive = snapshot_check_new(
+	    (struct snapshot_check_options){ .visitor = space_visitor(space), .accepts_bare = true });
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct snapshot_info info = { 0 };
 	int status = 0;
 
-	snapshot_check_accept_bare(archive);
-	snapshot_check_visit(archive, space_visitor(space));
 	for (size_t at = 0; status == 0 && at < size; at += step)
 		status = snapshot_check_feed(archive, data + at, size - at < step ? size - at : step, &err);
 	if (status == 0 && (status = snapshot_check_finish(archive, &info, &err)) == 0)

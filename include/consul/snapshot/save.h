@@ -164,19 +164,20 @@ void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
  * incomplete: ". After a failure, only snapshot_check_free may be called.
  */
 struct snapshot_check;
-struct snapshot_check *snapshot_check_new(void);
-/*
- * These functions select what is extracted from the snapshot. Call them before the first chunk. The check borrows and
- * fills `services` and `credentials`, which may be NULL.
- */
-void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
-void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials);
-void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor);
-/*
- * Makes the check also accept a state.bin without an archive, as Raft stores it on a server's volume. Only the
- * structure of such a file is verified.
- */
-void snapshot_check_accept_bare(struct snapshot_check *check);
+
+/* Selects what is extracted from the snapshot. The check borrows and fills `services` and `credentials`. */
+struct snapshot_check_options {
+	struct snapshot_visitor visitor;
+	struct snapshot_services *services;       /* May be NULL. */
+	struct snapshot_credentials *credentials; /* May be NULL. */
+	/*
+	 * Also accept a state.bin without an archive, as Raft stores it on a server's volume. Only the structure of such
+	 * a file is verified.
+	 */
+	bool accepts_bare;
+};
+
+struct snapshot_check *snapshot_check_new(struct snapshot_check_options options);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 /* Completes the verification, and fills *ret_info. Call it after the last chunk. */

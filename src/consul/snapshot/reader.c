@@ -10,13 +10,6 @@
 #define PIECE     ((size_t)64 * 1024)
 #define KEEP_COPY "write a temporary file in /tmp for"
 
-struct reading {
-	struct snapshot_file *file;
-	struct snapshot_check *check;
-	int interrupt_fd;
-	bool is_again; /* The file was already verified, so an error is not reported as a damaged snapshot. */
-};
-
 static int fail(const struct snapshot_file *file, const char *what, struct err *err)
 {
 	return err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, file->shown, strerror(errno));
@@ -52,25 +45,26 @@ int snapshot_file_receive(struct snapshot_file *file, struct snapshot_target *re
 	return 0;
 }
 
-static int read_all(struct reading *reading, struct err *err)
+/* With is_again, the file was already verified, so an error is not reported as a damaged snapshot. */
+static int read_all(struct snapshot_file *file, struct snapshot_check *check, int interrupt_fd, bool is_again,
+                    struct err *err)
 {
 	_cleanup_free_ char *piece = xmalloc(PIECE);
 	size_t count = 0;
 	int status = 0;
 
 	do {
-		if (file_read_piece(reading->file->fd, reading->interrupt_fd, reading->file->shown, piece, PIECE,
-		                    &count, err) < 0 ||
-		    write_copy(reading->file, piece, count, err) < 0)
+		if (file_read_piece(file->fd, interrupt_fd, file->shown, piece, PIECE, &count, err) < 0 ||
+		    write_copy(file, piece, count, err) < 0)
 			return -1;
 		if (count > 0)
-			status = snapshot_check_feed(reading->check, piece, count, err);
+			status = snapshot_check_feed(check, piece, count, err);
 	} while (status == 0 && count > 0);
 	mem_wipe(piece, PIECE);
 	if (status == 0)
-		status = snapshot_check_finish(reading->check, &reading->file->info, err);
-	if (status < 0 && !reading->is_again)
-		return err_wrap(err, "%s is damaged, or is not a Consul snapshot", reading->file->shown);
+		status = snapshot_check_finish(check, &file->info, err);
+	if (status < 0 && !is_again)
+		return err_wrap(err, "%s is damaged, or is not a Consul snapshot", file->shown);
 	return status;
 }
 
@@ -83,18 +77,17 @@ static bool can_read_twice(int fd)
 
 int snapshot_file_verify(struct snapshot_file *file, bool keep, int interrupt_fd, struct err *err)
 {
-	struct reading reading = { file, snapshot_check_new(), interrupt_fd, false };
+	const struct snapshot_check_options options = { .visitor = file->visitor,
+		                                        .services = keep ? &file->services : NULL,
+		                                        .credentials = keep ? &file->credentials : NULL,
+		                                        .accepts_bare = file->accepts_bare };
+	struct snapshot_check *check = snapshot_check_new(options);
 	int status;
 
-	snapshot_check_list_services(reading.check, keep ? &file->services : NULL);
-	snapshot_check_list_credentials(reading.check, keep ? &file->credentials : NULL);
-	snapshot_check_visit(reading.check, file->visitor);
-	if (file->accepts_bare)
-		snapshot_check_accept_bare(reading.check);
 	status = (keep || file->is_read_twice) && !can_read_twice(file->fd) ? open_copy(file, err) : 0;
 	if (status == 0)
-		status = read_all(&reading, err);
-	snapshot_check_free(reading.check);
+		status = read_all(file, check, interrupt_fd, false, err);
+	snapshot_check_free(check);
 	if (file->copy) {
 		close(file->fd);
 		file->fd = fileno(file->copy);
@@ -105,14 +98,13 @@ int snapshot_file_verify(struct snapshot_file *file, bool keep, int interrupt_fd
 int snapshot_file_visit_again(const struct snapshot_file *file, int interrupt_fd, struct err *err)
 {
 	struct snapshot_file again = { .shown = file->shown, .fd = file->fd };
-	struct reading reading = { &again, snapshot_check_new(), interrupt_fd, true };
+	const struct snapshot_check_options options = { .visitor = file->visitor, .accepts_bare = file->accepts_bare };
+	struct snapshot_check *check = snapshot_check_new(options);
 	int status;
 
-	snapshot_check_visit(reading.check, file->visitor);
-	if (file->accepts_bare)
-		snapshot_check_accept_bare(reading.check);
-	status = lseek(file->fd, 0, SEEK_SET) == 0 ? read_all(&reading, err) : fail(file, "read", err);
-	snapshot_check_free(reading.check);
+	status = lseek(file->fd, 0, SEEK_SET) == 0 ? read_all(&again, check, interrupt_fd, true, err)
+	                                           : fail(file, "read", err);
+	snapshot_check_free(check);
 	return status;
 }
 

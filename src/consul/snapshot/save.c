@@ -86,10 +86,9 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 static int begin(struct save_run *run, struct err *err)
 {
 	snapshot_check_free(run->check);
-	run->check = snapshot_check_new();
-	snapshot_check_visit(run->check, run->target->visitor);
-	snapshot_check_list_services(run->check, run->target->services);
-	snapshot_check_list_credentials(run->check, run->target->credentials);
+	run->check = snapshot_check_new((struct snapshot_check_options){ .visitor = run->target->visitor,
+	                                                                 .services = run->target->services,
+	                                                                 .credentials = run->target->credentials });
 	run->bytes = 0;
 	run->began_ms = clock_monotonic_ms();
 	return run->target->path ? private_file_restart(run->file, err) : 0;

@@ -140,7 +140,7 @@ static int on_decompressed(void *tar, const void *data, size_t length, struct er
 	return tar_feed(tar, data, length, err);
 }
 
-struct snapshot_check *snapshot_check_new(void)
+struct snapshot_check *snapshot_check_new(struct snapshot_check_options options)
 {
 	static const struct tar_events events = { .on_entry = on_entry,
 		                                  .on_data = on_data,
@@ -149,6 +149,10 @@ struct snapshot_check *snapshot_check_new(void)
 
 	check->tar = (struct tar)TAR_INIT(&events, check);
 	check->state = (struct state_bin)STATE_BIN_INIT;
+	check->state.visitor = options.visitor;
+	check->state.services = options.services;
+	check->state.credentials = options.credentials;
+	check->accepts_bare = options.accepts_bare;
 	check->meta = (struct buf)BUF_INIT(META_MAX);
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
 	check->digest = EVP_MD_CTX_new();
@@ -156,26 +160,6 @@ struct snapshot_check *snapshot_check_new(void)
 	if (!check->digest)
 		abort();
 	return check;
-}
-
-void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services)
-{
-	check->state.services = services;
-}
-
-void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials)
-{
-	check->state.credentials = credentials;
-}
-
-void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor)
-{
-	check->state.visitor = visitor;
-}
-
-void snapshot_check_accept_bare(struct snapshot_check *check)
-{
-	check->accepts_bare = true;
 }
 
 void snapshot_check_free(struct snapshot_check *check)

@@ -302,12 +302,11 @@ int raft_files_read_snapshot(const struct consul_cluster *cluster, const struct 
 {
 	_cleanup_free_ char *path = xasprintf("%s/raft/snapshots/%s/state.bin", files->data_dir, files->newest.id);
 	_cleanup_pod_command_ struct pod_command command = pod_program(reader_of(files), "cat", "--", path, NULL);
-	struct transfer transfer = { .target = target, .check = snapshot_check_new() };
+	const struct snapshot_check_options options = { .visitor = target->visitor, .accepts_bare = true };
+	struct transfer transfer = { .target = target, .check = snapshot_check_new(options) };
 	int status;
 
 	start_crc(&transfer);
-	snapshot_check_accept_bare(transfer.check);
-	snapshot_check_visit(transfer.check, target->visitor);
 	command.sink = take_piece;
 	command.sink_context = &transfer;
 	command.idle_ms = target->idle_ms;

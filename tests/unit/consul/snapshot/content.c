@@ -29,12 +29,11 @@ static void pack(const char *state, size_t length, struct buf *packed)
 
 static struct snapshot_info inspect(const char *state, size_t length, size_t step, struct snapshot_services *services)
 {
-	struct snapshot_check *check = snapshot_check_new();
+	struct snapshot_check *check = snapshot_check_new((struct snapshot_check_options){ .services = services });
 	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct snapshot_info info = { 0 };
 
-	snapshot_check_list_services(check, services);
 	pack(state, length, &packed);
 	for (size_t at = 0; at < packed.len; at += step)
 		cr_assert_eq(

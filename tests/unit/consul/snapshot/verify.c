@@ -71,7 +71,7 @@ static void add_files(struct buf *tar, const struct files *files)
 /* -1 with err, or 0. */
 static int check(const void *data, size_t length, size_t step, struct snapshot_info *info, struct err *err)
 {
-	struct snapshot_check *archive = snapshot_check_new();
+	struct snapshot_check *archive = snapshot_check_new((struct snapshot_check_options){ 0 });
 	int status = 0;
 
 	for (size_t at = 0; status == 0 && at < length; at += step)
