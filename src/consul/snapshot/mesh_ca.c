@@ -8,20 +8,18 @@
 #include "util/format.h"
 #include "util/json.h"
 
-#define ROOTS_PATH "/v1/connect/ca/roots"
-
 #define AGAIN_MS ((int64_t)1000)
 /* Limits the wait for the CA. After a restore, the leader initializes the CA again, and an election may follow. */
 #define SETTLE_MS ((int64_t)60 * 1000)
 
-static int get(const struct acl_caller *caller, const char *path, const char *what, cJSON **ret_json, struct err *err)
+static int read_roots(const struct acl_caller *caller, cJSON **ret_json, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = "/v1/connect/ca/roots");
 	const int64_t deadline_ms = kube_deadline(caller->client, REQUEST_VERDICT, caller->deadline_ms);
 
 	if (agent_call(caller->client, caller->server, caller->access, &call, deadline_ms, err) < 0)
 		return -1;
-	return agent_json(&call, what, NULL, ret_json, err);
+	return agent_json(&call, "list the roots of the mesh CA", NULL, ret_json, err);
 }
 
 int mesh_ca_read(const struct acl_caller *caller, const struct snapshot_credentials *saved, struct mesh_ca *ret_mesh,
@@ -33,7 +31,7 @@ int mesh_ca_read(const struct acl_caller *caller, const struct snapshot_credenti
 	*ret_mesh = (struct mesh_ca){ .is_enabled = caller->server->view.self.has_mesh };
 	if (!ret_mesh->is_enabled)
 		return 0;
-	if (get(caller, ROOTS_PATH, "list the roots of the mesh CA", &roots, &ret_mesh->unchecked) < 0)
+	if (read_roots(caller, &roots, &ret_mesh->unchecked) < 0)
 		return ret_mesh->unchecked.kind == ERR_INTERRUPTED ? err_move(err, &ret_mesh->unchecked) : 0;
 	active = json_string_at(roots, "ActiveRootID");
 	ret_mesh->trust_domain = xstrdup_null(json_string_at(roots, "TrustDomain"));

@@ -4,6 +4,7 @@
 #include "consul/model/node_addresses.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
+#include "consul/security/acl_token.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -64,38 +65,35 @@ int restore_find_taken(const char *nodes, size_t length, const struct agent_view
 	return 0;
 }
 
-static int ask(struct kube_client *client, const struct server *leader, const struct access *access,
-               struct agent_call *call, const char *what, const char *right, int64_t deadline_ms, struct err *err)
+static int write_catalog(const struct acl_caller *caller, const char *path, const cJSON *request, const char *what,
+                         struct err *err)
 {
-	if (agent_call(client, leader, access, call, deadline_ms, err) < 0)
+	_cleanup_free_ char *body = json_text(request);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
+
+	if (lease_check(&caller->lease, err) < 0 ||
+	    agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
 		return -1;
-	return call->http_status == 200 ? 0 : agent_refused(call, leader, what, right, err);
-}
-
-static int free_name(struct kube_client *client, const struct server *leader, const struct access *access,
-                     const char *name, int64_t deadline_ms, struct err *err)
-{
-	_cleanup_json_ cJSON *json = json_object("Node", json_string(name), NULL);
-	_cleanup_free_ char *body = json_text(json);
-	_cleanup_agent_call_ struct agent_call call =
-	    AGENT_CALL(.method = KUBE_PUT, .path = DEREGISTER_PATH, .body = body);
-
-	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
+	return call.http_status == 200 ? 0 : agent_refused(&call, caller->server, what, "node:write", err);
 }
 
 /* Removes outdated catalog nodes whose names are needed by live members. */
-static int free_names(struct kube_client *client, const struct server *leader, const struct access *access,
-                      const struct lease_check *lease, int64_t deadline_ms, struct strv *ret_names, struct err *err)
+static int free_names(const struct acl_caller *caller, struct strv *ret_names, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = NODES_PATH);
 
-	if (ask(client, leader, access, &call, "list the nodes of the catalog", "node:read", deadline_ms, err) < 0 ||
-	    restore_find_taken(buf_text(&call.answer), call.answer.len, &leader->view, ret_names, err) < 0)
+	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
 		return -1;
-	for (size_t i = 0; i < ret_names->count; i++)
-		if (lease_check(lease, err) < 0 ||
-		    free_name(client, leader, access, ret_names->items[i], deadline_ms, err) < 0)
+	if (call.http_status != 200)
+		return agent_refused(&call, caller->server, "list the nodes of the catalog", "node:read", err);
+	if (restore_find_taken(buf_text(&call.answer), call.answer.len, &caller->server->view, ret_names, err) < 0)
+		return -1;
+	for (size_t i = 0; i < ret_names->count; i++) {
+		_cleanup_json_ cJSON *request = json_object("Node", json_string(ret_names->items[i]), NULL);
+
+		if (write_catalog(caller, DEREGISTER_PATH, request, "remove a node from the catalog", err) < 0)
 			return -1;
+	}
 	return 0;
 }
 
@@ -126,26 +124,18 @@ cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view,
 	return requests;
 }
 
-static int register_members(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
-                            const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
-                            struct err *err)
+static int register_members(const struct acl_caller *caller, int64_t rpc_port, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call list = AGENT_CALL(.method = KUBE_GET, .path = CHECKS_PATH);
 	_cleanup_json_ cJSON *checks = NULL, *requests = NULL;
 
-	if (agent_call(client, leader, access, &list, deadline_ms, err) < 0 ||
+	if (agent_call(caller->client, caller->server, caller->access, &list, caller->deadline_ms, err) < 0 ||
 	    agent_json(&list, "list the health checks", "node:read", &checks, err) < 0)
 		return -1;
-	requests = restore_registrations(checks, &leader->view, node_addresses_ports_of(state->agent.container).rpc);
-	JSON_FOR_EACH (request, requests) {
-		_cleanup_free_ char *body = json_text(request);
-		_cleanup_agent_call_ struct agent_call call =
-		    AGENT_CALL(.method = KUBE_PUT, .path = REGISTER_PATH, .body = body);
-
-		if (lease_check(lease, err) < 0 ||
-		    ask(client, leader, access, &call, "add a node to the catalog", "node:write", deadline_ms, err) < 0)
+	requests = restore_registrations(checks, &caller->server->view, rpc_port);
+	JSON_FOR_EACH (request, requests)
+		if (write_catalog(caller, REGISTER_PATH, request, "add a node to the catalog", err) < 0)
 			return -1;
-	}
 	return 0;
 }
 
@@ -183,6 +173,7 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
                    struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
+	const struct acl_caller caller = { client, leader, access, deadline_ms, progress->lease };
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
@@ -190,14 +181,14 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
 	    (restore_repair_acls(client, state, access, progress, deadline_ms, err) < 0 ||
 	     snapshot_token_add(client, state, leader, access, &progress->lease, deadline_ms, err) < 0))
 		return -1;
-	if (free_names(client, leader, access, &progress->lease, deadline_ms, &names, err) < 0)
+	if (free_names(&caller, &names, err) < 0)
 		return -1;
 	list = list_names(&names);
 	if (names.count > 0)
 		progress_notify(progress,
 		                "removed outdated catalog entries for %s, so that the current members can register",
 		                list);
-	if (register_members(client, state, leader, access, &progress->lease, deadline_ms, err) == 0)
+	if (register_members(&caller, node_addresses_ports_of(state->agent.container).rpc, err) == 0)
 		return 0;
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 #include "util/tar.h"
@@ -198,22 +199,14 @@ int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t l
 
 /* -------------------------------------------------------------------------------------------- sums */
 
-static int hex_digit(char digit)
-{
-	static const char digits[] = "0123456789abcdef0123456789ABCDEF";
-	const char *at = digit ? strchr(digits, digit) : NULL;
-
-	return at ? (int)(at - digits) % 16 : -1;
-}
-
 /*
  * Parses a line of SHA256SUMS, which is "HEX  NAME" or "HEX *NAME". Returns the name, or NULL if the line is invalid.
  */
 static const char *read_line(const char *line, unsigned char *ret_sum)
 {
 	for (size_t i = 0; i < SUM_BYTES; i++) {
-		int high = hex_digit(line[2 * i]);
-		int low = high < 0 ? -1 : hex_digit(line[2 * i + 1]);
+		int high = OPENSSL_hexchar2int((unsigned char)line[2 * i]);
+		int low = high < 0 ? -1 : OPENSSL_hexchar2int((unsigned char)line[2 * i + 1]);
 
 		if (low < 0)
 			return NULL;
@@ -240,7 +233,7 @@ static int check_line(struct snapshot_check *check, const char *line, struct err
 	return 0;
 }
 
-static int check_lines(struct snapshot_check *check, struct err *err)
+static int check_sums(struct snapshot_check *check, struct err *err)
 {
 	const char *at = buf_text(&check->sums), *end = at + check->sums.len;
 
@@ -252,13 +245,6 @@ static int check_lines(struct snapshot_check *check, struct err *err)
 			return -1;
 		at += length + 1;
 	}
-	return 0;
-}
-
-static int check_sums(struct snapshot_check *check, struct err *err)
-{
-	if (check_lines(check, err) < 0)
-		return -1;
 	for (size_t i = 0; i < check->entry_count; i++) {
 		const struct entry *entry = &check->entries[i];
 
