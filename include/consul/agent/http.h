@@ -111,6 +111,13 @@ int agent_check_metrics(const struct agent_call *call, struct err *err) __attrib
 int agent_certificate(struct kube_client *client, const struct server *server, int64_t deadline_ms, char **ret_pem,
                       struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Reads the pod of a client agent into a struct server, so that requests can address it like a server. The caller must
+ * release *ret_agent, also after a failure.
+ */
+int agent_read_pod(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
+		   struct server *ret_agent, struct err *err) __attribute__((warn_unused_result));
+
 /* Fails with ERR_UNREACHABLE if the server has no pod, or if Consul's container is not known. */
 int agent_check_server(const struct server *server, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,5 +1,6 @@
 #include "consul/agent/http.h"
 
+#include "kube/rest/resource.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -20,6 +21,23 @@ struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, stru
 		.https = endpoint.https,
 		.token = token,
 	};
+}
+
+int agent_read_pod(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
+                   struct server *ret_agent, struct err *err)
+{
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, namespace_name, name);
+	_cleanup_json_ cJSON *json = NULL;
+
+	*ret_agent = (struct server){
+		.name = xstrdup(name), .has_pod = true, .agent = AGENT_SETTINGS_INIT, .view = AGENT_VIEW_INIT
+	};
+	if (kube_client_get(client, path, deadline_ms, &json, err) < 0 ||
+	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
+		return -1;
+	agent_settings_of_pod(&ret_agent->pod, NULL, &ret_agent->agent);
+	ret_agent->container = ret_agent->agent.container;
+	return 0;
 }
 
 int agent_check_server(const struct server *server, struct err *err)

@@ -7,10 +7,8 @@
 #include "consul/model/node_addresses.h"
 #include "consul/observe/inventory/inventory.h"
 #include "consul/run/poller.h"
-#include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/format.h"
-#include "util/json.h"
 
 #define ANSWER_MS ((int64_t)5000)
 #define AGAIN_MS  ((int64_t)1000)
@@ -24,22 +22,6 @@ static int observe_agents(struct consul_cluster *cluster, struct cluster_state *
 	if (cluster_observe(cluster, OBSERVE_INVENTORY | OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, ret_state, err) < 0)
 		return -1;
 	return inventory_read_agent_pods(cluster->client, ret_state, cluster_deadline(cluster, REQUEST_VERDICT), err);
-}
-
-/* Reads the agent's pod and its ports. Requests address a client agent in the same way as a server. */
-static int read_agent(const struct consul_cluster *cluster, const struct inventory_workload *workload,
-                      const struct inventory_pod *pod, struct server *ret_agent, struct err *err)
-{
-	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, workload->namespace_name, pod->name);
-	_cleanup_json_ cJSON *json = NULL;
-
-	*ret_agent = (struct server){ .name = xstrdup(pod->name), .has_pod = true, .agent = AGENT_SETTINGS_INIT };
-	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_VERDICT), &json, err) < 0 ||
-	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
-		return -1;
-	agent_settings_of_pod(&ret_agent->pod, NULL, &ret_agent->agent);
-	ret_agent->container = ret_agent->agent.container;
-	return 0;
 }
 
 /* Turns any error except an interruption into a warning. */
@@ -94,7 +76,8 @@ static int find_lost(struct round *round, const struct server *leader, const str
 
 		if (!membership_is_expected(workload, pod) || pod->started_at > leader->container->started_at)
 			continue;
-		status = read_agent(round->cluster, workload, pod, &agents[i], err);
+		status = agent_read_pod(round->cluster->client, workload->namespace_name, pod->name,
+		                        cluster_deadline(round->cluster, REQUEST_VERDICT), &agents[i], err);
 		calls[i] = (struct agent_call){ .server = &agents[i], .path = "/v1/status/leader" };
 	}
 	if (status == 0)
@@ -214,7 +197,8 @@ static int join_workload(const struct consul_cluster *cluster, const struct clus
 		    tries++ >= JOIN_TRIES)
 			continue;
 		err_release(err);
-		if (read_agent(cluster, workload, pod, &agent, err) == 0 &&
+		if (agent_read_pod(cluster->client, workload->namespace_name, pod->name,
+		                   cluster_deadline(cluster, REQUEST_VERDICT), &agent, err) == 0 &&
 		    join_all(cluster, state, pod->ip, node_addresses_ports_of(agent.container).gossip, err) == 0) {
 			progress_notify(progress,
 			                "the client agent %s was missing from the servers' member list, so the plugin "

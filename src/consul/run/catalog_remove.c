@@ -2,7 +2,6 @@
 
 #include "consul/agent/http.h"
 #include "consul/agent/operation.h"
-#include "kube/rest/resource.h"
 #include "util/cidr.h"
 #include "util/json.h"
 
@@ -204,22 +203,6 @@ static int remove_nodes(struct batch *batch, struct err *err)
 
 /* ---------------------------------------------------------------------------------------------- agents */
 
-static int read_client_agent(const struct consul_cluster *cluster, const char *pod, struct server *ret_agent,
-                             struct err *err)
-{
-	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, cluster->namespace_name, pod);
-	_cleanup_json_ cJSON *json = NULL;
-
-	ret_agent->name = xstrdup(pod);
-	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_REQUIRED), &json, err) < 0 ||
-	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
-		return -1;
-	ret_agent->has_pod = true;
-	agent_settings_of_pod(&ret_agent->pod, NULL, &ret_agent->agent);
-	ret_agent->container = ret_agent->agent.container;
-	return 0;
-}
-
 static bool is_same_instance(const struct catalog_entry *entry, const cJSON *service)
 {
 	_cleanup_free_ char *address = cidr_canonical(json_string_at(service, "Address"));
@@ -257,14 +240,14 @@ static int deregister(struct batch *batch, const struct server *agent, struct er
 
 static int remove_at_agent(struct batch *batch, struct err *err)
 {
+	const struct consul_cluster *cluster = batch->cluster;
 	const char *pod = batch->entries[0]->node->agent_pod;
-	_cleanup_(cluster_state_server_release) struct server client = { .pod = KUBE_POD_INIT,
-		                                                         .agent = AGENT_SETTINGS_INIT,
-		                                                         .view = AGENT_VIEW_INIT };
+	_cleanup_(cluster_state_server_release) struct server client = { 0 };
 	const struct server *agent = cluster_state_server_by_name(batch->state, pod);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!agent && read_client_agent(batch->cluster, pod, &client, &failure) < 0) {
+	if (!agent && agent_read_pod(cluster->client, cluster->namespace_name, pod,
+	                             cluster_deadline(cluster, REQUEST_REQUIRED), &client, &failure) < 0) {
 		for (size_t i = 0; i < batch->count; i++)
 			fail_entry(batch, batch->entries[i], &failure);
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
