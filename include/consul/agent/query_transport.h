@@ -74,9 +74,6 @@ bool query_knows_no_leader(const struct agent_view *view);
 void query_take_http(const struct query_question *question, long http_status, const char *body, size_t length,
 		     struct agent_view *view);
 
-/* Returns whether Consul's ACLs (not Kubernetes) denied the query for the server's own state. */
-bool query_is_refused(const struct agent_view *view);
-
 /* Returns whether Consul denied the query for the server's own state because it does not know the token. */
 bool query_token_is_unknown(const struct agent_view *view);
 

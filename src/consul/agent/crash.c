@@ -76,15 +76,6 @@ static const char *or_empty(const char *text)
 	return text ? text : "";
 }
 
-static int fail_to_write(const struct crash_order *order, const char *words, struct err *err)
-{
-	err_set(err, ERR_FAILED, "pod %s: cannot write %s/raft/peers.json: %s", order->pod, order->data_dir, words);
-	return err_hint(err,
-	                "this server was not changed; check that %s is its data directory, and that the container's "
-	                "user can write to it",
-	                order->data_dir);
-}
-
 static int take_exit(struct command_target target, const struct crash_order *order, const struct pod_command *command,
                      struct err *err)
 {
@@ -98,7 +89,12 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 		return printed_hint(err, target, "to see what is running: kubectl logs {namespace} %s -c %s", pod,
 		                    server->container->name);
 	case EXIT_NOT_WRITTEN:
-		return fail_to_write(order, words, err);
+		err_set(err, ERR_FAILED, "pod %s: cannot write %s/raft/peers.json: %s", pod, order->data_dir, words);
+		return err_hint(
+		    err,
+		    "this server was not changed; check that %s is its data directory, and that the container's "
+		    "user can write to it",
+		    order->data_dir);
 	case EXIT_PEERS_WAIT:
 		err_set(err, ERR_FAILED,
 		        "pod %s: %s contains a raft/peers.json file, which would overwrite the server's list of Raft "

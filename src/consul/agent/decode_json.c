@@ -112,41 +112,24 @@ int decode_members_json(const char *text, size_t length, struct agent_view *view
 	return 0;
 }
 
-struct peer_json {
-	char *name;
-	char *id;
-	char *address;
-	bool leader;
-	bool voter;
-};
-
 static const struct json_field peer_fields[] = {
-	JSON_FIELD(struct peer_json, name, JSON_STRING, "Node", false),
-	JSON_FIELD(struct peer_json, id, JSON_STRING, "ID", false),
-	JSON_FIELD(struct peer_json, address, JSON_STRING, "Address", true),
-	JSON_FIELD(struct peer_json, leader, JSON_BOOL, "Leader", false),
-	JSON_FIELD(struct peer_json, voter, JSON_BOOL, "Voter", true),
+	JSON_FIELD(struct peer, name, JSON_STRING, "Node", false),
+	JSON_FIELD(struct peer, id, JSON_STRING, "ID", false),
+	JSON_FIELD(struct peer, address, JSON_STRING, "Address", true),
+	JSON_FIELD(struct peer, leader, JSON_BOOL, "Leader", false),
+	JSON_FIELD(struct peer, voter, JSON_BOOL, "Voter", true),
 	{ 0 },
 };
 
-static void peer_json_release(struct peer_json *json)
-{
-	json_release(peer_fields, json);
-}
-
 static int decode_peer(const cJSON *item, struct peer *ret, struct err *err)
 {
-	_cleanup_(peer_json_release) struct peer_json json = { 0 };
-
-	if (json_decode(item, peer_fields, &json, err) < 0)
+	if (json_decode(item, peer_fields, ret, err) < 0)
 		return -1;
-	if (!*json.address)
+	if (!*ret->address)
 		return err_set(err, ERR_INVALID, "Address is empty");
-	ret->name = parse_text_or_null(json.name);
-	ret->id = parse_text_or_null(json.id);
-	ret->address = parse_text(json.address);
-	ret->leader = json.leader;
-	ret->voter = json.voter;
+	replace_string(&ret->name, parse_text_or_null(ret->name));
+	replace_string(&ret->id, parse_text_or_null(ret->id));
+	replace_string(&ret->address, parse_text(ret->address));
 	ret->protocol = decode_number(json_string_at(item, "ProtocolVersion"));
 	return 0;
 }

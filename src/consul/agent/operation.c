@@ -56,6 +56,7 @@ struct attempt {
 	int64_t deadline_ms;
 	struct kube_tunnel *tunnel; /* Set only while the tunnel is being tried. */
 	/* The remaining fields are outputs. */
+	enum agent_via via; /* The transport that was used last. */
 	long http_status;
 	struct buf answer; /* The response body, or the output of the CLI. */
 	bool untouched;    /* The attempt failed without any effect, so the other transport may be tried. */
@@ -513,6 +514,7 @@ static int try_via(struct attempt *attempt, enum agent_via via, struct err *err)
 {
 	int status;
 
+	attempt->via = via;
 	attempt->untouched = false;
 	status = via == VIA_EXEC ? send_by_exec(attempt, err) : send_by_tunnel(attempt, err);
 	/*
@@ -525,42 +527,24 @@ static int try_via(struct attempt *attempt, enum agent_via via, struct err *err)
 	return status;
 }
 
-/*
- * Combines the errors after both transports failed without any effect. The result has both messages, and the kind of
- * the first error.
- */
-static int both_failed(enum agent_via first_via, struct err *first, struct err *second, struct err *err)
-{
-	const struct err *tunnel = first_via == VIA_TUNNEL ? first : second;
-	const struct err *exec = first_via == VIA_TUNNEL ? second : first;
-
-	agent_errors_join(first, tunnel, exec);
-	err_release(second);
-	return err_move(err, first);
-}
-
-/*
- * Sends the operation through one transport, and falls back to the other if that is allowed. *ret_via is the transport
- * that was used last.
- */
-static int send_either_way(struct attempt *attempt, enum agent_via wanted, enum agent_via *ret_via, struct err *err)
+/* Sends the operation through one transport, and falls back to the other if that is allowed. */
+static int send_either_way(struct attempt *attempt, enum agent_via wanted, struct err *err)
 {
 	enum agent_via via = wanted == VIA_NONE ? attempt->server->view.via : wanted;
-	struct err first = ERR_INIT, second = ERR_INIT;
+	_cleanup_err_ struct err first = ERR_INIT, second = ERR_INIT;
 
 	if (via == VIA_NONE)
 		via = VIA_TUNNEL;
-	*ret_via = via;
 	if (try_via(attempt, via, &first) == 0)
 		return 0;
 	if (wanted != VIA_NONE || !attempt->untouched ||
 	    clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < OPERATION_SEND_MS)
 		return err_move(err, &first);
-	*ret_via = via == VIA_EXEC ? VIA_TUNNEL : VIA_EXEC;
-	if (try_via(attempt, *ret_via, &second) < 0 && attempt->untouched)
-		return both_failed(via, &first, &second, err);
-	err_release(&first);
-	return err_move(err, &second);
+	if (try_via(attempt, via == VIA_EXEC ? VIA_TUNNEL : VIA_EXEC, &second) == 0 || !attempt->untouched)
+		return err_move(err, &second);
+	/* Both transports failed without any effect. The result has both messages, and the kind of the first error. */
+	agent_errors_join(&first, via == VIA_TUNNEL ? &first : &second, via == VIA_TUNNEL ? &second : &first);
+	return err_move(err, &first);
 }
 
 /*
@@ -603,11 +587,10 @@ static int check_argument(const struct operation_row *row, const char *argument,
  * token. This is needed because `deploy` creates the Secret before Consul knows the token (consul/security/acl.h), and
  * Consul refuses every request with an unknown token. The recovery token is sufficient to join and leave.
  */
-static int send_by_access(struct attempt *attempt, const struct access *access, enum agent_via *ret_via,
-                          struct err *err)
+static int send_by_access(struct attempt *attempt, const struct access *access, struct err *err)
 {
 	const char *const others[] = { access_recovery(access), NULL };
-	int status = send_either_way(attempt, access_via(access), ret_via, err);
+	int status = send_either_way(attempt, access_via(access), err);
 
 	if (status == 0 || !attempt->token || access->given || err->kind != ERR_FORBIDDEN ||
 	    !access_is_unknown_token(err->message))
@@ -615,7 +598,7 @@ static int send_by_access(struct attempt *attempt, const struct access *access, 
 	for (size_t i = others[0] ? 0 : 1; status < 0 && err->kind == ERR_FORBIDDEN && i < ARRAY_SIZE(others); i++) {
 		err_release(err);
 		attempt->token = others[i];
-		status = send_either_way(attempt, access_via(access), ret_via, err);
+		status = send_either_way(attempt, access_via(access), err);
 	}
 	return status;
 }
@@ -632,12 +615,11 @@ int operation_send(struct kube_client *client, const struct server *server, cons
 		.argument = row->flag ? order->argument : "",
 		.deadline_ms = deadline_ms,
 	};
-	enum agent_via via;
 	int status;
 
 	if (agent_check_server(server, err) < 0 || check_argument(row, attempt.argument, err) < 0)
 		return -1;
-	status = send_by_access(&attempt, access, &via, err);
+	status = send_by_access(&attempt, access, err);
 	buf_release(&attempt.answer);
 	return status;
 }
@@ -654,12 +636,12 @@ int autopilot_read(struct kube_client *client, const struct server *server, cons
 		.deadline_ms = deadline_ms,
 	};
 	struct err failure = ERR_INIT;
-	enum agent_via via;
 
-	if (agent_check_server(server, &failure) == 0 && send_by_access(&attempt, access, &via, &failure) == 0) {
+	if (agent_check_server(server, &failure) == 0 && send_by_access(&attempt, access, &failure) == 0) {
 		const char *text = buf_text(&attempt.answer);
-		int status = via == VIA_EXEC ? autopilot_decode_text(text, attempt.answer.len, ret_autopilot, &failure)
-		                             : autopilot_decode_json(text, attempt.answer.len, ret_autopilot, &failure);
+		int status = attempt.via == VIA_EXEC
+		                 ? autopilot_decode_text(text, attempt.answer.len, ret_autopilot, &failure)
+		                 : autopilot_decode_json(text, attempt.answer.len, ret_autopilot, &failure);
 
 		if (status < 0)
 			err_wrap(&failure, "%s: autopilot's settings", server->name);

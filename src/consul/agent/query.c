@@ -137,11 +137,6 @@ void query_take_http(const struct query_question *question, long http_status, co
 	err->cause = agent_status_cause(http_status);
 }
 
-bool query_is_refused(const struct agent_view *view)
-{
-	return view->self_err.cause == ERR_CAUSE_ACL;
-}
-
 /* ----------------------------------------------------------- querying all servers once, in parallel */
 
 /*
@@ -286,7 +281,7 @@ static void drop_client(const struct query_target *target)
  */
 static bool exec_may_do_better(const struct agent_view *view, const char *token)
 {
-	if (agent_view_answered(view) || (token && query_is_refused(view)))
+	if (agent_view_answered(view) || (token && view->self_err.cause == ERR_CAUSE_ACL))
 		return false;
 	return view->self_err.kind != ERR_TIMEOUT && view->self_err.kind != ERR_NOT_FOUND &&
 	       view->self_err.kind != ERR_INTERRUPTED;
