@@ -20,11 +20,11 @@ struct kube_transport;
 /*
  * Loads libcurl, and validates the server URL and the certificates. Fails with ERR_CONFIG if a certificate is
  * unreadable, if the key does not match the certificate, if the key is encrypted (there is no password prompt), or if
- * credentials are configured for a plain HTTP server. config and command must outlive the transport. Keys are never
- * written to files.
+ * credentials are configured for a plain HTTP server. Credential plugins run on `loop`. All arguments must outlive the
+ * transport. Keys are never written to files.
  */
-int kube_transport_new(const struct kube_config *config, const char *command, struct kube_transport **ret_transport,
-		       struct err *err) __attribute__((warn_unused_result));
+int kube_transport_new(struct loop *loop, const struct kube_config *config, const char *command,
+		       struct kube_transport **ret_transport, struct err *err) __attribute__((warn_unused_result));
 void kube_transport_free(struct kube_transport *transport);
 
 /*
@@ -76,9 +76,6 @@ struct kube_transport_wait {
 	struct kube_transport_wait *next;
 	struct kube_transport_wait **place; /* NULL if the request is not waiting. */
 };
-
-/* Sets the event loop on which credential plugins run. Call this function before the first kube_transport_wait. */
-void kube_transport_set_loop(struct kube_transport *transport, struct loop *loop);
 
 bool kube_transport_is_ready(const struct kube_transport *transport);
 

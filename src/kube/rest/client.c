@@ -557,9 +557,8 @@ int kube_client_new(struct loop *loop, const struct kube_config *config, const s
 	struct kube_transport *transport = NULL;
 	struct kube_client *client;
 
-	if (kube_transport_new(config, options->command, &transport, err) < 0)
+	if (kube_transport_new(loop, config, options->command, &transport, err) < 0)
 		return -1;
-	kube_transport_set_loop(transport, loop);
 	client = xcalloc(1, sizeof(*client));
 	client->loop = loop;
 	client->config = config;

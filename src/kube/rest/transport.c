@@ -108,8 +108,8 @@ static int prepare(struct kube_transport *transport, struct err *err)
 	return 0;
 }
 
-int kube_transport_new(const struct kube_config *config, const char *command, struct kube_transport **ret_transport,
-                       struct err *err)
+int kube_transport_new(struct loop *loop, const struct kube_config *config, const char *command,
+                       struct kube_transport **ret_transport, struct err *err)
 {
 	struct kube_transport *transport;
 
@@ -117,6 +117,7 @@ int kube_transport_new(const struct kube_config *config, const char *command, st
 		return -1;
 	transport = xcalloc(1, sizeof(*transport));
 	transport->config = config;
+	transport->plugin.loop = loop;
 	transport->user_agent =
 	    xstrdup("User-Agent: kubectl-consul/" KUBECTL_CONSUL_VERSION " (" OS_NAME "/" ARCH_NAME ")");
 	transport->command = command ? xasprintf("Kubectl-Command: %s", command) : NULL;

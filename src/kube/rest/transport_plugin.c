@@ -198,14 +198,6 @@ static void on_timer(void *context)
 
 /* ---------------------------------------------------------------------------------------- exported */
 
-void kube_transport_set_loop(struct kube_transport *transport, struct loop *loop)
-{
-	if (!transport->config->exec)
-		return;
-	transport->plugin.loop = loop;
-	transport->plugin.timer = loop_timer_new(loop, on_timer, transport);
-}
-
 bool kube_transport_is_ready(const struct kube_transport *transport)
 {
 	const struct transport_plugin *plugin = &transport->plugin;
@@ -219,6 +211,8 @@ void kube_transport_wait(struct kube_transport *transport, struct kube_transport
 	enlist(&transport->plugin.waits, wait);
 	if (transport->plugin.process)
 		return;
+	if (!transport->plugin.timer)
+		transport->plugin.timer = loop_timer_new(transport->plugin.loop, on_timer, transport);
 	transport->plugin.started_ms = clock_monotonic_ms();
 	loop_timer_set(transport->plugin.timer, transport->plugin.started_ms);
 }

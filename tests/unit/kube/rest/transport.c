@@ -53,7 +53,8 @@ static struct kube_transport *make(const char *server)
 	struct kube_transport *transport = NULL;
 
 	replace_string(&config.server, xstrdup(server));
-	cr_assert_eq(kube_transport_new(&config, "kubectl consul health", &transport, &err), 0, "%s", err.message);
+	cr_assert_eq(kube_transport_new(NULL, &config, "kubectl consul health", &transport, &err), 0, "%s",
+	             err.message);
 	return transport;
 }
 
@@ -63,7 +64,7 @@ static void expect_refused(const char *server, const char *message)
 	_cleanup_free_ char *text = NULL;
 
 	replace_string(&config.server, xstrdup(server));
-	cr_assert_eq(kube_transport_new(&config, NULL, &transport, &err), -1, "%s is taken", server);
+	cr_assert_eq(kube_transport_new(NULL, &config, NULL, &transport, &err), -1, "%s is taken", server);
 	cr_assert_null(transport);
 	cr_assert_eq(err.kind, ERR_CONFIG);
 	text = err_text(&err);

@@ -35,8 +35,7 @@ static void set_up(void)
 	strv_add(&plugin.arguments, "-c");
 	strv_add(&plugin.arguments, ANSWER);
 	loop = loop_new();
-	cr_assert_eq(kube_transport_new(&config, NULL, &transport, &err), 0, "%s", err.message);
-	kube_transport_set_loop(transport, loop);
+	cr_assert_eq(kube_transport_new(loop, &config, NULL, &transport, &err), 0, "%s", err.message);
 }
 
 static void tear_down(void)
