@@ -198,8 +198,7 @@ int loop_set_interrupt(struct loop *loop, int fd)
 {
 	int before = loop->interrupt_fd;
 
-	if (before >= 0)
-		loop_unwatch(loop, before);
+	loop_unwatch(loop, before);
 	loop->interrupt_fd = fd;
 	if (fd >= 0)
 		loop_watch(loop, fd, LOOP_READ, on_interrupt, loop);

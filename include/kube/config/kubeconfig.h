@@ -75,7 +75,6 @@ struct kubeconfig {
 	size_t user_count;
 	struct kubeconfig_context *contexts;
 	size_t context_count;
-	struct strv files; /* The paths of the files that were read, in order. */
 };
 
 #define KUBECONFIG_INIT { 0 }

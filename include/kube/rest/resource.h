@@ -77,11 +77,9 @@ struct kube_log_query {
 	bool timestamps;
 	int64_t since_s;    /* Read only lines from the last since_s seconds. */
 	int64_t since_time; /* The start time in seconds since 1970, according to the node's clock. */
-	int64_t tail_lines; /* The number of lines to read from the end. Use KUBE_LOG_NO_LINES for zero. */
+	int64_t tail_lines; /* The number of lines to read from the end. */
 	int64_t limit_bytes;
 };
-
-#define KUBE_LOG_NO_LINES (-1)
 
 /* Returns the path of a container's log. The response is plain text, so set wants_text in struct kube_call. */
 char *kube_log_path(const char *namespace_name, const char *pod, const struct kube_log_query *query)

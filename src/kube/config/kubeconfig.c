@@ -316,7 +316,6 @@ int kubeconfig_add(struct kubeconfig *config, const char *path, const char *text
 
 	if (yaml_parse_first(text, length, &json, err) < 0 || add_document(config, path, json, err) < 0)
 		return wrap_file(err, path);
-	strv_add(&config->files, path);
 	return 0;
 }
 
@@ -402,6 +401,5 @@ void kubeconfig_release(struct kubeconfig *config)
 	free(config->users);
 	free(config->contexts);
 	free(config->current_context);
-	strv_release(&config->files);
 	*config = (struct kubeconfig)KUBECONFIG_INIT;
 }

@@ -305,19 +305,14 @@ static const struct json_field port_fields[] = {
  */
 static int decode_env(const cJSON *json, struct kube_container *container, struct err *err)
 {
-	const cJSON *list;
+	const cJSON *item = json_first(json_get(json, "env"));
 
-	if (list_at(json, "env", &list, err) < 0)
+	if (decode_list(json, "env", env_fields, sizeof(*container->env), &container->env, &container->env_count, err) <
+	    0)
 		return -1;
-	container->env = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->env));
-	JSON_FOR_EACH (item, list) {
-		struct kube_env *env = &container->env[container->env_count++];
-
-		if (json_decode(item, env_fields, env, err) < 0)
-			return err_wrap(err, "env");
-		if (!env->value && !json_get(item, "valueFrom"))
-			env->value = xstrdup("");
-	}
+	for (size_t i = 0; item; i++, item = item->next)
+		if (!container->env[i].value && !json_get(item, "valueFrom"))
+			container->env[i].value = xstrdup("");
 	return 0;
 }
 
@@ -497,9 +492,7 @@ static int decode_owner(const cJSON *json, struct kube_pod *pod, struct err *err
  */
 static bool has_gates(const cJSON *json)
 {
-	const cJSON *gates = json_at(json, "spec.readinessGates");
-
-	return gates && gates->child;
+	return json_first(json_at(json, "spec.readinessGates"));
 }
 
 static int decode_conditions(const cJSON *json, struct kube_pod *pod, struct err *err)

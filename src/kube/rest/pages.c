@@ -17,8 +17,7 @@ int kube_read_pages(struct kube_client *client, const char *path, int64_t deadli
 
 		buf_adds(&full, path);
 		buf_add_query(&full, "limit", PAGE_SIZE);
-		if (next)
-			buf_add_query(&full, "continue", next);
+		buf_add_query(&full, "continue", next);
 		if (kube_client_get(client, buf_text(&full), deadline_ms, &page, err) < 0)
 			return -1;
 		if (!cJSON_IsArray(json_get(page, "items")))

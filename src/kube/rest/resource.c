@@ -94,8 +94,8 @@ char *kube_log_path(const char *namespace_name, const char *pod, const struct ku
 		buf_add_url(&path, time);
 		buf_adds(&path, "&");
 	}
-	if (query->tail_lines != 0)
-		buf_addf(&path, "tailLines=%" PRId64 "&", query->tail_lines > 0 ? query->tail_lines : 0);
+	if (query->tail_lines > 0)
+		buf_addf(&path, "tailLines=%" PRId64 "&", query->tail_lines);
 	if (query->limit_bytes > 0)
 		buf_addf(&path, "limitBytes=%" PRId64 "&", query->limit_bytes);
 	buf_addf(&path, "%scontainer=", query->previous ? "previous=true&" : "");

@@ -169,13 +169,6 @@ static int alert_error(const struct kube_transport *transport, const struct word
 	return -1;
 }
 
-static const struct wording plain_answers[] = {
-	{ "wrong version number", "http: server gave HTTP response to HTTPS client" },
-	{ "packet length too long", "http: server gave HTTP response to HTTPS client" },
-	{ "unknown protocol", "http: server gave HTTP response to HTTPS client" },
-	{ NULL, NULL },
-};
-
 static const struct wording broken_connections[] = {
 	{ "Connection reset by peer", "read: connection reset by peer" },
 	{ "reset", "read: connection reset by peer" },
@@ -194,9 +187,8 @@ static int other_error(const struct kube_transport *transport, const char *detai
 
 	if (found)
 		return alert_error(transport, found, err);
-	found = find_wording(plain_answers, detail);
-	if (found) {
-		unable(err, "%s", found->words);
+	if (str_has_any(detail, WORDS("wrong version number", "packet length too long", "unknown protocol"))) {
+		unable(err, "http: server gave HTTP response to HTTPS client");
 		return err_hint(err, "%s does not use TLS: check the port", transport->address.authority);
 	}
 	found = find_wording(broken_connections, detail);

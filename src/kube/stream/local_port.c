@@ -56,8 +56,7 @@ struct kube_local_port {
 
 static void link_close(struct link *link)
 {
-	if (link->watched)
-		loop_unwatch(link->forward->loop, link->fd);
+	loop_unwatch(link->forward->loop, link->fd);
 	close(link->fd);
 	kube_websocket_free(link->websocket);
 	buf_release(&link->pending);
@@ -97,10 +96,7 @@ static void link_watch(struct link *link)
 		events |= LOOP_WRITE;
 	if (events == link->watched)
 		return;
-	if (events)
-		loop_watch(link->forward->loop, link->fd, events, on_io, link);
-	else
-		loop_unwatch(link->forward->loop, link->fd);
+	loop_watch(link->forward->loop, link->fd, events, on_io, link);
 	link->watched = events;
 }
 

@@ -144,8 +144,7 @@ static int pump(struct kube_client *client, struct session *session, struct err 
 		loop_watch(session->loop, options->resized_fd, LOOP_READ, on_resized, session);
 	status = loop_run(session->loop, has_ended, session, CLOCK_NEVER, err);
 	loop_unwatch(session->loop, options->fd);
-	if (options->resized_fd >= 0)
-		loop_unwatch(session->loop, options->resized_fd);
+	loop_unwatch(session->loop, options->resized_fd);
 	kube_websocket_free(session->websocket);
 	return status;
 }

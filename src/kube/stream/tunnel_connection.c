@@ -74,8 +74,7 @@ static void close_descriptor(int *fd)
 
 static void stop_listening(struct lane *lane)
 {
-	if (lane->listener >= 0)
-		loop_unwatch(lane->tunnel->pool->loop, lane->listener);
+	loop_unwatch(lane->tunnel->pool->loop, lane->listener);
 	close_descriptor(&lane->listener);
 }
 
@@ -162,8 +161,7 @@ void lane_spend(struct lane *lane)
 {
 	stop_listening(lane);
 	close_descriptor(&lane->curl_fd);
-	if (lane->watched)
-		loop_unwatch(lane->tunnel->pool->loop, lane->fd);
+	loop_unwatch(lane->tunnel->pool->loop, lane->fd);
 	lane->watched = 0;
 	forget_quickly(lane);
 	close_descriptor(&lane->fd);
@@ -299,9 +297,6 @@ void lane_watch(struct lane *lane)
 		events |= LOOP_WRITE;
 	if (events == lane->watched)
 		return;
-	if (events)
-		loop_watch(tunnel->pool->loop, lane->fd, events, on_io, lane);
-	else
-		loop_unwatch(tunnel->pool->loop, lane->fd);
+	loop_watch(tunnel->pool->loop, lane->fd, events, on_io, lane);
 	lane->watched = events;
 }

@@ -139,14 +139,14 @@ static void assert_path(char *path, const char *expected)
 
 Test(resource, paths_are_escaped)
 {
-	const struct kube_log_query log = { .container = "c&d", .previous = true, .tail_lines = KUBE_LOG_NO_LINES };
+	const struct kube_log_query log = { .container = "c&d", .previous = true, .tail_lines = 5 };
 
 	assert_path(kube_object_path(KUBE_PODS, "a/b", "c?"), "/api/v1/namespaces/a%2Fb/pods/c%3F");
 	assert_path(kube_object_path(KUBE_NODES, "ns", "n"), "/api/v1/nodes/n");
 	assert_path(kube_list_path(KUBE_STATEFULSETS, NULL, "limit=1"), "/apis/apps/v1/statefulsets?limit=1");
 	assert_path(kube_selector_path(KUBE_PODS, "ns", "a=b"), "/api/v1/namespaces/ns/pods?labelSelector=a%3Db");
 	assert_path(kube_log_path("ns", "p", &log),
-	            "/api/v1/namespaces/ns/pods/p/log?tailLines=0&previous=true&container=c%26d");
+	            "/api/v1/namespaces/ns/pods/p/log?tailLines=5&previous=true&container=c%26d");
 }
 
 Test(resource, a_key_of_a_secret_is_decoded)
