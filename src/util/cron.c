@@ -44,8 +44,11 @@ static bool read_value(const struct field *field, const char *text, int64_t *ret
 	return str_to_int64(text, ret_value) == 0 && *ret_value >= field->first && *ret_value <= field->last;
 }
 
-/* Parses one list element: "*", "5" or "1-5", optionally followed by a step such as "/2". */
-static bool read_part(const struct field *field, const char *text, uint64_t *bits)
+/*
+ * Parses one list element: "*", "5" or "1-5", optionally followed by a step such as "/2". Sets *is_any if the element
+ * makes the field unrestricted, which "*" and "?" do without a step or with a step of 1.
+ */
+static bool read_part(const struct field *field, const char *text, uint64_t *bits, bool *is_any)
 {
 	const char *slash = strchr(text, '/');
 	_cleanup_free_ char *range = xstrndup(text, slash ? (size_t)(slash - text) : strlen(text));
@@ -62,6 +65,8 @@ static bool read_part(const struct field *field, const char *text, uint64_t *bit
 		last = slash ? field->last : first;
 	} else if (dash) {
 		return false;
+	} else if (step == 1) {
+		*is_any = true;
 	}
 	if (dash && !read_value(field, dash + 1, &last))
 		return false;
@@ -75,42 +80,24 @@ static bool read_part(const struct field *field, const char *text, uint64_t *bit
 	return first <= last;
 }
 
-static int read_field(const struct field *field, const char *text, uint64_t *ret_bits, struct err *err)
+static int read_field(const struct field *field, const char *text, uint64_t *ret_bits, bool *is_any, struct err *err)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 
 	*ret_bits = 0;
 	strv_split(&parts, text, ',');
 	for (size_t i = 0; i < parts.count; i++)
-		if (!read_part(field, parts.items[i], ret_bits))
+		if (!read_part(field, parts.items[i], ret_bits, is_any))
 			return err_set(err, ERR_INVALID, "\"%s\" is not a valid %s%s", text, field->what,
 			               field->names == day_names ? ": use 0 (Sunday) to 6, or SUN to SAT" : "");
 	return 0;
-}
-
-/*
- * Returns whether a valid field is unrestricted, which means that its list contains "*" or "?", either without a step
- * or with a step of 1.
- */
-static bool is_any(const char *text)
-{
-	_cleanup_strv_ struct strv parts = STRV_INIT;
-
-	strv_split(&parts, text, ',');
-	for (size_t i = 0; i < parts.count; i++) {
-		const char *part = parts.items[i];
-		int64_t step = 1;
-
-		if ((*part == '*' || *part == '?') && (!part[1] || str_to_int64(part + 2, &step) == 0) && step == 1)
-			return true;
-	}
-	return false;
 }
 
 int cron_parse(const char *text, struct cron *ret_cron, struct err *err)
 {
 	struct cron cron = { 0 };
 	uint64_t *const bits[] = { &cron.minutes, &cron.hours, &cron.days, &cron.months, &cron.weekdays };
+	bool is_any[ARRAY_SIZE(fields)] = { 0 };
 	_cleanup_free_ char *line = str_one_line(text, strlen(text));
 	_cleanup_strv_ struct strv words = STRV_INIT;
 
@@ -122,10 +109,10 @@ int cron_parse(const char *text, struct cron *ret_cron, struct err *err)
 		return err_set(err, ERR_INVALID,
 		               "a schedule must have five fields, such as \"0 3 * * *\" (each day at 3:00)");
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
-		if (read_field(&fields[i], words.items[i], bits[i], err) < 0)
+		if (read_field(&fields[i], words.items[i], bits[i], &is_any[i], err) < 0)
 			return -1;
-	cron.any_day = is_any(words.items[2]);
-	cron.any_weekday = is_any(words.items[4]);
+	cron.any_day = is_any[2];
+	cron.any_weekday = is_any[4];
 	*ret_cron = cron;
 	return 0;
 }

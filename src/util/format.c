@@ -24,20 +24,12 @@ char *list_names(const struct strv *names)
 	return strv_join(&shown, ", ", " and ");
 }
 
-static bool is_plain(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-	       (c && strchr("-._/:=,@", c));
-}
-
 char *shell_quote(const char *text)
 {
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._/:=,@";
 	struct buf word = BUF_TEXT;
-	bool plain = *text != '\0' && *text != '-';
 
-	for (const char *at = text; *at; at++)
-		plain = plain && is_plain(*at);
-	if (plain)
+	if (*text && *text != '-' && !text[strspn(text, plain)])
 		return xstrdup(text);
 	buf_addc(&word, '\'');
 	for (const char *at = text; *at; at++) {

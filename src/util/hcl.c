@@ -25,7 +25,7 @@ struct reader {
 	const char *end;
 	size_t line;
 	int depth;
-	struct buf *bare;   /* Receives the text without comments. May be NULL. */
+	struct buf *bare;   /* Receives the text without comments. */
 	const char *copied; /* The end of the text that was already copied to `bare`. */
 	struct err *err;
 };
@@ -90,8 +90,6 @@ static void leave_out(struct reader *reader, const char *comment)
 {
 	const char *end = comment;
 
-	if (!reader->bare)
-		return;
 	while (end > reader->copied && (end[-1] == ' ' || end[-1] == '\t'))
 		end--;
 	buf_addf(reader->bare, "%.*s", (int)(end - reader->copied), reader->copied);
@@ -525,47 +523,35 @@ static int parse_json(struct reader *reader, const char *text, cJSON **ret_json)
 	return 0;
 }
 
-/* Parses HCL or JSON, and sets *ret_is_json to true if the text is JSON. */
-static int parse(const char *text, size_t length, struct buf *bare, bool *ret_is_json, cJSON **ret_json,
-                 struct err *err)
+int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
 {
+	_cleanup_buf_ struct buf bare = { .max = BUF_TEXT_MAX, .secret = true };
 	struct reader reader = {
-		.at = text, .end = text + length, .line = 1, .bare = bare, .copied = text, .err = err
+		.at = text, .end = text + length, .line = 1, .bare = &bare, .copied = text, .err = err
 	};
 	_cleanup_json_ cJSON *object = NULL;
 
+	*ret_bare = NULL;
 	if (length > HCL_TEXT_MAX)
 		return err_set(err, ERR_TOO_LARGE, "the text has more than %zu bytes", HCL_TEXT_MAX);
 	if (memchr(text, '\0', length))
 		return err_set(err, ERR_INVALID, "the text contains a NUL character");
 	if (skip_space(&reader) < 0)
 		return -1;
-	*ret_is_json = peek(&reader) == '{';
-	if (*ret_is_json)
+	if (peek(&reader) == '{')
 		return parse_json(&reader, text, ret_json);
 	object = cJSON_CreateObject();
 	if (read_items(&reader, '\0', object) < 0)
 		return -1;
-	if (bare)
-		buf_addf(bare, "%.*s", (int)(reader.end - reader.copied), reader.copied);
+	buf_addf(&bare, "%.*s", (int)(reader.end - reader.copied), reader.copied);
 	*ret_json = TAKE(object);
+	*ret_bare = buf_detach(&bare);
 	return 0;
 }
 
 int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
-	bool is_json;
+	_cleanup_secret_ char *bare = NULL;
 
-	return parse(text, length, NULL, &is_json, ret_json, err);
-}
-
-int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
-{
-	_cleanup_buf_ struct buf bare = BUF_TEXT;
-	bool is_json = false;
-
-	if (parse(text, length, &bare, &is_json, ret_json, err) < 0)
-		return -1;
-	*ret_bare = is_json ? NULL : buf_detach(&bare);
-	return 0;
+	return hcl_parse_bare(text, length, ret_json, &bare, err);
 }

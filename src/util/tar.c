@@ -5,7 +5,6 @@
  * Only the ustar format has the name prefix. The entry's body follows, padded to whole blocks. The archive ends with
  * two blocks of zeros. See POSIX pax, and "Basic Tar Format" in the manual of GNU tar.
  */
-#include <assert.h>
 #include <string.h>
 
 #include "util/tar.h"
@@ -84,20 +83,15 @@ static bool has_right_checksum(const unsigned char *block)
 
 /* ------------------------------------------------------------------------------------------- names */
 
-static char *read_text(const unsigned char *field, size_t length)
-{
-	return xstrndup((const char *)field, strnlen((const char *)field, length));
-}
-
 static char *read_name(const unsigned char *block)
 {
-	_cleanup_free_ char *name = read_text(block + NAME_AT, NAME_BYTES);
+	_cleanup_free_ char *name = xstrndup((const char *)block + NAME_AT, NAME_BYTES);
 	_cleanup_free_ char *prefix = NULL;
 	bool is_ustar = memcmp(block + TAR_MAGIC_AT, "ustar", 6) == 0;
 
 	if (!is_ustar || block[PREFIX_AT] == '\0')
 		return TAKE(name);
-	prefix = read_text(block + PREFIX_AT, PREFIX_BYTES);
+	prefix = xstrndup((const char *)block + PREFIX_AT, PREFIX_BYTES);
 	return xasprintf("%s/%s", prefix, name);
 }
 
@@ -219,15 +213,10 @@ static int end_body(struct tar *tar, struct err *err)
 
 static int take_body(struct tar *tar, const unsigned char *data, size_t length, struct err *err)
 {
-	if (tar->kind == TAR_FILE) {
-		if (tar->events->on_data(tar->context, data, length, err) < 0)
-			return -1;
-	} else {
-		int status = buf_add(&tar->extended, data, length);
-
-		assert(status == 0);
-		(void)status;
-	}
+	if (tar->kind != TAR_FILE)
+		buf_addn(&tar->extended, (const char *)data, length);
+	else if (tar->events->on_data(tar->context, data, length, err) < 0)
+		return -1;
 	tar->left -= length;
 	return tar->left == 0 ? end_body(tar, err) : 0;
 }

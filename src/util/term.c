@@ -149,19 +149,12 @@ static bool in_ranges(const struct range *ranges, size_t count, uint32_t point)
  */
 static size_t next_point(const char *text, uint32_t *ret_point)
 {
-	const unsigned char *at = (const unsigned char *)text;
-	size_t length = at[0] >= 0xf0 ? 4 : at[0] >= 0xe0 ? 3 : at[0] >= 0xc0 ? 2 : 1;
-	uint32_t point = length == 1 ? at[0] : at[0] & (0xffu >> (length + 1));
+	const size_t length = str_decode_utf8(text, ret_point);
 
-	for (size_t i = 1; i < length; i++) {
-		if ((at[i] & 0xc0) != 0x80) {
-			*ret_point = at[0];
-			return 1;
-		}
-		point = point << 6 | (at[i] & 0x3fu);
-	}
-	*ret_point = point;
-	return length;
+	if (length > 0)
+		return length;
+	*ret_point = (unsigned char)*text;
+	return 1;
 }
 
 /* Returns the length of the term_style escape sequence at the start of the text, or 0 if there is none. */
