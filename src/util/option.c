@@ -3,7 +3,6 @@
 #include <assert.h>
 
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/mem.h"
 #include "util/term.h"
 

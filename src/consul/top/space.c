@@ -7,7 +7,6 @@
 /* These are values of Consul's structs.MessageType. The last one is the newest type in Consul 1.14. */
 enum { TYPE_TOMBSTONE = 5, TYPE_LAST_KNOWN = 40 };
 
-/* Vault is reported as a cause if its leases and tokens reach both this percentage of the data and this count. */
 /* Vault's leases and tokens are reported only if they reach both this share of the data and this count. */
 enum { VAULT_PERCENT = 10, VAULT_COUNT = 1000 };
 

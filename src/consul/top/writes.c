@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "consul/model/api_path.h"
-#include "util/buf.h"
 #include "util/json.h"
 
 enum { KEYS_MAX = 200000, CHECKS_MAX = 1000 };
