@@ -31,6 +31,9 @@ int decode_fail_no_members(struct err *err);
 /* Returns the positive integer in text, or 0 if text is not a positive integer. */
 int64_t decode_number(const char *text);
 
+/* Fills `self` from the agent's statistics, which are "Stats" in /v1/agent/self and the sections of `consul info`. */
+void decode_stats(const cJSON *stats, struct self *self);
+
 /* These functions decode the JSON of the HTTP API. */
 int decode_members_json(const char *text, size_t length, struct agent_view *view, struct err *err);   /* /v1/agent/members */
 int decode_raft_json(const char *text, size_t length, struct agent_view *view, struct err *err);      /* /v1/operator/raft/… */

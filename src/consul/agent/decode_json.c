@@ -291,9 +291,7 @@ static void fill_diagnostics(const cJSON *json, struct self *self)
 	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);
 	self->connections_max = json_int_at(config, "HTTPMaxConnsPerClient", 0);
 	self->primary_datacenter = parse_text_or_null(json_string_at(config, "PrimaryDatacenter"));
-	self->datacenters = decode_number(json_string_at(json, "Stats.consul.known_datacenters"));
 	self->event_time = decode_number(json_string_at(json, "Stats.serf_lan.event_time"));
-	self->wan_failed = decode_number(json_string_at(json, "Stats.serf_wan.failed"));
 }
 
 /*
@@ -316,6 +314,23 @@ static void fill_in_effect(const cJSON *json, struct self *self)
 	self->started_without_ca = self->is_server && !json_at(json, "Member.Tags.use_tls");
 }
 
+void decode_stats(const cJSON *stats, struct self *self)
+{
+	self->role = parse_raft_role(json_string_at(stats, "raft.state"));
+	self->leader_address = parse_text_or_null(json_string_at(stats, "consul.leader_addr"));
+	self->term = counter_at(stats, "raft.term");
+	self_take_last(self, counter_at(stats, "raft.last_log_index"), counter_at(stats, "raft.last_log_term"));
+	self_take_last(self, counter_at(stats, "raft.last_snapshot_index"),
+	               counter_at(stats, "raft.last_snapshot_term"));
+	self->commit_index = counter_at(stats, "raft.commit_index");
+	self->applied_index = counter_at(stats, "raft.applied_index");
+	self->last_contact_ms = parse_duration_ms(json_string_at(stats, "raft.last_contact"));
+	self->gossip_known = json_string_at(stats, "serf_lan.encrypted") != NULL;
+	self->gossip_encrypted = str_equal(json_string_at(stats, "serf_lan.encrypted"), "true");
+	self->datacenters = decode_number(json_string_at(stats, "consul.known_datacenters"));
+	self->wan_failed = decode_number(json_string_at(stats, "serf_wan.failed"));
+}
+
 static void fill_self(const cJSON *json, struct self *self)
 {
 	const char *version = json_string_at(json, "Config.Version");
@@ -326,18 +341,7 @@ static void fill_self(const cJSON *json, struct self *self)
 	self->datacenter = parse_text_or_null(json_string_at(json, "Config.Datacenter"));
 	self->version = parse_version(version ? version : json_string_at(json, "Stats.build.version"));
 	self->is_server = json_bool_at(json, "Config.Server", false);
-	self->role = parse_raft_role(json_string_at(json, "Stats.raft.state"));
-	self->leader_address = parse_text_or_null(json_string_at(json, "Stats.consul.leader_addr"));
-	self->term = counter_at(json, "Stats.raft.term");
-	self_take_last(self, counter_at(json, "Stats.raft.last_log_index"),
-	               counter_at(json, "Stats.raft.last_log_term"));
-	self_take_last(self, counter_at(json, "Stats.raft.last_snapshot_index"),
-	               counter_at(json, "Stats.raft.last_snapshot_term"));
-	self->commit_index = counter_at(json, "Stats.raft.commit_index");
-	self->applied_index = counter_at(json, "Stats.raft.applied_index");
-	self->last_contact_ms = parse_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
-	self->gossip_known = json_string_at(json, "Stats.serf_lan.encrypted") != NULL;
-	self->gossip_encrypted = str_equal(json_string_at(json, "Stats.serf_lan.encrypted"), "true");
+	decode_stats(json_get(json, "Stats"), self);
 	/* Keyring changes go to both pools, but client agents empty only the queue of the LAN pool. */
 	self->queued_queries = counter_at(json, "Stats.serf_wan.query_queue");
 	if (counter_at(json, "Stats.serf_wan.members") != 1 && self->queued_queries == 0)

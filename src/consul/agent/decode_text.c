@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consul/model/parse.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -398,94 +399,39 @@ int decode_latest_configuration(const char *text, struct agent_view *view, struc
 
 /* ---------------------------------------------------------------------------------------- info */
 
-/* Holds the parser's state while the lines of `consul info` are read. */
-struct info {
-	struct agent_view *view;
-	char *section;
-	char *configuration;
-	uint64_t log_index, log_term;
-	uint64_t snapshot_index, snapshot_term;
-	bool has_consul;
-};
-
-static void info_release(struct info *info)
-{
-	free(info->section);
-	free(info->configuration);
-}
-
-static void apply_raft(struct info *info, const char *key, const char *value)
-{
-	struct self *self = &info->view->self;
-	const struct {
-		const char *key;
-		uint64_t *number;
-	} counters[] = {
-		{ "term", &self->term },
-		{ "last_log_index", &info->log_index },
-		{ "last_log_term", &info->log_term },
-		{ "last_snapshot_index", &info->snapshot_index },
-		{ "last_snapshot_term", &info->snapshot_term },
-		{ "commit_index", &self->commit_index },
-		{ "applied_index", &self->applied_index },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(counters); i++)
-		if (str_equal(key, counters[i].key) && str_to_uint64(value, counters[i].number) < 0)
-			*counters[i].number = 0;
-	if (str_equal(key, "state"))
-		self->role = parse_raft_role(value);
-	else if (str_equal(key, "last_contact"))
-		self->last_contact_ms = parse_duration_ms(value);
-	else if (str_equal(key, "latest_configuration"))
-		replace_string(&info->configuration, xstrdup(value));
-}
-
-static void apply_info(struct info *info, const char *key, const char *value)
-{
-	struct self *self = &info->view->self;
-
-	if (str_equal(info->section, "raft")) {
-		apply_raft(info, key, value);
-	} else if (str_equal(info->section, "consul") && str_equal(key, "server")) {
-		self->is_server = str_equal(value, "true");
-		info->has_consul = true;
-	} else if (str_equal(info->section, "consul") && str_equal(key, "leader_addr")) {
-		replace_string(&self->leader_address, parse_text_or_null(value));
-	} else if (str_equal(info->section, "consul") && str_equal(key, "known_datacenters")) {
-		self->datacenters = decode_number(value);
-	} else if (str_equal(info->section, "serf_wan") && str_equal(key, "failed")) {
-		self->wan_failed = decode_number(value);
-	} else if (str_equal(info->section, "build") && str_equal(key, "version")) {
-		replace_string(&self->version, parse_version(value));
-	} else if (str_equal(info->section, "serf_lan") && str_equal(key, "encrypted")) {
-		self->gossip_known = true;
-		self->gossip_encrypted = str_equal(value, "true");
-	}
-}
+/* This limits the memory for unexpected output. A section of `consul info` has about 20 values. */
+enum { SECTION_VALUES_MAX = 100 };
 
 /*
  * A line such as "raft:" starts a section. A line such as "\tterm = 2" sets a value in that section, and the value may
- * be empty. Other lines are skipped.
+ * be empty. Other lines are skipped, and so are the sections that `stats` does not have.
  */
-static void apply_line(struct info *info, char *line)
+static void apply_line(cJSON *stats, cJSON **section, char *line)
 {
 	size_t length = strlen(line);
 	char *equals = strstr(line, " =");
 
 	if (length > 1 && line[length - 1] == ':' && *line != '\t' && *line != ' ') {
-		replace_string(&info->section, xstrndup(line, length - 1));
+		line[length - 1] = '\0';
+		*section = json_member(stats, line);
 		return;
 	}
-	if ((*line != '\t' && *line != ' ') || !equals)
+	if ((*line != '\t' && *line != ' ') || !equals || !*section ||
+	    cJSON_GetArraySize(*section) == SECTION_VALUES_MAX)
 		return;
 	*equals = '\0';
 	equals += 2;
-	apply_info(info, line + strspn(line, " \t"), equals + strspn(equals, " "));
+	json_set(*section, line + strspn(line, " \t"), json_string(equals + strspn(equals, " ")));
 }
 
-static void apply_lines(struct info *info, const char *text, size_t length)
+/* Converts the output of `consul info` to a new object in the format of "Stats" in /v1/agent/self. */
+static cJSON *read_stats(const char *text, size_t length)
 {
+	cJSON *stats =
+	    json_object("build", cJSON_CreateObject(), "consul", cJSON_CreateObject(), "raft", cJSON_CreateObject(),
+	                "serf_lan", cJSON_CreateObject(), "serf_wan", cJSON_CreateObject(), NULL);
+	cJSON *section = NULL;
+
 	while (length > 0) {
 		const char *end = memchr(text, '\n', length);
 		size_t line_length = end ? (size_t)(end - text) : length;
@@ -494,31 +440,31 @@ static void apply_lines(struct info *info, const char *text, size_t length)
 
 		while (kept > 0 && (line[kept - 1] == '\r' || line[kept - 1] == ' '))
 			line[--kept] = '\0';
-		apply_line(info, line);
+		apply_line(stats, &section, line);
 		text += line_length + (end ? 1 : 0);
 		length -= line_length + (end ? 1 : 0);
 	}
+	return stats;
 }
 
 int decode_info_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
-	_cleanup_(info_release) struct info info = { .view = view };
+	_cleanup_json_ cJSON *stats = read_stats(text, length);
+	const char *configuration = json_string_at(stats, "raft.latest_configuration");
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
 	self_release(&view->self);
 	view->self_known = false;
 	if (is_blank(text, length))
 		return err_set(err, ERR_INVALID, "`consul info` printed nothing");
-	apply_lines(&info, text, length);
-	if (!info.has_consul) {
-		self_release(&view->self);
+	if (!json_at(stats, "consul.server"))
 		return err_set(err, ERR_INVALID,
 		               "unexpected output from `consul info`: the section \"consul\" has no \"server\" field");
-	}
-	self_take_last(&view->self, info.log_index, info.log_term);
-	self_take_last(&view->self, info.snapshot_index, info.snapshot_term);
+	decode_stats(stats, &view->self);
+	view->self.is_server = str_equal(json_string_at(stats, "consul.server"), "true");
+	view->self.version = parse_version(json_string_at(stats, "build.version"));
 	view->self_known = true;
-	if (info.configuration && decode_latest_configuration(info.configuration, view, &unreadable) < 0)
+	if (configuration && decode_latest_configuration(configuration, view, &unreadable) < 0)
 		return 0; /* This is not an error: self was decoded, and only the peers remain unknown. */
 	return 0;
 }
