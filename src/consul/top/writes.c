@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "consul/model/api_path.h"
+#include "consul/model/parse.h"
 #include "util/json.h"
 
 enum { KEYS_MAX = 200000, CHECKS_MAX = 1000 };
@@ -52,20 +53,6 @@ static const struct {
 
 /* ------------------------------------------------------------------------------------------------ logs */
 
-/*
- * Returns the host of "10.0.0.1:4711" or "[fd00::1]:4711" as a new string. The address of a Unix socket has no port,
- * and is returned unchanged.
- */
-static char *host_of(const char *from)
-{
-	const char *colon = strrchr(from, ':');
-	const size_t length = colon ? (size_t)(colon - from) : strlen(from);
-
-	if (length >= 2 && from[0] == '[' && from[length - 1] == ']')
-		return xstrndup(from + 1, length - 2);
-	return xstrndup(from, length);
-}
-
 static bool is_write(const char *method, const char *url)
 {
 	static const char *const methods[] = { "PUT", "POST", "DELETE", NULL };
@@ -82,7 +69,8 @@ static void take_request(struct writes *writes, struct sampled_agent agent, cons
 {
 	const char *url = json_string_at(entry, "url"), *from = json_string_at(entry, "from");
 	const char *method = json_string_at(entry, "method");
-	_cleanup_free_ char *address = from ? host_of(from) : NULL;
+	int64_t unused_port;
+	_cleanup_free_ char *address = from ? parse_split_address(from, &unused_port) : NULL;
 
 	if (!address || !url || !method)
 		return;
