@@ -18,6 +18,10 @@
 /* Returns the names as a new string of the form "a, b and c". A long list is truncated and ends with "and N more". */
 char *list_names(const struct strv *names) __attribute__((warn_unused_result));
 
+/* Works like strv_join, but replaces the texts after the first `max` with "N more". */
+char *list_first(const struct strv *texts, size_t max, const char *separator, const char *last_separator)
+	__attribute__((warn_unused_result));
+
 /* Returns a human-readable size as a new string, such as "3.4 MiB". */
 char *size_text(uint64_t bytes) __attribute__((warn_unused_result));
 

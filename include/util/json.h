@@ -74,6 +74,9 @@ int64_t json_time_at(const cJSON *obj, const char *path); /* Seconds since 1970,
 cJSON *json_member(cJSON *obj, const char *key);                               /* A non-const version of json_get. */
 const cJSON *json_named(const cJSON *list, const char *name);                  /* Finds the item with this "name" field. */
 
+/* Works like json_at, but returns a copy that the caller owns. */
+cJSON *json_copy_at(const cJSON *obj, const char *path) __attribute__((warn_unused_result));
+
 static inline const cJSON *json_first(const cJSON *json)
 {
 	return json ? json->child : NULL;

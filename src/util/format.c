@@ -12,16 +12,20 @@
 #define WORD_MAX    64 /* format_edit_distance does not compare longer words. */
 #define NEAR_ENOUGH 3  /* The largest edit distance for format_nearest, unless one word contains the other. */
 
-char *list_names(const struct strv *names)
+char *list_first(const struct strv *texts, size_t max, const char *separator, const char *last_separator)
 {
 	_cleanup_strv_ struct strv shown = STRV_INIT;
 
-	if (names->count <= NAMES_SHOWN)
-		return strv_join(names, ", ", " and ");
-	for (size_t i = 0; i + 1 < NAMES_SHOWN; i++)
-		strv_add(&shown, names->items[i]);
-	strv_addf(&shown, "%zu more", names->count - (NAMES_SHOWN - 1));
-	return strv_join(&shown, ", ", " and ");
+	for (size_t i = 0; i < texts->count && i < max; i++)
+		strv_add(&shown, texts->items[i]);
+	if (texts->count > max)
+		strv_addf(&shown, "%zu more", texts->count - max);
+	return strv_join(&shown, separator, last_separator);
+}
+
+char *list_names(const struct strv *names)
+{
+	return list_first(names, names->count <= NAMES_SHOWN ? NAMES_SHOWN : NAMES_SHOWN - 1, ", ", " and ");
 }
 
 char *shell_quote(const char *text)

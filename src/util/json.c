@@ -52,6 +52,11 @@ const cJSON *json_at(const cJSON *obj, const char *path)
 	return obj ? json_get(obj, path) : NULL;
 }
 
+cJSON *json_copy_at(const cJSON *obj, const char *path)
+{
+	return cJSON_Duplicate(json_at(obj, path), true);
+}
+
 const char *json_string_at(const cJSON *obj, const char *path)
 {
 	const cJSON *value = json_at(obj, path);
