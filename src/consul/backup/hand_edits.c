@@ -27,8 +27,7 @@ static void keep_resources(cJSON *containers, const cJSON *live, const cJSON *ed
 		if (!json_get(container_of(edits, name), "resources"))
 			name = SNAPSHOT_POD_CONTAINER;
 		if (json_first(json_get(container_of(edits, name), "resources")))
-			json_set(container, "resources",
-			         cJSON_Duplicate(json_get(container_of(live, name), "resources"), true));
+			json_set(container, "resources", json_copy_at(container_of(live, name), "resources"));
 	}
 }
 
@@ -78,7 +77,7 @@ cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live)
 	container = cJSON_Duplicate(edited, true);
 	if (json_get(container, "resources"))
 		json_set(container, "resources",
-		         cJSON_Duplicate(json_get(container_of(wanted, SNAPSHOT_POD_CONTAINER), "resources"), true));
+		         json_copy_at(container_of(wanted, SNAPSHOT_POD_CONTAINER), "resources"));
 	/* clang-format off */
 	return json_object(
 		"apiVersion", json_string("batch/v1"),

@@ -16,8 +16,8 @@ static cJSON *job_of(const cJSON *cron_job)
 		"kind", json_string("Job"),
 		"metadata", json_object(
 			"generateName", json_stringf("%s-", name ? name : "snapshot"),
-			"labels", cJSON_Duplicate(json_at(template, "metadata.labels"), true),
-			"annotations", cJSON_Duplicate(json_at(template, "metadata.annotations"), true),
+			"labels", json_copy_at(template, "metadata.labels"),
+			"annotations", json_copy_at(template, "metadata.annotations"),
 			"ownerReferences", json_array(json_object(
 				"apiVersion", json_string("batch/v1"),
 				"kind", json_string("CronJob"),
@@ -26,7 +26,7 @@ static cJSON *job_of(const cJSON *cron_job)
 				"controller", json_bool(true),
 				NULL)),
 			NULL),
-		"spec", cJSON_Duplicate(json_get(template, "spec"), true),
+		"spec", json_copy_at(template, "spec"),
 		NULL);
 	/* clang-format on */
 }

@@ -97,7 +97,7 @@ static int use_schedule(const cJSON *last, struct places *places, struct err *er
 	_cleanup_json_ cJSON *claim = NULL;
 
 	if (snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE)).image) {
-		places->template = cJSON_Duplicate(json_at(last, SCHEDULE_TEMPLATE), true);
+		places->template = json_copy_at(last, SCHEDULE_TEMPLATE);
 		places->has_cron_job = !schedule_is_removed(last);
 		places->scheduled_at = json_time_at(last, "metadata.creationTimestamp");
 		return fit_to_namespace(places, err);

@@ -75,9 +75,8 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
                        struct err *err)
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CONFIGMAPS);
-	_cleanup_free_ char *text =
-	    json_text_take(json_object("spec", cJSON_Duplicate(json_get(cron_job, "spec"), true), "status",
-	                               cJSON_Duplicate(json_get(cron_job, "status"), true), NULL));
+	_cleanup_free_ char *text = json_text_take(
+	    json_object("spec", json_copy_at(cron_job, "spec"), "status", json_copy_at(cron_job, "status"), NULL));
 	const struct kube_patch patch = {
 		.path = path, .type = KUBE_PATCH_APPLY, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms
 	};
@@ -94,7 +93,7 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 		"apiVersion", json_string("v1"),
 		"kind", json_string("ConfigMap"),
 		"metadata", json_object("name", json_stringf("%s-snapshot", cluster_name(cluster)),
-					"labels", cJSON_Duplicate(json_at(cron_job, "metadata.labels"), true), NULL),
+					"labels", json_copy_at(cron_job, "metadata.labels"), NULL),
 		"data", json_object(COPY_KEY, json_string(text), NULL),
 		NULL), NULL, err);
 	/* clang-format on */
@@ -358,7 +357,7 @@ static int choose_series(const struct consul_cluster *cluster, const struct sche
 	if (live && !manifest_is_ours(live))
 		return err_set(err, ERR_REFUSED, "configmap/%s already exists, and was created by another tool", name);
 	if (json_get(json_get(live, "data"), own))
-		*ret_data = cJSON_Duplicate(json_get(live, "data"), true);
+		*ret_data = json_copy_at(live, "data");
 	else
 		*ret_data = json_object(own, json_string(random), former, json_string(used), NULL);
 	return 0;

@@ -51,10 +51,10 @@ static int create(struct temporary_pod *pod, const cJSON *template, struct err *
 {
 	/* clang-format off */
 	cJSON *job = json_object(
-		"metadata", json_object("labels", cJSON_Duplicate(json_at(template, "metadata.labels"), true), NULL),
+		"metadata", json_object("labels", json_copy_at(template, "metadata.labels"), NULL),
 		"spec", json_object("backoffLimit", json_int(0),
 				    "ttlSecondsAfterFinished", json_int(ENDED_SECONDS),
-				    "activeDeadlineSeconds", cJSON_Duplicate(json_at(template, "spec.activeDeadlineSeconds"), true),
+				    "activeDeadlineSeconds", json_copy_at(template, "spec.activeDeadlineSeconds"),
 				    "template", cJSON_Duplicate(template, true),
 				    NULL),
 		NULL);

@@ -134,7 +134,7 @@ int client_list_read_record(struct client_list *list, struct err *err)
 		if (note_unread(list, err) < 0)
 			return -1;
 	}
-	*record = (struct token_record){ .data = cJSON_Duplicate(json_get(list->config_map, "data"), true),
+	*record = (struct token_record){ .data = json_copy_at(list->config_map, "data"),
 		                         .tokens = cJSON_CreateArray(),
 		                         .installation = xstrdup_null(client->state->set.uid),
 		                         .now_s = client->state->taken_at };

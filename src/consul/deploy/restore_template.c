@@ -17,7 +17,7 @@ static int replace_template(void *context, const cJSON *live, cJSON **ret_body, 
 	bool is_same =
 	    json_int_at(live, "metadata.generation", 0) == json_int_at(set->result, "metadata.generation", 0);
 	const char *version = json_string_at(is_same ? live : set->result, "metadata.resourceVersion");
-	cJSON *template = cJSON_Duplicate(json_at(set->json, "spec.template"), true);
+	cJSON *template = json_copy_at(set->json, "spec.template");
 
 	(void)err;
 	json_set(template, "$patch", json_string("replace"));

@@ -186,20 +186,13 @@ static cJSON *check_volume(const struct validate_files *files)
 		NULL);
 }
 
-static cJSON *copy(const cJSON *from, const char *key)
-{
-	const cJSON *value = json_get(from, key);
-
-	return value ? cJSON_Duplicate(value, true) : NULL;
-}
-
 static cJSON *container(const cJSON *set, bool has_config)
 {
 	const cJSON *of_server = manifest_consul_container(set);
 
 	return json_object("name", json_string(CHECK_CONTAINER),
-			   "image", copy(of_server, "image"),
-			   "imagePullPolicy", copy(of_server, "imagePullPolicy"),
+			   "image", json_copy_at(of_server, "image"),
+			   "imagePullPolicy", json_copy_at(of_server, "imagePullPolicy"),
 			   "command", command(set, has_config),
 			   "terminationMessagePolicy", json_string("FallbackToLogsOnError"),
 			   "volumeMounts", json_array(has_config ? pod_mount("check", CHECK_DIRECTORY, false) : NULL, pod_mount("tmp", "/tmp", false)),
@@ -242,9 +235,9 @@ static cJSON *pod_spec(const struct validate_pod_options *options, const struct 
 	                          "automountServiceAccountToken", json_bool(false), NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
-		json_set(spec, kept[i], copy(of_servers, kept[i]));
+		json_set(spec, kept[i], json_copy_at(of_servers, kept[i]));
 	if (options->has_account)
-		json_set(spec, "serviceAccountName", copy(of_servers, "serviceAccountName"));
+		json_set(spec, "serviceAccountName", json_copy_at(of_servers, "serviceAccountName"));
 	json_set(spec, "containers", json_array(container(options->set, files != NULL)));
 	json_set(spec, "volumes",
 	         json_array(files ? check_volume(files) : NULL,

@@ -267,7 +267,7 @@ static cJSON *chown_container(const cJSON *agent, int64_t user)
 		"name", json_string("own-registrations"),
 		"image", json_string(json_string_at(agent, "image")),
 		"command", json_array(json_string("chown"), json_string("-hR"), json_stringf("%lld", (long long)user)),
-		"resources", cJSON_Duplicate(json_get(agent, "resources"), true),
+		"resources", json_copy_at(agent, "resources"),
 		"securityContext", json_object(
 			"runAsUser", json_int(0),
 			"runAsNonRoot", json_bool(false),

@@ -223,7 +223,7 @@ bool difference_add(const char *resource, const cJSON *live, const cJSON *wanted
 
 static cJSON *template_of(const cJSON *set)
 {
-	cJSON *template = cJSON_Duplicate(json_at(set, "spec.template"), true);
+	cJSON *template = json_copy_at(set, "spec.template");
 
 	remove_nulls(template);
 	return template;

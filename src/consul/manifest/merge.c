@@ -111,7 +111,7 @@ static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 static cJSON *with_name(cJSON *part, const cJSON *item)
 {
 	if (cJSON_IsObject(part) && !json_get(part, "name"))
-		json_set(part, "name", cJSON_Duplicate(json_get(item, "name"), true));
+		json_set(part, "name", json_copy_at(item, "name"));
 	return part;
 }
 

@@ -27,11 +27,6 @@ const struct keep_period_names keep_period_names[KEEP_PERIODS] = {
 	[KEEP_MONTHLY] = { "monthly", "keep-monthly", "keepMonthly", "KEEP_MONTHLY" },
 };
 
-static cJSON *copy_at(const cJSON *object, const char *path)
-{
-	return cJSON_Duplicate(json_at(object, path), true);
-}
-
 static const char *unless_empty(const char *text)
 {
 	return str_is_empty(text) ? NULL : text;
@@ -252,7 +247,7 @@ static cJSON *plain_template(const struct schedule_settings *settings)
 			"restartPolicy", json_string("Never"),
 			"automountServiceAccountToken", json_bool(false),
 			"enableServiceLinks", json_bool(false),
-			"serviceAccountName", account ? json_string(account) : copy_at(of_servers, "serviceAccountName"),
+			"serviceAccountName", account ? json_string(account) : json_copy_at(of_servers, "serviceAccountName"),
 			"securityContext", of_servers ? NULL : pod_security(!settings->assigns_ids),
 			"initContainers", uploads ? json_array(save_container(settings, false)) : NULL,
 			"containers", json_array(uploads ? upload_container(settings) : save_container(settings, true)),
@@ -358,12 +353,12 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 		[SNAPSHOT_POD_PLAIN] = { SAVE_CONTAINER, NULL, "", "" },
 	};
 	const cJSON *like = snapshot_pod_container(template, uses[use].container);
-	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
+	cJSON *spec = json_copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
 	cJSON *scripts =
 	    json_stringf("%s%s%s%s%s%s", snapshot_script_common, snapshot_script_temporary, snapshot_script_content,
 	                 uses[use].script, uses[use].second_script,
 	                 use == SNAPSHOT_POD_CLAIM || use == SNAPSHOT_POD_REMOTE ? snapshot_script_undo : "");
-	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
+	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), json_copy_at(like, "env"));
 
 	/*
 	 * A temporary pod that lists snapshots must agree with the schedule's jobs on which snapshots are held
@@ -381,5 +376,5 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	json_set(spec, "volumes", only_for(json_at(template, "spec.volumes"), uses[use].volume));
 	json_set(spec, "activeDeadlineSeconds", json_int(TEMPORARY_SECONDS));
 	json_set(spec, "terminationGracePeriodSeconds", json_int(1));
-	return json_object("metadata", copy_at(template, "metadata"), "spec", spec, NULL);
+	return json_object("metadata", json_copy_at(template, "metadata"), "spec", spec, NULL);
 }

@@ -462,18 +462,10 @@ static void check_config(const cJSON *values, struct strv *problems)
 
 /* --------------------------------------------------------------------------------------------- files */
 
-static int fail(struct strv *problems, struct err *err)
+static int fail(const struct strv *problems, struct err *err)
 {
-	size_t more = problems->count > PROBLEMS_SHOWN ? problems->count - PROBLEMS_SHOWN : 0;
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = list_first(problems, PROBLEMS_SHOWN, "; ", "; ");
 
-	while (problems->count > PROBLEMS_SHOWN) {
-		free(problems->items[--problems->count]);
-		problems->items[problems->count] = NULL;
-	}
-	if (more > 0)
-		strv_addf(problems, "%zu more", more);
-	text = strv_join(problems, "; ", "; ");
 	return err_set(err, ERR_CONFIG, "%s", text);
 }
 

@@ -73,14 +73,8 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 char *applications_locks_text(const struct registrations *own)
 {
 	const struct strv *keys = &own->locked_keys;
-	_cleanup_strv_ struct strv shown = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ char *list = list_first(keys, LOCKS_SHOWN_MAX, ", ", " and ");
 
-	for (size_t i = 0; i < keys->count && i < LOCKS_SHOWN_MAX; i++)
-		strv_add(&shown, keys->items[i]);
-	if (keys->count > shown.count)
-		strv_addf(&shown, "%zu more", keys->count - shown.count);
-	list = strv_join(&shown, ", ", " and ");
 	return keys->count > 0 ? xasprintf("the lock%s on %s", PLURAL(keys->count), list) : NULL;
 }
 

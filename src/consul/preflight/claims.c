@@ -7,6 +7,7 @@
 #include "consul/manifest/manifest.h"
 #include "input.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -102,14 +103,7 @@ static void collect_leftovers(const struct preflight_input *input, const cJSON *
 /* Returns a list such as "data-consul-0 (3d), data-consul-1 (3d) and 9 more" as a new string. */
 static char *shown_leftovers(const struct leftovers *leftovers)
 {
-	const struct strv *all = &leftovers->shown;
-	_cleanup_strv_ struct strv some = STRV_INIT;
-
-	for (size_t i = 0; i < all->count && i < CLAIMS_SHOWN; i++)
-		strv_add(&some, all->items[i]);
-	if (all->count > CLAIMS_SHOWN)
-		strv_addf(&some, "%zu more", all->count - CLAIMS_SHOWN);
-	return strv_join(&some, ", ", " and ");
+	return list_first(&leftovers->shown, CLAIMS_SHOWN, ", ", " and ");
 }
 
 static void hint_delete(const struct preflight_input *input, const struct leftovers *leftovers, const char *otherwise,

@@ -70,7 +70,7 @@ static int read_method(const struct acl_caller *caller, const struct auth_method
 	if (!saved)
 		cJSON_AddItemToArray(methods->missing.methods, TAKE(method));
 	else if (!has_same_settings(saved, json_get(method, "Config")))
-		json_set(methods->configs, name, cJSON_Duplicate(json_get(method, "Config"), true));
+		json_set(methods->configs, name, json_copy_at(method, "Config"));
 	return 0;
 }
 

@@ -222,7 +222,7 @@ static void take_tls(const cJSON *secret, const struct deploy_request *request, 
 	existing->key = secret_value(secret, MANIFEST_KEY_KEY);
 	existing->renewer = existing->tls.there ? tls_secret_renewer(secret) : NULL;
 	json_free_secret(existing->tls_object);
-	existing->tls_object = json_object("metadata", cJSON_Duplicate(json_get(secret, "metadata"), true), NULL);
+	existing->tls_object = json_object("metadata", json_copy_at(secret, "metadata"), NULL);
 	if (existing->certificate && certificate_read(existing->certificate, &certificate, &ignored) == 0) {
 		replace_string(&existing->certified_datacenter, certificate_datacenter(&certificate.names));
 		replace_string(

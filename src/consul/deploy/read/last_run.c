@@ -111,7 +111,7 @@ cJSON *last_run_previous(const struct deploy_existing *existing)
 
 	if (!cJSON_IsObject(json_at(record, "before.values")) || !is_current(record, existing))
 		return NULL;
-	return cJSON_Duplicate(json_get(record, "before"), true);
+	return json_copy_at(record, "before");
 }
 
 /* The first stage of a run applies all run values except these two, which can change in several steps. */

@@ -9,11 +9,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static cJSON *copy_at(const cJSON *object, const char *path)
-{
-	return cJSON_Duplicate(json_at(object, path), true);
-}
-
 /* The record omits the mark of a pause, so it must not change when that mark is set or removed. */
 static bool owns_only_pause(const cJSON *entry)
 {
@@ -32,8 +27,8 @@ static cJSON *managers_of(const cJSON *set)
 	cJSON *managers = cJSON_CreateArray();
 
 	JSON_FOR_EACH (entry, json_at(set, "metadata.managedFields")) {
-		_cleanup_json_ cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"),
-		                                           "f:spec", copy_at(entry, "fieldsV1.f:spec"), NULL);
+		_cleanup_json_ cJSON *fields = json_object("f:metadata", json_copy_at(entry, "fieldsV1.f:metadata"),
+		                                           "f:spec", json_copy_at(entry, "fieldsV1.f:spec"), NULL);
 
 		if (!fields->child || owns_only_pause(entry))
 			continue;
@@ -46,7 +41,7 @@ static cJSON *managers_of(const cJSON *set)
 static char *record_text(const cJSON *live)
 {
 	_cleanup_json_ cJSON *set = claim_retention_original(live);
-	cJSON *annotations = copy_at(set, "metadata.annotations"), *spec = copy_at(set, "spec");
+	cJSON *annotations = json_copy_at(set, "metadata.annotations"), *spec = json_copy_at(set, "spec");
 
 	if (annotations) {
 		json_set(annotations, "kubectl.kubernetes.io/last-applied-configuration", NULL);
@@ -54,11 +49,11 @@ static char *record_text(const cJSON *live)
 	}
 	if (spec)
 		json_set(spec, "updateStrategy", NULL);
-	return json_text_take(
-	    json_object("apiVersion", json_string("apps/v1"), "kind", json_string("StatefulSet"), "metadata",
-	                json_object("name", copy_at(set, "metadata.name"), "labels", copy_at(set, "metadata.labels"),
-	                            "annotations", annotations, "managedFields", managers_of(set), NULL),
-	                "spec", spec, NULL));
+	return json_text_take(json_object(
+	    "apiVersion", json_string("apps/v1"), "kind", json_string("StatefulSet"), "metadata",
+	    json_object("name", json_copy_at(set, "metadata.name"), "labels", json_copy_at(set, "metadata.labels"),
+	                "annotations", annotations, "managedFields", managers_of(set), NULL),
+	    "spec", spec, NULL));
 }
 
 cJSON *record_read(const cJSON *config_map)
@@ -91,7 +86,7 @@ cJSON *record_render(const cJSON *set, const char *stopped)
 	cJSON *name = json_stringf("%s" RECORD_SUFFIX, json_string_at(set, "metadata.name"));
 
 	return json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
-	                   json_object("name", name, "labels", copy_at(set, "metadata.labels"), NULL), "data",
+	                   json_object("name", name, "labels", json_copy_at(set, "metadata.labels"), NULL), "data",
 	                   json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL),
 	                   NULL);
 }

@@ -146,7 +146,7 @@ static void take_metadata(cJSON *metadata, const cJSON *revision)
  */
 static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 {
-	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
+	cJSON *template = json_copy_at(revision, "data.spec.template");
 	cJSON *metadata = json_member(set, "metadata");
 
 	json_set(template, "$patch", NULL);
@@ -185,7 +185,7 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 	 * of the license Secret.
 	 */
 	if (!is_recorded)
-		json_set(json_member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
+		json_set(json_member(template, "spec"), "volumes", json_copy_at(pod, "spec.volumes"));
 }
 
 /*

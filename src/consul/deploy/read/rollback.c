@@ -112,7 +112,7 @@ static cJSON *find_earlier_values(const struct deploy_existing *existing, const 
 
 static cJSON *template_without_restart(const cJSON *set)
 {
-	cJSON *template = cJSON_Duplicate(json_at(set, "spec.template"), true);
+	cJSON *template = json_copy_at(set, "spec.template");
 	cJSON *metadata = json_member(template, "metadata");
 
 	cJSON_DeleteItemFromObject(metadata, "creationTimestamp");
@@ -158,7 +158,7 @@ static void restore_exactly(struct deploy_existing *existing, const struct revis
 	    (revision->acls && !manifest_acls_of(existing->config)))
 		return;
 	existing->earlier.name = xstrdup(revision->name);
-	existing->earlier.template = cJSON_Duplicate(json_at(revision->set, "spec.template"), true);
+	existing->earlier.template = json_copy_at(revision->set, "spec.template");
 }
 
 /* Continues an interrupted rollback, which must not be undone by the next one. Returns false if there is none. */
