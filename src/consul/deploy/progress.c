@@ -58,40 +58,31 @@ static void judge_stuck(struct deploy_progress *progress)
 	}
 }
 
-static bool is_listed_before(const struct deploy_progress *progress, size_t index)
-{
-	for (size_t i = 0; i < index; i++)
-		if (str_equal(progress->waiting[i].reason, progress->waiting[index].reason))
-			return true;
-	return false;
-}
-
-/*
- * Appends the reason at index, with all servers that wait for the same reason, for example "; consul-1 and consul-2:
- * starting".
- */
-static void add_reason(struct buf *out, const struct deploy_progress *progress, size_t index)
+/* Appends the reason with all servers that wait for it, for example "; consul-1 and consul-2: starting". */
+static void add_reason(struct buf *out, const struct deploy_progress *progress, const char *reason)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	for (size_t i = index; i < progress->waiting_count; i++)
-		if (str_equal(progress->waiting[i].reason, progress->waiting[index].reason))
-			strv_add(&names, progress->waiting[i].server);
+	ARRAY_FOR_EACH (waiting, progress->waiting, progress->waiting_count)
+		if (str_equal(waiting->reason, reason))
+			strv_add(&names, waiting->server);
 	list = strv_join(&names, ", ", " and ");
-	buf_addf(out, "; %s: %s", list, progress->waiting[index].reason);
+	buf_addf(out, "; %s: %s", list, reason);
 }
 
 static char *make_summary(const struct deploy_progress *progress)
 {
+	_cleanup_strv_ struct strv reasons = STRV_INIT;
 	struct buf out = BUF_TEXT;
 
 	buf_addf(&out, "%" PRId64 "/%" PRId64 " servers are ready", progress->voters, progress->wanted);
 	if (progress->updated < progress->wanted && progress->updates)
 		buf_addf(&out, ", %" PRId64 "/%" PRId64 " are updated", progress->updated, progress->wanted);
-	for (size_t i = 0; i < progress->waiting_count; i++)
-		if (!is_listed_before(progress, i))
-			add_reason(&out, progress, i);
+	ARRAY_FOR_EACH (waiting, progress->waiting, progress->waiting_count)
+		strv_add_once(&reasons, waiting->reason);
+	ARRAY_FOR_EACH (reason, reasons.items, reasons.count)
+		add_reason(&out, progress, *reason);
 	return buf_detach(&out);
 }
 

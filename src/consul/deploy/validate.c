@@ -75,9 +75,9 @@ void validate_files_release(struct validate_files *files)
 
 static const char *settings_of(const cJSON *set)
 {
-	const cJSON *text = json_get(json_at(set, "spec.template.metadata.annotations"), MANIFEST_ANNOTATION_SETTINGS);
+	const char *text = json_string_at(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SETTINGS);
 
-	return cJSON_IsString(text) ? text->valuestring : "{}";
+	return text ? text : "{}";
 }
 
 bool validate_is_needed(const cJSON *set, const cJSON *live)
@@ -109,8 +109,7 @@ static const char *shell_of(const cJSON *container)
 		                             "lifecycle.postStart.exec.command", "command" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(infos); i++) {
-		const cJSON *words = json_at(container, infos[i]);
-		const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+		const char *program = cJSON_GetStringValue(json_first(json_at(container, infos[i])));
 
 		if (is_shell(program))
 			return program;
@@ -124,8 +123,7 @@ static const char *shell_of(const cJSON *container)
  */
 static const char *consul_of(const cJSON *container)
 {
-	const cJSON *words = json_get(container, "command");
-	const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+	const char *program = cJSON_GetStringValue(json_first(json_get(container, "command")));
 
 	return program && str_ends_with(program, "/consul") ? program : "consul";
 }
@@ -239,9 +237,7 @@ static cJSON *pod_spec(const struct validate_pod_options *options, const struct 
 	if (options->has_account)
 		json_set(spec, "serviceAccountName", json_copy_at(of_servers, "serviceAccountName"));
 	json_set(spec, "containers", json_array(container(options->set, files != NULL)));
-	json_set(spec, "volumes",
-	         json_array(files ? check_volume(files) : NULL,
-	                    json_object("name", json_string("tmp"), "emptyDir", cJSON_CreateObject(), NULL)));
+	json_set(spec, "volumes", json_array(files ? check_volume(files) : NULL, pod_empty_dir("tmp")));
 	return spec;
 }
 
@@ -308,8 +304,7 @@ static const cJSON *command_of(const cJSON *pod)
  */
 static const char *missing_shell(const cJSON *pod, const char *message)
 {
-	const cJSON *words = command_of(pod);
-	const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+	const char *program = cJSON_GetStringValue(json_first(command_of(pod)));
 
 	if (!is_shell(program) || !message || !strstr(message, program))
 		return NULL;
@@ -323,11 +318,9 @@ static const char *missing_shell(const cJSON *pod, const char *message)
  */
 static bool only_starts(const cJSON *pod)
 {
-	const cJSON *word, *last = NULL;
+	const cJSON *words = command_of(pod);
 
-	cJSON_ArrayForEach (word, command_of(pod))
-		last = word;
-	return str_equal(cJSON_GetStringValue(last), "version");
+	return str_equal(cJSON_GetStringValue(cJSON_GetArrayItem(words, cJSON_GetArraySize(words) - 1)), "version");
 }
 
 static void read_end(const cJSON *pod, const cJSON *terminated, struct validation *ret_validation)
@@ -423,7 +416,7 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
 		return -1;
 	if (!err_is_set(&command.err) && command.exit_code == 0) {
 		ret_validation->outcome = VALIDATE_ACCEPTED;
-	} else if (strstr(buf_text(&command.error_output), "Config validation failed: ")) {
+	} else if (strstr(buf_text(&command.error_output), FAILED)) {
 		ret_validation->outcome = VALIDATE_REFUSED;
 		ret_validation->words = validate_message(buf_text(&command.error_output));
 	}

@@ -21,28 +21,14 @@ enum {
 	STORAGE_SMALLEST = 1 << 20, /* in bytes; a smaller size means that the unit was forgotten */
 };
 
-static const char lower[] = "abcdefghijklmnopqrstuvwxyz";
-static const char digits[] = "0123456789";
-
-static bool is_one_of(char character, const char *set)
-{
-	return character && strchr(set, character);
-}
-
-static bool is_lower_or_digit(char character)
-{
-	return is_one_of(character, lower) || is_one_of(character, digits);
-}
+#define DIGITS  "0123456789"
+#define LETTERS "abcdefghijklmnopqrstuvwxyz"
 
 /* Returns true for an RFC 1123 label: lowercase letters, digits and '-', where '-' is neither first nor last. */
 static bool is_label(const char *text, size_t length)
 {
-	if (length == 0 || length > LABEL_MAX || !is_lower_or_digit(text[0]) || !is_lower_or_digit(text[length - 1]))
-		return false;
-	for (size_t i = 0; i < length; i++)
-		if (!is_lower_or_digit(text[i]) && text[i] != '-')
-			return false;
-	return true;
+	return length > 0 && length <= LABEL_MAX && strspn(text, LETTERS DIGITS "-") >= length && text[0] != '-' &&
+	       text[length - 1] != '-';
 }
 
 /* Returns true if text consists of DNS labels separated by dots. */
@@ -69,7 +55,7 @@ char *manifest_certificate_name(const char *text)
 
 	if (inet_pton(family, text, &bytes) == 1 && inet_ntop(family, &bytes, address, sizeof(address)))
 		return xstrdup(address);
-	if (text[strspn(text, "0123456789.")] == '\0' || !is_subdomain(str_starts_with(text, "*.") ? text + 2 : text))
+	if (text[strspn(text, DIGITS ".")] == '\0' || !is_subdomain(str_starts_with(text, "*.") ? text + 2 : text))
 		return NULL;
 	return xstrdup(text);
 }
@@ -82,7 +68,7 @@ static bool is_datacenter(const char *text)
 {
 	size_t length = strlen(text);
 
-	return length > 0 && length <= LABEL_MAX && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_-") == length;
+	return length > 0 && length <= LABEL_MAX && strspn(text, LETTERS DIGITS "_-") == length;
 }
 
 bool manifest_same_quantity(const char *a, const char *b)
@@ -105,7 +91,7 @@ static int check_names(const struct manifest_settings *settings, struct err *err
 	if (!is_label(settings->namespace_name, strlen(settings->namespace_name)))
 		return bad(err, "namespace", settings->namespace_name,
 		           "use lowercase letters, digits and '-', at most 63 characters");
-	if (!is_label(settings->name, strlen(settings->name)) || !is_one_of(settings->name[0], lower) ||
+	if (!is_label(settings->name, strlen(settings->name)) || strspn(settings->name, LETTERS) == 0 ||
 	    strlen(settings->name) > NAME_MAX_BYTES)
 		return bad(err, "name", settings->name,
 		           "use lowercase letters, digits and '-', at most 52 characters, and start with a letter");

@@ -334,20 +334,17 @@ void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)
 cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
 		       const struct clients_tls_files *tls)
 {
-	cJSON *addresses = cJSON_CreateArray();
 	cJSON *config = json_object(
 		"node_name", json_string(name),
 		"datacenter", json_string(settings->datacenter),
 		"data_dir", json_string("data"),
 		"bind_addr", json_string("{{ GetPrivateIP }}"),
-		"retry_join", addresses,
+		"retry_join", json_strings(join_addresses),
 		"retry_interval", json_string("5s"),
 		"rejoin_after_leave", json_bool(true),
 		"disable_update_check", json_bool(true),
 		NULL);
 
-	ARRAY_FOR_EACH (address, join_addresses->items, join_addresses->count)
-		cJSON_AddItemToArray(addresses, json_string(*address));
 	add_agent_security(config, settings, tls);
 	return config;
 }

@@ -11,12 +11,6 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-/* `object` may be NULL, because the diff also covers Kubernetes objects that do not exist yet. */
-static cJSON *child_of(const cJSON *object, const char *key)
-{
-	return cJSON_IsObject(object) ? cJSON_GetObjectItemCaseSensitive(object, key) : NULL;
-}
-
 /* ------------------------------------------------------------------------------------- bookkeeping */
 
 static void remove_nulls(cJSON *json)
@@ -40,7 +34,7 @@ static void remove_bookkeeping(cJSON *object)
 {
 	static const char *const kept_by_server[] = { "managedFields", "resourceVersion",   "uid",
 		                                      "generation",    "creationTimestamp", "selfLink" };
-	cJSON *metadata = child_of(object, "metadata"), *annotations = child_of(metadata, "annotations");
+	cJSON *metadata = json_member(object, "metadata"), *annotations = json_member(metadata, "annotations");
 
 	if (!object)
 		return;
@@ -83,7 +77,7 @@ static void sort_keys(cJSON *json)
 /* Moves the values in stringData to data, encoded in base64, as the API server does when it stores a Secret. */
 static void fold_string_data(cJSON *secret)
 {
-	cJSON *strings = child_of(secret, "stringData"), *data = child_of(secret, "data"), *value;
+	cJSON *strings = json_member(secret, "stringData"), *data = json_member(secret, "data"), *value;
 
 	if (!strings)
 		return;
@@ -109,7 +103,7 @@ static cJSON *masked(const cJSON *data, const cJSON *before)
 	cJSON *masks = data ? cJSON_CreateObject() : NULL;
 
 	JSON_FOR_EACH (value, data) {
-		const cJSON *other = child_of(before, value->string);
+		const cJSON *other = json_get(before, value->string);
 		bool changed = other && !json_equal(other, value);
 
 		json_set(masks, value->string, json_string(changed ? "*** (changed)" : "***"));
@@ -119,7 +113,7 @@ static cJSON *masked(const cJSON *data, const cJSON *before)
 
 static void replace_data(cJSON *secret, cJSON *masks)
 {
-	cJSON *data = child_of(secret, "data");
+	cJSON *data = json_member(secret, "data");
 
 	if (data)
 		json_free_secret(cJSON_DetachItemViaPointer(secret, data));
@@ -133,8 +127,8 @@ static void mask_secrets(cJSON *live, cJSON *wanted)
 
 	fold_string_data(live);
 	fold_string_data(wanted);
-	before = masked(child_of(live, "data"), NULL);
-	after = masked(child_of(wanted, "data"), child_of(live, "data"));
+	before = masked(json_member(live, "data"), NULL);
+	after = masked(json_member(wanted, "data"), json_member(live, "data"));
 	replace_data(live, before);
 	replace_data(wanted, after);
 }
@@ -189,11 +183,11 @@ static void expand(cJSON *left, cJSON *right)
 	}
 	other = right ? right->child : NULL;
 	for (child = left ? left->child : NULL; child; child = child->next) {
-		expand(child, by_key ? child_of(right, child->string) : other);
+		expand(child, by_key ? json_member(right, child->string) : other);
 		other = other ? other->next : NULL;
 	}
 	for (child = by_key ? right->child : other; child; child = child->next)
-		if (!by_key || !child_of(left, child->string))
+		if (!by_key || !json_member(left, child->string))
 			expand(NULL, child);
 }
 

@@ -177,7 +177,7 @@ static cJSON *sorted_array(struct strv *list)
 	if (list->count == 0)
 		return NULL;
 	strv_sort(list);
-	return cJSON_CreateStringArray((const char *const *)list->items, (int)list->count);
+	return json_strings(list);
 }
 
 cJSON *former_ports_json(struct former_ports *former)
@@ -200,10 +200,8 @@ static void add_valid(const cJSON *items, const char *const *suffixes, struct st
 
 void former_ports_read(const cJSON *json, struct former_ports *former)
 {
-	static const char *const nothing[] = { "", NULL }, *const protocols[] = { "/TCP", "/UDP", NULL };
-
-	add_valid(json_get(json, "join"), nothing, &former->join);
-	add_valid(json_get(json, "open"), protocols, &former->open);
+	add_valid(json_get(json, "join"), WORDS(""), &former->join);
+	add_valid(json_get(json, "open"), WORDS("/TCP", "/UDP"), &former->open);
 }
 
 void former_ports_release(struct former_ports *former)

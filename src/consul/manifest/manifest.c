@@ -87,11 +87,6 @@ cJSON *manifest_tls_secret(const struct manifest_settings *settings)
 	return json_string(name);
 }
 
-static cJSON *list_of(const struct strv *texts)
-{
-	return cJSON_CreateStringArray((const char *const *)texts->items, (int)texts->count);
-}
-
 /*
  * The certificate also allows "client auth", because servers connect to each other as clients. Source: cert-manager's
  * API reference, cert-manager.io/v1 Certificate.
@@ -115,8 +110,8 @@ static cJSON *issued_certificate(const struct manifest_settings *settings)
 			"secretName", manifest_tls_secret(settings),
 			"issuerRef", cJSON_Duplicate(issuer, true),
 			"commonName", json_stringf("server.%s.consul", settings->datacenter),
-			"dnsNames", list_of(&names),
-			"ipAddresses", list_of(&addresses),
+			"dnsNames", json_strings(&names),
+			"ipAddresses", json_strings(&addresses),
 			"usages", json_array(json_string("digital signature"), json_string("key encipherment"),
 					     json_string("server auth"), json_string("client auth")),
 			"privateKey", json_object("rotationPolicy", json_string("Always"), NULL),

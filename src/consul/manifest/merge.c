@@ -256,11 +256,6 @@ static bool is_as_made(const struct field *field)
 
 static cJSON *merge_field(struct merge *merge, const struct field *field);
 
-static cJSON *copy(const cJSON *value)
-{
-	return value ? cJSON_Duplicate(value, true) : NULL;
-}
-
 static void add_path(const struct field *field, struct buf *path)
 {
 	if (!field->above)
@@ -431,7 +426,7 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
 	if (json_equal(merged, live))
-		return copy(field->live);
+		return cJSON_Duplicate(field->live, true);
 	/*
 	 * Kubernetes treats the whole annotation as one field. Even adding a setting therefore conflicts with any other
 	 * field manager that owns the annotation.
@@ -456,12 +451,12 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 	 * default values that were added to a list.
 	 */
 	if (is_met(field))
-		return copy(field->others ? field->live : field->wanted);
+		return cJSON_Duplicate(field->others ? field->live : field->wanted, true);
 	if (merge->overwrites)
-		return copy(field->wanted);
+		return cJSON_Duplicate(field->wanted, true);
 	if (!is_requested(merge, field)) {
 		keep(merge, field, field->live);
-		return copy(field->live);
+		return cJSON_Duplicate(field->live, true);
 	}
 	text = merge_text(merge, field);
 	if (text)
@@ -473,7 +468,7 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 	 */
 	if (field->others || !is_as_made(field))
 		lose(merge, field);
-	return copy(field->wanted);
+	return cJSON_Duplicate(field->wanted, true);
 }
 
 /*
@@ -487,7 +482,7 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
 	merge->takes_over |= field->others && cJSON_IsString(field->wanted) && !json_equal(field->wanted, field->live);
-	return copy(field->wanted);
+	return cJSON_Duplicate(field->wanted, true);
 }
 
 static cJSON *merge_map(struct merge *merge, const struct field *field)
@@ -544,17 +539,14 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 
 		if (stays_away)
 			keep(merge, field, NULL);
-		return stays_away ? NULL : copy(field->wanted);
+		return stays_away ? NULL : cJSON_Duplicate(field->wanted, true);
 	}
 	/*
 	 * Remove an unwanted list item completely, including the fields that other managers added. An item with only
 	 * those fields would be invalid.
 	 */
-	if (field->key && !field->wanted) {
-		if (field->ours && !field->others && !is_as_made(field))
-			lose(merge, field);
-		return NULL;
-	}
+	if (field->key && !field->wanted)
+		return merge_value(merge, field);
 	if (is_map(field))
 		return merge_map(merge, field);
 	return list ? merge_list(merge, field, list) : merge_value(merge, field);
@@ -613,16 +605,16 @@ static cJSON *predict(const struct field *field)
 	const bool is_shared = field->others || field->created;
 
 	if (!field->live)
-		return copy(field->wanted);
+		return cJSON_Duplicate(field->wanted, true);
 	if (!field->wanted && !field->ours)
-		return copy(field->live);
+		return cJSON_Duplicate(field->live, true);
 	if (!field->wanted && (!field->ours->child || (field->key && !is_shared)))
-		return is_shared ? copy(field->live) : NULL;
+		return is_shared ? cJSON_Duplicate(field->live, true) : NULL;
 	if (list || is_map(field))
 		return predict_parts(field, list);
 	if (!field->wanted)
-		return is_shared ? copy(field->live) : NULL;
-	return copy(is_met(field) ? field->live : field->wanted);
+		return is_shared ? cJSON_Duplicate(field->live, true) : NULL;
+	return cJSON_Duplicate(is_met(field) ? field->live : field->wanted, true);
 }
 
 cJSON *merge_predict(const cJSON *wanted, const cJSON *live)

@@ -125,13 +125,9 @@ static void hint_delete(const struct preflight_input *input, const struct leftov
 static bool makes_new(const struct preflight_input *input, const struct apply_object *set, const char *suffix)
 {
 	_cleanup_free_ char *name = xasprintf("%s%s", preflight_name(set), suffix);
-	const struct apply_list *objects = input->request->objects;
+	const struct apply_object *secret = apply_list_find(input->request->objects, "Secret", name);
 
-	ARRAY_FOR_EACH (object, objects->items, objects->count)
-		if (apply_is_kind(object, "Secret") && object->create_only && !object->live &&
-		    str_equal(json_string_at(object->json, "metadata.name"), name))
-			return rights_may_get(input, "secrets", name);
-	return false;
+	return secret && secret->create_only && !secret->live && rights_may_get(input, "secrets", name);
 }
 
 /*

@@ -11,14 +11,6 @@
 #include "util/format.h"
 #include "util/json.h"
 
-static const struct apply_object *find(const struct apply_list *list, const char *kind, const char *name)
-{
-	for (size_t i = 0; list && i < list->count; i++)
-		if (apply_is_kind(&list->items[i], kind) && str_equal(preflight_name(&list->items[i]), name))
-			return &list->items[i];
-	return NULL;
-}
-
 /*
  * Returns the Consul port that the snapshot jobs connect to, or 0 if it is unknown. `pod` is the jobs' pod template, or
  * NULL.
@@ -45,7 +37,7 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
                         struct denied_traffic *denied)
 {
 	_cleanup_free_ char *schedule_name = schedule_cron_job_name(input->request->name);
-	const struct apply_object *schedule = find(input->request->objects, "CronJob", schedule_name);
+	const struct apply_object *schedule = apply_list_find(input->request->objects, "CronJob", schedule_name);
 	_cleanup_json_ cJSON *values = values_of(set->json);
 	const struct host_ports ports = host_ports_of(values);
 	const struct traffic_party servers = {
@@ -75,13 +67,13 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
 void check_network(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct preflight_request *request = input->request;
-	const struct apply_object *set = find(request->objects, "StatefulSet", request->name);
+	const struct apply_object *set = apply_list_find(request->objects, "StatefulSet", request->name);
 	_cleanup_json_ cJSON *policies = startcheck_policies_after(json_get(input->policies_call->json, "items"),
 	                                                           request->objects, request->removed);
 	_cleanup_denied_traffic_ struct denied_traffic denied = { 0 };
 	_cleanup_free_ char *connections = NULL, *names = NULL;
 	_cleanup_free_ char *own = xasprintf("%s-servers", request->name);
-	const bool removes_own = find(request->removed, "NetworkPolicy", own);
+	const bool removes_own = request->removed && apply_list_find(request->removed, "NetworkPolicy", own);
 
 	if (set)
 		find_denied(input, policies, set, &denied);

@@ -283,33 +283,22 @@ static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool
 	return verbs;
 }
 
-/*
- * Adds a rule for the resource, and takes ownership of verbs. Resources of the same group with the same verbs share one
- * rule.
- */
-static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
+/* Adds a rule for a resource that has none yet. Resources of the same group with the same verbs share one rule. */
+static void add_rule(cJSON *rules, const struct right *right, const cJSON *verbs)
 {
 	cJSON *rule;
 
 	cJSON_ArrayForEach (rule, rules) {
-		cJSON *resources = json_member(rule, "resources");
-		const cJSON *group = cJSON_GetArrayItem(json_get(rule, "apiGroups"), 0);
+		const char *group = cJSON_GetStringValue(json_first(json_get(rule, "apiGroups")));
 
-		if (!str_equal(cJSON_GetStringValue(group), right->group))
-			continue;
-		JSON_FOR_EACH (item, resources)
-			if (str_equal(cJSON_GetStringValue(item), right->resource)) {
-				cJSON_Delete(verbs);
-				return;
-			}
-		if (cJSON_Compare(json_get(rule, "verbs"), verbs, true)) {
-			cJSON_AddItemToArray(resources, json_string(right->resource));
-			cJSON_Delete(verbs);
+		if (str_equal(group, right->group) && json_equal(json_get(rule, "verbs"), verbs)) {
+			cJSON_AddItemToArray(json_member(rule, "resources"), json_string(right->resource));
 			return;
 		}
 	}
 	cJSON_AddItemToArray(rules, json_object("apiGroups", json_array(json_string(right->group)), "resources",
-	                                        json_array(json_string(right->resource)), "verbs", verbs, NULL));
+	                                        json_array(json_string(right->resource)), "verbs",
+	                                        cJSON_Duplicate(verbs, true), NULL));
 }
 
 /*
@@ -402,11 +391,12 @@ static char *role_text(const struct preflight_input *input, bool wished, bool of
 
 	ARRAY_FOR_EACH (right, rights->items, rights->count) {
 		_cleanup_free_ char *title = xasprintf("%s/%s", right->group, right->resource);
+		_cleanup_json_ cJSON *verbs = verbs_of(rights, right, wished, of_cluster);
 
 		if (!is_in_role(right, wished, of_cluster) || strv_contains(&done, title))
 			continue;
 		strv_add(&done, title);
-		add_rule(rules, right, verbs_of(rights, right, wished, of_cluster));
+		add_rule(rules, right, verbs);
 	}
 	if (cJSON_GetArraySize(rules) == 0)
 		return NULL;

@@ -359,12 +359,10 @@ int deploy_check_trust(const struct deploy_existing *existing, const struct mani
 	const char *certificate = made->server ? made->server->certificate : existing->certificate;
 	const char *bundle = made->server ? made->authority->certificate : existing->bundle;
 	_cleanup_free_ char *name = values_tls_secret(settings->values, settings->name);
-	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (!existing->mounted.certificate || !existing->mounted.bundle || !certificate || !bundle ||
 	    !deploy_has_servers(existing) || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF ||
-	    (certificate_verify(certificate, existing->mounted.bundle, CERTIFICATE_ANY_TIME, &reason) == 0 &&
-	     certificate_verify(existing->mounted.certificate, bundle, CERTIFICATE_ANY_TIME, &reason) == 0))
+	    (verifies(certificate, existing->mounted.bundle) && verifies(existing->mounted.certificate, bundle)))
 		return 0;
 	err_set(err, ERR_REFUSED, "servers with secret/%s and servers with secret/%s would not trust each other's CA",
 	        existing->mounted.name, name);

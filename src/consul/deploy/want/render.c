@@ -35,18 +35,15 @@ static void add_domain(cJSON *set, const char *domain)
 		json_set(json_member(metadata, "annotations"), DEPLOY_ANNOTATION_DOMAIN, json_string(domain));
 }
 
-/*
- * Finds the object in `rendered` that has the same kind and name as `like`, removes it from the array, and returns it.
- * Returns NULL if there is none.
- */
-static cJSON *take_rendered(cJSON *rendered, const struct apply_object *like)
+/* Returns the item of `objects` that has the same kind and name as `like`, or NULL. */
+static cJSON *find_like(const cJSON *objects, const cJSON *like)
 {
 	cJSON *json;
 
-	cJSON_ArrayForEach (json, rendered)
-		if (apply_is_kind(like, json_string_at(json, "kind")) &&
-		    str_equal(json_string_at(json, "metadata.name"), json_string_at(like->json, "metadata.name")))
-			return cJSON_DetachItemViaPointer(rendered, json);
+	cJSON_ArrayForEach (json, objects)
+		if (str_equal(json_string_at(json, "kind"), json_string_at(like, "kind")) &&
+		    str_equal(json_string_at(json, "metadata.name"), json_string_at(like, "metadata.name")))
+			return json;
 	return NULL;
 }
 
@@ -61,7 +58,8 @@ static void add_objects(const struct manifest_settings *settings, const struct d
 
 	add_kept_secrets(settings, existing, rendered);
 	ARRAY_FOR_EACH (like, existing->objects.items, existing->objects.count) {
-		_cleanup_json_secret_ cJSON *json = take_rendered(rendered, like);
+		_cleanup_json_secret_ cJSON *json =
+		    cJSON_DetachItemViaPointer(rendered, find_like(rendered, like->json));
 		const bool has_keys = json_get(json, "stringData");
 		struct apply_object *object;
 
@@ -90,15 +88,6 @@ static void add_objects(const struct manifest_settings *settings, const struct d
 	assert(!rendered->child);
 }
 
-static const cJSON *find(const cJSON *objects, const cJSON *wanted)
-{
-	JSON_FOR_EACH (object, objects)
-		if (str_equal(json_string_at(object, "kind"), json_string_at(wanted, "kind")) &&
-		    str_equal(json_string_at(object, "metadata.name"), json_string_at(wanted, "metadata.name")))
-			return object;
-	return NULL;
-}
-
 /* ---------------------------------------------------------------------------------------- merging */
 
 /*
@@ -113,8 +102,8 @@ static void merge_object(struct merge *merge, const cJSON *present, const cJSON 
 {
 	_cleanup_json_ cJSON *wanted = *json;
 
-	merge->before = find(present, wanted);
-	merge->plain = find(plain, wanted);
+	merge->before = find_like(present, wanted);
+	merge->plain = find_like(plain, wanted);
 	*json = merge_user_fields(merge, resource, wanted, live);
 }
 
