@@ -257,6 +257,8 @@ cJSON *manifest_metadata(const struct manifest_settings *settings, const char *s
 cJSON *manifest_statefulset(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 cJSON *manifest_secret(const struct manifest_settings *settings, const char *suffix, cJSON *string_data)
     __attribute__((warn_unused_result));
+cJSON *manifest_config_map(cJSON *metadata, cJSON *data) __attribute__((warn_unused_result)); /* Takes both arguments. */
+cJSON *manifest_acl_stanza(enum manifest_acls mode) __attribute__((warn_unused_result));
 cJSON *manifest_server_config(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 /* These functions return true if the servers open the plain gRPC port or the gRPC TLS port, respectively. */

@@ -26,6 +26,11 @@ cJSON *pod_field_env(const char *name, const char *path); /* a variable with a f
 cJSON *pod_annotation_file(const char *annotation, const char *path); /* an item of a downwardAPI volume */
 cJSON *pod_key_file(const char *key, const char *path);               /* an item of a Secret or ConfigMap volume */
 cJSON *pod_empty_dir(const char *name);
+cJSON *pod_projected(const char *name, cJSON *sources);
+
+/* These functions return a source of a projected volume. `kind` is "configMap" or "secret". */
+cJSON *pod_source(const char *kind, cJSON *name, cJSON *items);
+cJSON *pod_key_source(const char *kind, const char *name, const char *suffix, const char *key, const char *path);
 cJSON *pod_port(const char *key, const char *name, int port, const char *protocol); /* key is "containerPort" or "port" */
 cJSON *pod_claim(cJSON *metadata, const char *storage_class, const char *size);     /* a PVC; takes ownership of metadata */
 

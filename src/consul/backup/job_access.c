@@ -87,19 +87,15 @@ static bool add_file(struct job_access *access, const struct server *server, con
 		const cJSON *volume = json_named(json_at(set, "spec.template.spec.volumes"), mount->volume);
 		const char *kind = json_get(volume, "secret") ? "secret" : "configMap", *path = path_in(mount, file);
 		const cJSON *source = json_get(volume, kind);
+		const char *name = json_string_at(source, *kind == 's' ? "secretName" : "name");
 		const char *key = source && path ? key_of(source, path) : NULL;
 
 		if (!key)
 			continue;
 		if (!access->files)
 			access->files = cJSON_CreateArray();
-		cJSON_AddItemToArray(
-		    access->files,
-		    json_object(kind,
-		                json_object("name",
-		                            json_string(json_string_at(source, *kind == 's' ? "secretName" : "name")),
-		                            "items", json_array(pod_key_file(key, variable)), NULL),
-		                NULL));
+		cJSON_AddItemToArray(access->files,
+		                     pod_source(kind, json_string(name), json_array(pod_key_file(key, variable))));
 		add_variable(access, variable, json_stringf(SNAPSHOT_TLS_DIRECTORY "/%s", variable));
 		return true;
 	}

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "consul/backup/hand_edits.h"
+#include "consul/manifest/manifest.h"
 #include "consul/model/journal/stored.h"
 #include "consul/manifest/snapshot_resources.h"
 #include "consul/manifest/values.h"
@@ -81,6 +82,7 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 		.path = path, .type = KUBE_PATCH_APPLY, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms
 	};
 	_cleanup_json_ cJSON *present = NULL;
+	cJSON *metadata;
 
 	if (schedule_read_object(cluster, path, deadline_ms, &present, err) < 0)
 		return -1;
@@ -88,15 +90,10 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 		return err_set(err, ERR_REFUSED,
 		               "configmap/%s-snapshot already exists, and was created by another tool",
 		               cluster_name(cluster));
-	/* clang-format off */
-	return kube_patch(cluster->client, &patch, json_object(
-		"apiVersion", json_string("v1"),
-		"kind", json_string("ConfigMap"),
-		"metadata", json_object("name", json_stringf("%s-snapshot", cluster_name(cluster)),
-					"labels", json_copy_at(cron_job, "metadata.labels"), NULL),
-		"data", json_object(COPY_KEY, json_string(text), NULL),
-		NULL), NULL, err);
-	/* clang-format on */
+	metadata = json_object("name", json_stringf("%s-snapshot", cluster_name(cluster)), "labels",
+	                       json_copy_at(cron_job, "metadata.labels"), NULL);
+	return kube_patch(cluster->client, &patch,
+	                  manifest_config_map(metadata, json_object(COPY_KEY, json_string(text), NULL)), NULL, err);
 }
 
 int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)

@@ -1,5 +1,6 @@
 #include "consul/clients/record.h"
 
+#include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/patch.h"
@@ -61,8 +62,7 @@ static int create(const struct client_record *record, cJSON *data, struct err *e
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST, .path = path };
 
 	json_set(json_member(metadata, "labels"), "app.kubernetes.io/component", json_string(record->suffix + 1));
-	body = json_text_take(json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
-	                                  metadata, "data", data, NULL));
+	body = json_text_take(manifest_config_map(metadata, data));
 	call.body = body;
 	return kube_client_do(record->client->caller->client, &call, record->client->caller->deadline_ms, err);
 }

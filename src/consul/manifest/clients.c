@@ -70,11 +70,7 @@ static void add_agent_security(cJSON *config, const struct manifest_settings *se
 	if (settings->tls != MANIFEST_TLS_OFF && !tls->certificate)
 		json_set(config, "auto_encrypt", json_object("tls", json_bool(true), NULL));
 	if (settings->acls != MANIFEST_ACLS_OFF)
-		json_set(config, "acl", json_object(
-			"enabled", json_bool(true),
-			"default_policy", json_string(settings->acls == MANIFEST_ACLS_ALLOW ? "allow" : "deny"),
-			"down_policy", json_string("extend-cache"),
-			NULL));
+		json_set(config, "acl", manifest_acl_stanza(settings->acls));
 }
 
 /*
@@ -117,11 +113,7 @@ static cJSON *agent_config_map(const struct manifest_settings *settings)
 {
 	_cleanup_free_ char *text = agent_config(settings);
 
-	return json_object("apiVersion", json_string("v1"),
-			   "kind", json_string("ConfigMap"),
-			   "metadata", agent_metadata(settings),
-			   "data", json_object(CONFIG_FILE, json_string(text), NULL),
-			   NULL);
+	return manifest_config_map(agent_metadata(settings), json_object(CONFIG_FILE, json_string(text), NULL));
 }
 
 static cJSON *agent_ports(const struct manifest_settings *settings, const char *key)
@@ -185,40 +177,25 @@ static cJSON *agent_container(const struct manifest_settings *settings)
 		NULL);
 }
 
-static cJSON *source(const char *kind, const struct manifest_settings *settings, const char *suffix, cJSON *items)
-{
-	return json_object(
-		kind, json_object("name", json_stringf("%s%s", settings->name, suffix), "items", items, NULL),
-		NULL);
-}
-
-static cJSON *projected(const char *name, cJSON *sources)
-{
-	return json_object("name", json_string(name),
-			   "projected", json_object("defaultMode", json_int(MODE_GROUP_READ), "sources", sources, NULL),
-			   NULL);
-}
-
 static cJSON *agent_volumes(const struct manifest_settings *settings)
 {
+	const char *name = settings->name;
 	cJSON *config = json_array(
-		source("configMap", settings, "-agent", json_array(pod_key_file(CONFIG_FILE, CONFIG_FILE))),
-		source("secret", settings, "-gossip", json_array(pod_key_file(MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE))),
-		settings->acls == MANIFEST_ACLS_OFF ? NULL :
-			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_AGENT_FILE, MANIFEST_AGENT_FILE))));
+	    pod_key_source("configMap", name, "-agent", CONFIG_FILE, CONFIG_FILE),
+	    pod_key_source("secret", name, "-gossip", MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE),
+	    settings->acls ? pod_key_source("secret", name, "-agent", MANIFEST_AGENT_FILE, MANIFEST_AGENT_FILE) : NULL);
 	cJSON *tls = settings->tls == MANIFEST_TLS_OFF ? NULL : json_array(
-		json_object("secret", json_object(
-			"name", manifest_tls_secret(settings),
-			"items", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY)),
-			NULL), NULL),
-		!clients_have_certificate(settings) ? NULL :
-			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_KEY_CERTIFICATE, MANIFEST_KEY_CERTIFICATE),
-									 pod_key_file(MANIFEST_KEY_KEY, MANIFEST_KEY_KEY))));
+	    pod_source("secret", manifest_tls_secret(settings),
+	               json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY))),
+	    !clients_have_certificate(settings) ? NULL :
+	        pod_source("secret", json_stringf("%s-agent", name),
+	                   json_array(pod_key_file(MANIFEST_KEY_CERTIFICATE, MANIFEST_KEY_CERTIFICATE),
+	                              pod_key_file(MANIFEST_KEY_KEY, MANIFEST_KEY_KEY))));
 
-	return json_array(projected("config", config),
-			  tls ? projected("tls", tls) : NULL,
-			  pod_empty_dir("data"),
-			  pod_empty_dir("tmp"));
+	return json_array(pod_projected("config", config),
+	                  tls ? pod_projected("tls", tls) : NULL,
+	                  pod_empty_dir("data"),
+	                  pod_empty_dir("tmp"));
 }
 
 static cJSON *agent_daemon_set(const struct manifest_settings *settings, const cJSON *set)

@@ -1,5 +1,6 @@
 #include "consul/manifest/cronjob.h"
 
+#include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
@@ -71,11 +72,8 @@ static cJSON *series_config_map(const struct schedule_settings *settings)
 {
 	if (!settings->series_data)
 		return NULL;
-	return json_object("apiVersion", json_string("v1"),
-			   "kind", json_string("ConfigMap"),
-			   "metadata", metadata(settings, settings->name, SERIES_SUFFIX),
-			   "data", cJSON_Duplicate(settings->series_data, true),
-			   NULL);
+	return manifest_config_map(metadata(settings, settings->name, SERIES_SUFFIX),
+	                           cJSON_Duplicate(settings->series_data, true));
 }
 
 cJSON *schedule_render(const struct schedule_settings *settings)

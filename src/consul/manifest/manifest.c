@@ -37,6 +37,15 @@ cJSON *manifest_secret(const struct manifest_settings *settings, const char *suf
 			   NULL);
 }
 
+cJSON *manifest_config_map(cJSON *metadata, cJSON *data)
+{
+	return json_object("apiVersion", json_string("v1"),
+	                   "kind", json_string("ConfigMap"),
+	                   "metadata", metadata,
+	                   "data", data,
+	                   NULL);
+}
+
 /* Converts a secret string to a JSON value, then wipes and frees the string. */
 static cJSON *take_secret(char *text)
 {
@@ -123,11 +132,8 @@ static cJSON *authority_config_map(const struct manifest_settings *settings)
 {
 	if (settings->tls == MANIFEST_TLS_OFF || !settings->bundle)
 		return NULL;
-	return json_object("apiVersion", json_string("v1"),
-			   "kind", json_string("ConfigMap"),
-			   "metadata", manifest_metadata(settings, AUTHORITY_CONFIGMAP_SUFFIX),
-			   "data", json_object(MANIFEST_KEY_AUTHORITY, json_string(settings->bundle), NULL),
-			   NULL);
+	return manifest_config_map(manifest_metadata(settings, AUTHORITY_CONFIGMAP_SUFFIX),
+	                           json_object(MANIFEST_KEY_AUTHORITY, json_string(settings->bundle), NULL));
 }
 
 static char *agent_text(const struct manifest_tokens *tokens, const char *recovery_name)
@@ -196,11 +202,8 @@ static cJSON *config_map(const struct manifest_settings *settings)
 	json_set(config, "bootstrap_expect", json_int(settings->bootstrap_expect));
 	add_former_joins(settings, config);
 	text = json_text_pretty(config);
-	return json_object("apiVersion", json_string("v1"),
-			   "kind", json_string("ConfigMap"),
-			   "metadata", manifest_metadata(settings, "-server"),
-			   "data", json_object(MANIFEST_SERVER_FILE, json_string(text), NULL),
-			   NULL);
+	return manifest_config_map(manifest_metadata(settings, "-server"),
+	                           json_object(MANIFEST_SERVER_FILE, json_string(text), NULL));
 }
 
 static cJSON *service_port(const char *name, int port, const char *protocol)
@@ -213,29 +216,20 @@ static cJSON *service_port(const char *name, int port, const char *protocol)
 }
 
 /*
- * These functions return the Service ports for the HTTP API, or NULL if the port is not reachable from outside the pod.
+ * Appends the Service ports for the HTTP API, and for consul-dataplane and Envoy, and returns `ports`. A port is
+ * omitted if it is not reachable from outside the pod.
  */
-static cJSON *http_port(const struct manifest_settings *settings)
+static cJSON *add_api_ports(const struct manifest_settings *settings, cJSON *ports)
 {
-	return settings->tls == MANIFEST_TLS_ON ? NULL : service_port("http", PORT_HTTP, "TCP");
-}
-
-static cJSON *https_port(const struct manifest_settings *settings)
-{
-	return settings->tls == MANIFEST_TLS_OFF ? NULL : service_port("https", PORT_HTTPS, "TCP");
-}
-
-/*
- * These functions return the Service ports for consul-dataplane and Envoy, or NULL if the servers do not open the port.
- */
-static cJSON *grpc_port(const struct manifest_settings *settings)
-{
-	return manifest_has_grpc(settings) ? service_port("grpc", PORT_GRPC, "TCP") : NULL;
-}
-
-static cJSON *grpc_tls_port(const struct manifest_settings *settings)
-{
-	return manifest_has_grpc_tls(settings) ? service_port("grpc-tls", PORT_GRPC_TLS, "TCP") : NULL;
+	if (settings->tls != MANIFEST_TLS_ON)
+		cJSON_AddItemToArray(ports, service_port("http", PORT_HTTP, "TCP"));
+	if (settings->tls != MANIFEST_TLS_OFF)
+		cJSON_AddItemToArray(ports, service_port("https", PORT_HTTPS, "TCP"));
+	if (manifest_has_grpc(settings))
+		cJSON_AddItemToArray(ports, service_port("grpc", PORT_GRPC, "TCP"));
+	if (manifest_has_grpc_tls(settings))
+		cJSON_AddItemToArray(ports, service_port("grpc-tls", PORT_GRPC_TLS, "TCP"));
+	return ports;
 }
 
 static cJSON *headless_service(const struct manifest_settings *settings)
@@ -248,21 +242,21 @@ static cJSON *headless_service(const struct manifest_settings *settings)
 			"clusterIP", json_string("None"),
 			"publishNotReadyAddresses", json_bool(true),
 			"selector", manifest_selector_of(settings->name),
-			"ports", json_array(service_port("server", PORT_SERVER, "TCP"),
-					    service_port("serf-lan-tcp", PORT_SERF_LAN, "TCP"),
-					    service_port("serf-lan-udp", PORT_SERF_LAN, "UDP"),
-					    service_port("serf-wan-tcp", PORT_SERF_WAN, "TCP"),
-					    service_port("serf-wan-udp", PORT_SERF_WAN, "UDP"),
-					    http_port(settings),
-					    https_port(settings),
-					    grpc_port(settings),
-					    grpc_tls_port(settings)),
+			"ports", add_api_ports(settings, json_array(service_port("server", PORT_SERVER, "TCP"),
+			                                            service_port("serf-lan-tcp", PORT_SERF_LAN, "TCP"),
+			                                            service_port("serf-lan-udp", PORT_SERF_LAN, "UDP"),
+			                                            service_port("serf-wan-tcp", PORT_SERF_WAN, "TCP"),
+			                                            service_port("serf-wan-udp", PORT_SERF_WAN, "UDP"))),
 			NULL),
 		NULL);
 }
 
 static cJSON *client_service(const struct manifest_settings *settings)
 {
+	cJSON *ports = add_api_ports(settings, cJSON_CreateArray());
+
+	cJSON_AddItemToArray(ports, service_port("dns-tcp", PORT_DNS, "TCP"));
+	cJSON_AddItemToArray(ports, service_port("dns-udp", PORT_DNS, "UDP"));
 	return json_object(
 		"apiVersion", json_string("v1"),
 		"kind", json_string("Service"),
@@ -270,12 +264,7 @@ static cJSON *client_service(const struct manifest_settings *settings)
 		"spec", json_object(
 			"type", json_string("ClusterIP"),
 			"selector", manifest_selector_of(settings->name),
-			"ports", json_array(http_port(settings),
-					    https_port(settings),
-					    grpc_port(settings),
-					    grpc_tls_port(settings),
-					    service_port("dns-tcp", PORT_DNS, "TCP"),
-					    service_port("dns-udp", PORT_DNS, "UDP")),
+			"ports", ports,
 			NULL),
 		NULL);
 }

@@ -77,6 +77,23 @@ cJSON *pod_empty_dir(const char *name)
 	return json_object("name", json_string(name), "emptyDir", cJSON_CreateObject(), NULL);
 }
 
+cJSON *pod_source(const char *kind, cJSON *name, cJSON *items)
+{
+	return json_object(kind, json_object("name", name, "items", items, NULL), NULL);
+}
+
+cJSON *pod_key_source(const char *kind, const char *name, const char *suffix, const char *key, const char *path)
+{
+	return pod_source(kind, json_stringf("%s%s", name, suffix), json_array(pod_key_file(key, path)));
+}
+
+cJSON *pod_projected(const char *name, cJSON *sources)
+{
+	return json_object("name", json_string(name),
+	                   "projected", json_object("defaultMode", json_int(MODE_GROUP_READ), "sources", sources, NULL),
+	                   NULL);
+}
+
 cJSON *pod_claim(cJSON *metadata, const char *storage_class, const char *size)
 {
 	return json_object(

@@ -85,7 +85,7 @@ static void add_tls(cJSON *config, const struct manifest_settings *settings)
 		json_set(config, "addresses", json_object("http", json_string("127.0.0.1"), NULL));
 }
 
-static cJSON *acls(enum manifest_acls mode)
+cJSON *manifest_acl_stanza(enum manifest_acls mode)
 {
 	return json_object("enabled", json_bool(true),
 			   "default_policy", json_string(mode == MANIFEST_ACLS_ALLOW ? "allow" : "deny"),
@@ -135,7 +135,7 @@ cJSON *manifest_server_config(const struct manifest_settings *settings)
 		json_set(config, "rejoin_after_leave", json_bool(true));
 	add_tls(config, settings);
 	if (settings->acls)
-		json_set(config, "acl", acls(settings->acls));
+		json_set(config, "acl", manifest_acl_stanza(settings->acls));
 	if (settings->mesh && settings->tls == MANIFEST_TLS_ON)
 		json_set(config, "auto_encrypt", json_object("allow_tls", json_bool(true), NULL));
 	/* Without disable_hostname, the name of each gauge would contain the server's name. */

@@ -154,17 +154,6 @@ static cJSON *container(const struct manifest_settings *settings)
 		NULL);
 }
 
-static cJSON *projected(const char *kind, const struct manifest_settings *settings, const char *suffix,
-			const char *key, const char *path)
-{
-	return json_object(
-		kind, json_object(
-			"name", json_stringf("%s%s", settings->name, suffix),
-			"items", json_array(pod_key_file(key, path)),
-			NULL),
-		NULL);
-}
-
 /* Returns the volume source that exposes the configuration in the pod's own annotations as files. */
 static cJSON *own_configuration(const struct manifest_settings *settings)
 {
@@ -182,21 +171,13 @@ static cJSON *own_configuration(const struct manifest_settings *settings)
  */
 static cJSON *config_volume(const struct manifest_settings *settings)
 {
-	return json_object(
-		"name", json_string("config"),
-		"projected", json_object(
-			"defaultMode", json_int(MODE_GROUP_READ),
-			"sources", json_array(
-				own_configuration(settings),
-				projected("configMap", settings, "-server", MANIFEST_SERVER_FILE, MANIFEST_EXPECT_FILE),
-				projected("secret", settings, "-gossip", MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE),
-				settings->acls ? projected("secret", settings, "-acl",
-							   settings->names_recovery ? MANIFEST_AGENT_FILE_1_11
-										    : MANIFEST_AGENT_FILE,
-							   MANIFEST_AGENT_FILE)
-					       : NULL),
-			NULL),
-		NULL);
+	const char *tokens = settings->names_recovery ? MANIFEST_AGENT_FILE_1_11 : MANIFEST_AGENT_FILE;
+
+	return pod_projected("config", json_array(
+	    own_configuration(settings),
+	    pod_key_source("configMap", settings->name, "-server", MANIFEST_SERVER_FILE, MANIFEST_EXPECT_FILE),
+	    pod_key_source("secret", settings->name, "-gossip", MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE),
+	    settings->acls ? pod_key_source("secret", settings->name, "-acl", tokens, MANIFEST_AGENT_FILE) : NULL));
 }
 
 /*

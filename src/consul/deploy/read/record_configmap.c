@@ -1,6 +1,7 @@
 #include "consul/deploy/read/record_configmap.h"
 
 #include "consul/deploy/read/claim_retention.h"
+#include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/rest/batch.h"
 #include "kube/rest/patch.h"
@@ -85,10 +86,9 @@ cJSON *record_render(const cJSON *set, const char *stopped)
 	_cleanup_free_ char *text = record_text(set);
 	cJSON *name = json_stringf("%s" RECORD_SUFFIX, json_string_at(set, "metadata.name"));
 
-	return json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
-	                   json_object("name", name, "labels", json_copy_at(set, "metadata.labels"), NULL), "data",
-	                   json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL),
-	                   NULL);
+	return manifest_config_map(
+	    json_object("name", name, "labels", json_copy_at(set, "metadata.labels"), NULL),
+	    json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL));
 }
 
 static int write_record(struct kube_client *client, const char *path, const cJSON *set, const char *stopped,
