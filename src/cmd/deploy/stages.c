@@ -10,7 +10,6 @@
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/screen/deploy.h"
-#include "consul/deploy/keep_claims.h"
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/want/exposure.h"
 #include "consul/run/agents_rejoin.h"
@@ -206,7 +205,7 @@ static int delete_set(struct deploy_run *run, const struct deploy_existing *exis
 	const struct progress progress = plain_progress(run->context, run->cluster);
 
 	if (claim_retention_is_at_risk(existing->set) &&
-	    keep_claims(&progress, run->cluster, existing->set, deadline_ms, err) < 0)
+	    claim_retention_retain(&progress, run->cluster, existing->set, deadline_ms, err) < 0)
 		return -1;
 	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;

@@ -1,7 +1,7 @@
 #include "consul/uninstall/ops_kube.h"
 
 #include "consul/backup/schedule.h"
-#include "consul/deploy/keep_claims.h"
+#include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/read/record_configmap.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
@@ -35,7 +35,7 @@ static int protect_claims(void *context, struct err *err)
 {
 	const struct uninstall_kube *kube = context;
 
-	return keep_claims(&kube->progress, kube->cluster, kube->plan->set, kube->cluster->deadline_ms, err);
+	return claim_retention_retain(&kube->progress, kube->cluster, kube->plan->set, kube->cluster->deadline_ms, err);
 }
 
 static void warn(void *context, const char *text, const struct err *cause)

@@ -14,9 +14,8 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/run/progress.h"
 #include "util/err.h"
-
-struct consul_cluster;
 
 /* Returns whether the StatefulSet's policy tells Kubernetes to delete the PVCs together with the StatefulSet. */
 bool claim_retention_deletes(const cJSON *set);
@@ -28,11 +27,12 @@ bool claim_retention_deletes(const cJSON *set);
 bool claim_retention_is_at_risk(const cJSON *set);
 
 /*
- * Changes the policy of the cluster's StatefulSet to Retain if necessary, and waits until the controller has seen the
- * change. Needs the RBAC permissions get and patch on statefulsets. This function blocks.
+ * Changes the policy of `set`, the cluster's StatefulSet, to Retain if necessary, and waits until the controller has
+ * seen the change. Fails if the user's role, which needs get and patch on statefulsets, or an admission policy forbids
+ * the change. This function blocks.
  */
-int claim_retention_retain(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int claim_retention_retain(const struct progress *progress, struct consul_cluster *cluster, const cJSON *set,
+			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Returns a copy of the StatefulSet as it was before claim_retention_retain changed it. If someone else has changed the

@@ -3,6 +3,7 @@
 #include "consul/model/labels.h"
 #include "consul/observe/cluster.h"
 #include "consul/run/poller.h"
+#include "kube/objects/webhook.h"
 #include "kube/rest/patch.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -81,7 +82,7 @@ static int fail_unobserved(struct err *err)
 	                     "then run the command again");
 }
 
-int claim_retention_retain(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)
+static int wait_until_retained(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster->name);
 	const struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms };
@@ -103,4 +104,32 @@ int claim_retention_retain(struct consul_cluster *cluster, int64_t deadline_ms, 
 			return fail_unobserved(err);
 	}
 	return -1;
+}
+
+/* A webhook chooses the HTTP status of its rejection, so only the message identifies such an error. */
+static bool is_rejection(const struct err *failure)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(failure->message);
+
+	return failure->kind == ERR_FORBIDDEN || failure->kind == ERR_INVALID || rejection.name;
+}
+
+int claim_retention_retain(const struct progress *progress, struct consul_cluster *cluster, const cJSON *set,
+                           int64_t deadline_ms, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (claim_retention_deletes(set))
+		progress_notify(progress,
+		                "Changing the PVC retention policy to Retain, so that Kubernetes keeps the PVCs");
+	if (wait_until_retained(cluster, deadline_ms, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
+		return 0;
+	err_move(err, &failure);
+	if (is_rejection(err))
+		printed_hint(err, cluster_target(cluster),
+		             "ask an administrator to change the policy, and then try again: kubectl patch statefulset "
+		             "%s -n %s {admin} -p "
+		             "'{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"Retain\"}}}'",
+		             cluster->name, cluster->namespace_name);
+	return err_wrap(err, "did not delete statefulset.apps/%s", cluster->name);
 }
