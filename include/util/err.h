@@ -106,6 +106,9 @@ int err_join(struct err *err, const struct err *first, const struct err *second,
 /* Moves the error `from` to `to`, which must be empty. Returns -1 if an error was moved, and 0 if `from` was empty. */
 int err_move(struct err *to, struct err *from) __attribute__((nonnull));
 
+/* Releases the error and returns 0 if it is of this kind. Otherwise, keeps the error and returns -1. */
+int err_ignore(struct err *err, enum err_kind kind) __attribute__((nonnull, warn_unused_result));
+
 /* Copies the error `from` to `to`, which must be empty. */
 void err_copy(struct err *to, const struct err *from) __attribute__((nonnull));
 

@@ -118,6 +118,14 @@ int err_move(struct err *to, struct err *from)
 	return to->kind == ERR_NONE ? 0 : -1;
 }
 
+int err_ignore(struct err *err, enum err_kind kind)
+{
+	if (err->kind != kind)
+		return -1;
+	err_release(err);
+	return 0;
+}
+
 void err_copy(struct err *to, const struct err *from)
 {
 	assert(to->kind == ERR_NONE);
