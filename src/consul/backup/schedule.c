@@ -36,13 +36,10 @@ char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resou
 int schedule_read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
                          struct err *err)
 {
-	_cleanup_err_ struct err failure = ERR_INIT;
-
 	*ret_json = NULL;
-	if (kube_client_get(cluster->client, path, deadline_ms, ret_json, &failure) == 0 ||
-	    failure.kind == ERR_NOT_FOUND)
-		return 0;
-	return err_move(err, &failure);
+	if (kube_client_get(cluster->client, path, deadline_ms, ret_json, err) < 0)
+		return err_ignore(err, ERR_NOT_FOUND);
+	return 0;
 }
 
 int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)

@@ -62,9 +62,8 @@ static int create(struct temporary_pod *pod, const cJSON *template, struct err *
 
 	if (post(pod, KUBE_JOBS, job, err) == 0)
 		return 0;
-	if (err->kind != ERR_FORBIDDEN)
+	if (err_ignore(err, ERR_FORBIDDEN) < 0)
 		return -1;
-	err_release(err);
 	return post(pod, KUBE_PODS, cJSON_Duplicate(template, true), err);
 }
 

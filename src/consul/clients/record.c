@@ -19,12 +19,8 @@ int client_record_read(const struct client_record *record, cJSON **ret_live, str
 	_cleanup_free_ char *path = path_of(record);
 
 	if (kube_client_get(record->client->caller->client, path, record->client->caller->deadline_ms, ret_live, err) <
-	    0) {
-		if (err->kind != ERR_NOT_FOUND)
-			return -1;
-		err_release(err);
-		return 0;
-	}
+	    0)
+		return err_ignore(err, ERR_NOT_FOUND);
 	if (manifest_is_ours(*ret_live))
 		return 0;
 	err_set(err, ERR_REFUSED, "the ConfigMap was not created by kubectl consul");
@@ -77,9 +73,8 @@ static int save(const struct client_record *record, const char *name, const char
 		if (create(record, json_object(name, json_string(value), NULL), err) == 0)
 			return 0;
 		/* A conflict means that a run for another client has just created the ConfigMap. */
-		if (err->kind != ERR_CONFLICT)
+		if (err_ignore(err, ERR_CONFLICT) < 0)
 			return -1;
-		err_release(err);
 	}
 	return patch_key(record, name, json_string(value), err);
 }

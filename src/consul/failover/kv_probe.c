@@ -363,9 +363,8 @@ static int wait_until_served(struct kv_probe *probe, int64_t deadline_ms, struct
 
 	if (status == 0 && has_served(probe))
 		return 0;
-	if (status < 0 && err->kind != ERR_TIMEOUT)
+	if (status < 0 && err_ignore(err, ERR_TIMEOUT) < 0)
 		return -1;
-	err_release(err);
 	if (err_move(err, &probe->start_err) < 0)
 		return -1;
 	return err_set(err, ERR_TIMEOUT, "timed out waiting for Consul to respond to the first write and read");
@@ -506,10 +505,8 @@ int kv_probe_stop(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_r
 	kv_probe_count_end(&probe->reads.count, now);
 	replace_string(&ret_result->left, xstrdup(probe->prefix));
 	status = loop_run(probe->loop, is_quiet, probe, deadline_ms, err);
-	if (status < 0 && err->kind == ERR_TIMEOUT) {
-		err_release(err);
-		status = 0;
-	}
+	if (status < 0)
+		status = err_ignore(err, ERR_TIMEOUT);
 	if (status == 0)
 		status = check(probe, deadline_ms, ret_result, err);
 	if (status == 0)

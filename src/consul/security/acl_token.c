@@ -250,12 +250,8 @@ static int find_scheduled(const struct acl_caller *caller, const struct cluster_
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 	_cleanup_json_secret_ cJSON *secret = NULL;
 
-	if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0) {
-		if (err->kind != ERR_NOT_FOUND)
-			return -1;
-		err_release(err);
-		return 0;
-	}
+	if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0)
+		return err_ignore(err, ERR_NOT_FOUND);
 	if (secret_text(secret, MANIFEST_KEY_TOKEN, ret_token, err) < 0)
 		return -1;
 	return *ret_token ? acl_token_find(caller, *ret_token, ret_accessor, err) : 0;

@@ -76,7 +76,6 @@ static int find_agents(struct reload *reload, struct err *err)
 	const int64_t deadline_ms = kube_deadline(reload->client, REQUEST_REQUIRED, CLOCK_NEVER);
 	_cleanup_free_ char *name = xasprintf("%s-agent", state->set.name);
 	_cleanup_json_secret_ cJSON *pods = NULL, *secret = NULL;
-	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (list_pods(reload->client, cluster_state_target(state), &pods, err) < 0)
 		return -1;
@@ -85,8 +84,8 @@ static int find_agents(struct reload *reload, struct err *err)
 			strv_add(&reload->waiting, json_string_at(pod, "metadata.name"));
 	if (reload->waiting.count == 0)
 		return 0;
-	if (secret_read(reload->client, state->namespace_name, name, deadline_ms, &secret, &failure) < 0)
-		return failure.kind == ERR_NOT_FOUND ? 0 : err_move(err, &failure);
+	if (secret_read(reload->client, state->namespace_name, name, deadline_ms, &secret, err) < 0)
+		return err_ignore(err, ERR_NOT_FOUND);
 	return secret_text(secret, MANIFEST_KEY_CERTIFICATE, &reload->certificate, err);
 }
 

@@ -61,10 +61,7 @@ static int read_secret(struct making *making, struct err *err)
 	if (secret_read(making->client, making->state->namespace_name, making->name, making->deadline_ms,
 	                &making->secret, err) == 0)
 		return 0;
-	if (err->kind != ERR_NOT_FOUND)
-		return -1;
-	err_release(err);
-	return create_secret(making, err);
+	return err_ignore(err, ERR_NOT_FOUND) < 0 ? -1 : create_secret(making, err);
 }
 
 static int change(struct making *making, const struct secret_change *changes, size_t count, struct err *err)

@@ -184,19 +184,14 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	_cleanup_free_ char *name = xasprintf("%s-license", request->name);
 	_cleanup_json_secret_ cJSON *secret = NULL;
 	_cleanup_secret_ char *present = NULL;
-	int status;
 
-	if (secret_read(client, request->namespace_name, name, deadline_ms, &secret, err) < 0) {
-		if (err->kind != ERR_NOT_FOUND)
-			return -1;
-		err_release(err);
-		return 0;
-	}
-	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
-	*ret_changed = status == 0 && !str_equal(present, request->license);
-	if (*ret_changed)
-		return secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
-	return status;
+	if (secret_read(client, request->namespace_name, name, deadline_ms, &secret, err) < 0)
+		return err_ignore(err, ERR_NOT_FOUND);
+	if (secret_text(secret, MANIFEST_KEY_LICENSE, &present, err) < 0)
+		return -1;
+	*ret_changed = !str_equal(present, request->license);
+	return *ret_changed ? secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err)
+	                    : 0;
 }
 
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
