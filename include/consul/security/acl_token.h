@@ -11,7 +11,7 @@
 #include "consul/model/acl_summary.h"
 #include "consul/model/tokens/client_key.h"
 #include "consul/model/tokens/grants.h"
-#include "consul/run/progress.h"
+#include "consul/run/poller.h"
 #include "util/json_stream.h"
 #include "util/str.h"
 
@@ -23,6 +23,12 @@ struct acl_caller {
 	int64_t deadline_ms;
 	struct lease_check lease;
 };
+
+/* After a restore, the leader reinitializes its ACLs, and an election can follow. Both fit into this time. */
+#define ACL_ELECTION_MS ((int64_t)60 * 1000)
+
+/* Returns a poller that retries the caller's requests for at most timeout_ms, and checks the Lease of `progress`. */
+struct poller acl_poller(const struct acl_caller *caller, const struct progress *progress, int64_t timeout_ms);
 
 /* Reads the secret of the token with this accessor ID. Free it with free_secret. */
 int acl_token_secret(const struct acl_caller *caller, const char *accessor, char **ret_token, struct err *err)

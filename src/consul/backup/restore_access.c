@@ -5,10 +5,6 @@
 #include "consul/run/poller.h"
 #include "util/clock.h"
 
-#define AGAIN_MS ((int64_t)1000)
-/* Requests are retried for this long, because a restore can be followed by a leader election. */
-#define ELECTION_MS ((int64_t)60 * 1000)
-
 void restore_access_release(struct restore_access *access)
 {
 	token_record_release(&access->before);
@@ -125,10 +121,8 @@ int restore_access_repair(const struct acl_caller *caller, const struct cluster_
                           const struct progress *progress, struct restore_access *access, struct err *err)
 {
 	const struct client_secret cluster = cluster_of(caller, state, progress);
-	struct poller poller =
-	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
+	struct poller poller = acl_poller(caller, progress, ACL_ELECTION_MS);
 
-	poller.lease = progress->lease;
 	while (poller_next(&poller, err)) {
 		if (client_access_repair(&cluster, err) == 0 && read_record(&cluster, &access->after, NULL, err) == 0)
 			return 0;

@@ -82,9 +82,8 @@ static int take_token(void *context, const cJSON *token, struct err *err)
 	if (!accessor)
 		return err_set(err, ERR_PROTOCOL, "Consul listed an ACL token without an AccessorID");
 	if (str_equal(accessor, ACL_ANONYMOUS_TOKEN)) {
-		JSON_FOR_EACH (link, json_get(token, "Policies"))
-			if (str_equal(json_string_at(link, "Name"), CLIENT_DNS_POLICY))
-				entry = entry_of(list, "dns", NULL, NULL);
+		if (grants_is_attached(token, CLIENT_DNS_POLICY))
+			entry = entry_of(list, "dns", NULL, NULL);
 	} else if (!str_is_empty(json_string_at(token, "AuthMethod"))) {
 		list->login_tokens++;
 	} else {

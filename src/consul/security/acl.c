@@ -201,14 +201,12 @@ int acl_add_agent_file(struct kube_client *client, const char *namespace_name, c
 	return 0;
 }
 
-static int change_kept(struct acl_setup *setup, const char *recovery, struct err *err)
+static int change_secret(struct acl_setup *setup, cJSON **secret, const struct secret_change *changes, size_t count,
+                         struct err *err)
 {
-	const struct secret_change change = { MANIFEST_KEY_RECOVERY, recovery };
-
 	if (lease_check(&setup->progress.lease, err) < 0)
 		return -1;
-	return secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &change, 1, false, setup->deadline_ms,
-	                    err);
+	return secret_patch(setup->client, MANIFEST_MANAGED_BY, secret, changes, count, false, setup->deadline_ms, err);
 }
 
 /* Writes the recovery token to both of the servers' configuration files in the Secret NAME-acl. */
@@ -217,10 +215,7 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
 	_cleanup_secret_ char *oldest = acl_agent_text(agent, recovery), *newer = acl_agent_text_1_11(oldest);
 	const struct secret_change changes[] = { { MANIFEST_AGENT_FILE, oldest }, { MANIFEST_AGENT_FILE_1_11, newer } };
 
-	if (lease_check(&setup->progress.lease, err) < 0)
-		return -1;
-	return secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->servers, changes, ARRAY_SIZE(changes), false,
-	                    setup->deadline_ms, err);
+	return change_secret(setup, &setup->servers, changes, ARRAY_SIZE(changes), err);
 }
 
 /*
@@ -237,7 +232,8 @@ static int write_recovery(struct acl_setup *setup, const char *agent, char **kep
 		served = usable(*kept);
 	if (!served && random_uuid(&served, err) < 0)
 		return -1;
-	if (!str_equal(*kept, served) && change_kept(setup, served, err) < 0)
+	if (!str_equal(*kept, served) &&
+	    change_secret(setup, &setup->secret, &(struct secret_change){ MANIFEST_KEY_RECOVERY, served }, 1, err) < 0)
 		return -1;
 	if (is_new && change_served(setup, agent, served, err) < 0)
 		return -1;
@@ -739,33 +735,27 @@ static struct acl_setup setup_of(struct kube_client *client, const struct cluste
 	};
 }
 
-static int run_steps(struct acl_setup *setup, bool *reset, struct err *err)
-{
-	struct acl_step step;
-
-	setup->reset = reset;
-	setup->acls.may_reset = *reset;
-	setup->acls.revives = true;
-	if (read_server_tokens(setup, err) < 0 || read_management(setup, err) < 0 || find_leader(setup, err) < 0)
-		return -1;
-	while ((step = acl_next(&setup->acls)).kind != ACL_STEP_DONE) {
-		setup->which = step.which;
-		if (steps[step.kind](setup, err) < 0)
-			return -1;
-	}
-	if (acl_store_recovery(setup, err) < 0 || update_policies(setup, err) < 0)
-		return -1;
-	if (!setup->access->given && setup->management)
-		access_take(setup->access, TAKE(setup->management));
-	return 0;
-}
-
 int acl_setup(struct kube_client *client, const struct cluster_state *state, struct access *access, bool *reset,
               const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
+	struct acl_step step;
 
-	return run_steps(&setup, reset, err);
+	setup.reset = reset;
+	setup.acls.may_reset = *reset;
+	setup.acls.revives = true;
+	if (read_server_tokens(&setup, err) < 0 || read_management(&setup, err) < 0 || find_leader(&setup, err) < 0)
+		return -1;
+	while ((step = acl_next(&setup.acls)).kind != ACL_STEP_DONE) {
+		setup.which = step.which;
+		if (steps[step.kind](&setup, err) < 0)
+			return -1;
+	}
+	if (acl_store_recovery(&setup, err) < 0 || update_policies(&setup, err) < 0)
+		return -1;
+	if (!setup.access->given && setup.management)
+		access_take(setup.access, TAKE(setup.management));
+	return 0;
 }
 
 int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,

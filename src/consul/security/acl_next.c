@@ -44,6 +44,15 @@ static const struct {
 	},
 };
 
+char *acl_path(const char *kind, const char *name)
+{
+	struct buf path = BUF_TEXT;
+
+	buf_addf(&path, "/v1/acl/%s/", kind);
+	buf_add_url(&path, name);
+	return buf_detach(&path);
+}
+
 /* ------------------------------------------------------------------------------ Consul's responses */
 
 /* Returns the index in a message such as "…(specified 5, reset index: 11)", or -1 if the text has no reset index. */
@@ -110,16 +119,13 @@ int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char
 	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, length);
 	const char *token = json_string_at(json, "SecretID"), *accessor = json_string_at(json, "AccessorID");
 	_cleanup_err_ struct err cause = ERR_INIT;
-	struct buf path = BUF_TEXT;
 
 	/* The error must not quote the response, which contains a secret. */
 	if (!json)
 		return err_set(err, ERR_PROTOCOL, "the response to the bootstrap request is not JSON");
 	if (!token || !accessor || access_check_token(token, &cause) < 0)
 		return err_set(err, ERR_PROTOCOL, "the response to the bootstrap request contains no token");
-	buf_adds(&path, "/v1/acl/token/");
-	buf_add_url(&path, accessor);
-	*ret_path = buf_detach(&path);
+	*ret_path = acl_path("token", accessor);
 	*ret_token = xstrdup(token);
 	return 0;
 }
@@ -154,14 +160,11 @@ bool acl_policy_has_changed(int which)
 char *acl_policy_update(int which, const char *text, size_t length, char **ret_path)
 {
 	_cleanup_json_ cJSON *policy = json_parse_or_null(text, length);
-	struct buf path = BUF_TEXT;
 
 	if (!rows[which].former || !str_equal(json_string_at(policy, "Rules"), rows[which].former) ||
 	    !json_string_at(policy, "ID"))
 		return NULL;
-	buf_adds(&path, "/v1/acl/policy/");
-	buf_add_url(&path, json_string_at(policy, "ID"));
-	*ret_path = buf_detach(&path);
+	*ret_path = acl_path("policy", json_string_at(policy, "ID"));
 	json_set(policy, "Rules", json_string(rows[which].rules));
 	json_set(policy, "Hash", NULL);
 	return json_text(policy);

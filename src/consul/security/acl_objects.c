@@ -33,12 +33,9 @@ void acl_objects_release(struct acl_objects *objects)
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                     struct err *err)
 {
-	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *path = acl_path(kind, name ? name : "");
 
-	buf_addf(&path, "/v1/acl/%s/", kind);
-	buf_add_url(&path, name ? name : "");
-	return acl_get(caller, buf_text(&path), str_equal(kind, "token") ? access_token(caller->access) : NULL,
-	               ret_json, err);
+	return acl_get(caller, path, str_equal(kind, "token") ? access_token(caller->access) : NULL, ret_json, err);
 }
 
 int acl_objects_add_policies(const struct acl_caller *caller, const cJSON *holder, struct acl_objects *objects,

@@ -5,12 +5,23 @@
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
 #include "kube/objects/secret.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 #define MANAGES        "acl = \"write\""
 #define POLICY_PATH    "/v1/acl/policy/name/"
 #define ANONYMOUS_PATH "/v1/acl/token/" ACL_ANONYMOUS_TOKEN
+#define AGAIN_MS       ((int64_t)1000)
+
+struct poller acl_poller(const struct acl_caller *caller, const struct progress *progress, int64_t timeout_ms)
+{
+	struct poller poller =
+	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, timeout_ms));
+
+	poller.lease = progress->lease;
+	return poller;
+}
 
 /* Sends the request. Two responses count as success: ACL_RESPONSE_FINE and `allowed`. */
 static int ask(const struct acl_caller *caller, struct agent_call *call, enum acl_response allowed, const char *what,
@@ -86,11 +97,9 @@ int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct
 
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
 {
-	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *path = acl_path("policy/name", name);
 
-	buf_adds(&path, POLICY_PATH);
-	buf_add_url(&path, name);
-	return acl_get(caller, buf_text(&path), NULL, ret_json, err);
+	return acl_get(caller, path, NULL, ret_json, err);
 }
 
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
@@ -113,13 +122,11 @@ int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *gr
 /* Consul returns "<hidden>" in place of the secret to a caller that has only acl = "read". */
 int acl_token_secret(const struct acl_caller *caller, const char *accessor, char **ret_token, struct err *err)
 {
-	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *path = acl_path("token", accessor);
 	_cleanup_json_secret_ cJSON *token = NULL;
 	const char *secret;
 
-	buf_adds(&path, "/v1/acl/token/");
-	buf_add_url(&path, accessor);
-	if (acl_get(caller, buf_text(&path), NULL, &token, err) < 0)
+	if (acl_get(caller, path, NULL, &token, err) < 0)
 		return -1;
 	secret = json_string_at(token, "SecretID");
 	if (secret && !str_equal(secret, "<hidden>"))
@@ -159,24 +166,22 @@ int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool 
 		"AccessorID", "SecretID", "Description", "Local", "ExpirationTime", NULL
 	};
 	_cleanup_json_secret_ cJSON *token = NULL;
-	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *path = NULL;
 	const char *accessor;
 
 	if (acl_token_read(caller, json_string_at(wanted, "SecretID"), &token, err) < 0)
 		return -1;
 	accessor = json_string_at(token, "AccessorID");
 	*ret_changed = !accessor;
-	buf_adds(&path, accessor ? "/v1/acl/token/" : "/v1/acl/token");
-	if (accessor) {
-		buf_add_url(&path, accessor);
-	} else {
+	path = accessor ? acl_path("token", accessor) : xstrdup("/v1/acl/token");
+	if (!accessor) {
 		json_free_secret(token);
 		token = copy_members(wanted, members);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		JSON_FOR_EACH (link, json_get(wanted, kinds[i]))
 			*ret_changed |= add_link(token, kinds[i], link);
-	return *ret_changed ? acl_put(caller, buf_text(&path), TAKE(token), "write an ACL token", err) : 0;
+	return *ret_changed ? acl_put(caller, path, TAKE(token), "write an ACL token", err) : 0;
 }
 
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
@@ -201,12 +206,9 @@ int acl_token_each(const struct acl_caller *caller, json_stream_fn *take, void *
 
 int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_DELETE);
-	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *path = acl_path("token", accessor);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_DELETE, .path = path);
 
-	buf_adds(&path, "/v1/acl/token/");
-	buf_add_url(&path, accessor);
-	call.path = buf_text(&path);
 	return ask(caller, &call, ACL_RESPONSE_UNKNOWN_TOKEN, "delete an ACL token", err);
 }
 
@@ -216,19 +218,16 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
                       bool *ret_had, struct err *err)
 {
 	_cleanup_json_ cJSON *token = NULL;
-	const cJSON *link;
 	cJSON *links;
 
 	if (acl_get(caller, ANONYMOUS_PATH, NULL, &token, err) < 0)
 		return -1;
 	if (!cJSON_IsObject(token))
 		return err_set(err, ERR_PROTOCOL, "the response from %s is not an ACL token", caller->server->name);
-	*ret_had = false;
+	*ret_had = grants_is_attached(token, grant->policy);
 	links = json_array(has ? json_object("Name", json_string(grant->policy), NULL) : NULL);
-	cJSON_ArrayForEach (link, json_get(token, "Policies"))
-		if (str_equal(json_string_at(link, "Name"), grant->policy))
-			*ret_had = true;
-		else
+	JSON_FOR_EACH (link, json_get(token, "Policies"))
+		if (!str_equal(json_string_at(link, "Name"), grant->policy))
 			cJSON_AddItemToArray(links, cJSON_Duplicate(link, true));
 	json_set(token, "Policies", links);
 	if (dry_run || has == *ret_had)

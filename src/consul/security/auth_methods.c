@@ -11,10 +11,6 @@
 /* Consul can parse this JWT. It has the header {"alg":"RS256"}, no claims, and no valid signature. */
 #define INVALID_JWT "eyJhbGciOiJSUzI1NiJ9.e30.AAAA"
 
-#define AGAIN_MS ((int64_t)1000)
-/* Requests are retried for this long, because a restore can be followed by a leader election. */
-#define ELECTION_MS ((int64_t)60 * 1000)
-
 void auth_methods_release(struct auth_methods *methods)
 {
 	strv_release(&methods->names);
@@ -315,12 +311,10 @@ static int take_step(const struct acl_caller *caller, struct auth_methods *metho
 int auth_methods_repair(const struct acl_caller *caller, struct auth_methods *methods, const struct progress *progress,
                         struct err *err)
 {
-	struct poller poller =
-	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
+	struct poller poller = acl_poller(caller, progress, ACL_ELECTION_MS);
 
 	if (methods->names.count == 0)
 		return 0;
-	poller.lease = progress->lease;
 	for (size_t step = 0; step <= methods->names.count;) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 

@@ -87,9 +87,8 @@ int client_secret_check_policies(const struct client_secret *secret, struct err 
 static int link_policy(const struct client_secret *secret, const struct acl_grant *grant, const cJSON *present,
                        cJSON *wanted, struct err *err)
 {
-	JSON_FOR_EACH (link, json_get(present, "Policies"))
-		if (str_equal(json_string_at(link, "Name"), grant->policy))
-			return 0;
+	if (grants_is_attached(present, grant->policy))
+		return 0;
 	if (!json_get(wanted, "Policies"))
 		json_set(wanted, "Policies", cJSON_CreateArray());
 	cJSON_AddItemToArray(json_member(wanted, "Policies"), json_object("Name", json_string(grant->policy), NULL));

@@ -11,7 +11,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define AGAIN_MS ((int64_t)1000)
 /* Requests are retried for this long, because a restore can be followed by a leader election. */
 #define ELECTION_MS ((int64_t)20 * 1000)
 
@@ -240,10 +239,8 @@ static int check_known(const struct acl_caller *caller, struct client_token *tok
 int client_tokens_repair(const struct acl_caller *caller, struct client_tokens *tokens, const struct progress *progress,
                          struct err *err)
 {
-	struct poller poller =
-	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
+	struct poller poller = acl_poller(caller, progress, ELECTION_MS);
 
-	poller.lease = progress->lease;
 	for (size_t i = 0; i < tokens->count;) {
 		struct client_token *token = &tokens->items[i];
 		_cleanup_err_ struct err failure = ERR_INIT;

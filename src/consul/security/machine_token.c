@@ -96,10 +96,7 @@ int machine_token_update(const struct acl_caller *caller, const char *token, boo
 
 	if (acl_token_read(caller, token, &present, err) < 0)
 		return -1;
-	*ret_changed = present != NULL;
-	JSON_FOR_EACH (link, json_get(present, "Policies"))
-		if (str_equal(json_string_at(link, "Name"), grant.policy))
-			*ret_changed = false;
+	*ret_changed = present && !grants_is_attached(present, grant.policy);
 	if (!*ret_changed || dry_run)
 		return 0;
 	if (acl_policy_create(caller, &grant, err) < 0)

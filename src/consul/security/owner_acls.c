@@ -10,13 +10,6 @@
 /* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
 #define OF_CHART_SERVER "Server Token for "
 
-#define AGAIN_MS ((int64_t)1000)
-/*
- * Requests are retried for this long, because the leader reinitializes its ACLs after a restore, and an election might
- * follow.
- */
-#define ELECTION_MS ((int64_t)60 * 1000)
-
 #define GO_EPOCH_S ((uint64_t)62135596800) /* From the year 1 to 1970. */
 
 enum { MANAGEMENT_TOKENS_MAX = 5, GO_TIME_BYTES = 15 };
@@ -365,15 +358,13 @@ static int try_to_write(const struct acl_caller *caller, const struct owner_acls
 int owner_acls_write(const struct acl_caller *caller, const struct owner_acls *acls, const struct saved_tokens *saved,
                      const struct progress *progress, struct err *err)
 {
-	struct poller poller =
-	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
+	struct poller poller = acl_poller(caller, progress, ACL_ELECTION_MS);
 	const int tokens = cJSON_GetArraySize(acls->kept.tokens);
 	struct writing writing = { 0 };
 	int status = -1;
 
 	if (tokens == 0)
 		return 0;
-	poller.lease = progress->lease;
 	while (poller_next(&poller, err)) {
 		status = try_to_write(caller, acls, saved, &writing, err);
 		if (status == 0 || !poller_retries(&poller, err))
