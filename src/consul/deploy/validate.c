@@ -364,7 +364,7 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 {
 	const cJSON *status = json_named(json_at(pod, "status.containerStatuses"), CHECK_CONTAINER);
 	const cJSON *terminated = json_at(status, "state.terminated");
-	struct kube_pod decoded = KUBE_POD_INIT;
+	_cleanup_(kube_pod_release) struct kube_pod decoded = KUBE_POD_INIT;
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
 	if (terminated) {
@@ -379,7 +379,6 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 	} else if (status) {
 		read_waiting(json_at(status, "state.waiting"), ret_validation);
 	}
-	kube_pod_release(&decoded);
 }
 
 /* ------------------------------------------------------------- validating in a server or in a test pod */
@@ -547,10 +546,9 @@ int validate_in_pod(struct kube_client *client, const struct validate_pod_option
 
 void validate_delete_pod(struct kube_client *client, const char *path, int64_t deadline_ms)
 {
-	struct kube_call call = { .method = KUBE_DELETE, .path = path };
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
 	if (path && kube_client_do(client, &call, deadline_ms, &ignored) < 0)
 		err_release(&ignored);
-	kube_call_release(&call);
 }

@@ -361,10 +361,8 @@ static void future_force_leave(struct future *future, const char *node)
 
 static void add_server(struct cluster_state *state, struct future *future)
 {
-	struct server *server;
+	struct server *server = ARRAY_PUSH(state->servers, state->server_count);
 
-	state->servers = xreallocarray(state->servers, state->server_count + 1, sizeof(*state->servers));
-	server = &state->servers[state->server_count];
 	*server = (struct server){ .ordinal = state->set.ordinal_start + state->set.replicas - 1,
 		                   .pod = KUBE_POD_INIT,
 		                   .agent = AGENT_SETTINGS_INIT,
@@ -373,7 +371,6 @@ static void add_server(struct cluster_state *state, struct future *future)
 	predicted_pod(state, server);
 	future_list_server(server, future);
 	future_add_self(future, server);
-	state->server_count++;
 }
 
 /*
@@ -473,19 +470,17 @@ static void predict_successor(struct cluster_state *state, const struct step *st
 /* Predicts the members, the peers and the leader that all servers will report after the step. */
 static void predict(const struct cluster_state *state, const struct step *step, struct future *ret_future)
 {
-	struct diagnosis diagnosis;
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(diagnosis_release) struct diagnosis diagnosis = { 0 };
 
 	diagnosis_begin(&diagnosis, state, &assessment);
 	future_begin(&diagnosis, ret_future);
 	predict_in_cluster(&diagnosis, step, ret_future);
-	diagnosis_release(&diagnosis);
-	assessment_release(&assessment);
 }
 
 void plan_predict(struct cluster_state *state, const struct step *step)
 {
-	struct future future;
+	_cleanup_(future_release) struct future future = { 0 };
 
 	if (step->kind == STEP_MIN_QUORUM)
 		state->autopilot.min_quorum = step->number;
@@ -502,7 +497,6 @@ void plan_predict(struct cluster_state *state, const struct step *step)
 	if (step->kind == STEP_RESTART)
 		predict_successor(state, step, &future);
 	future_apply(&future, state);
-	future_release(&future);
 }
 
 void plan_predict_template(struct cluster_state *state)
@@ -518,17 +512,14 @@ void plan_predict_template(struct cluster_state *state)
 
 static bool comes_to_rest(const struct server_info *info)
 {
-	struct not_ready not_ready = NOT_READY_INIT;
-	bool broken;
+	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 
 	if (info->server->pod.deleting)
 		return true; /* Kubernetes recreates the pod, because the StatefulSet still includes its ordinal. */
 	if (info->peer && info->peer->voter)
 		return info->live;
 	not_ready_explain(info->server, info->peer != NULL, false, &not_ready);
-	broken = not_ready.broken;
-	not_ready_release(&not_ready);
-	return !broken;
+	return !not_ready.broken;
 }
 
 /* Returns true if the server is leaving or has left gossip, but is still a Raft peer. */
@@ -660,7 +651,7 @@ void plan_predict_settled(struct cluster_state *state)
 {
 	struct diagnosis diagnosis;
 	struct assessment assessment = ASSESSMENT_INIT;
-	struct future future;
+	_cleanup_(future_release) struct future future = { 0 };
 	_cleanup_free_ bool *settled = xcalloc(state->server_count, sizeof(*settled));
 
 	drop_deleted_claims(state);
@@ -681,5 +672,4 @@ void plan_predict_settled(struct cluster_state *state)
 	for (size_t i = 0; i < state->other_count; i++)
 		state->others[i].observed_generation = state->others[i].generation;
 	future_apply(&future, state);
-	future_release(&future);
 }

@@ -249,8 +249,8 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 
 void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	struct diagnosis diagnosis;
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(diagnosis_release) struct diagnosis diagnosis = { 0 };
 
 	diagnosis_begin(&diagnosis, state, &assessment);
 	switch (goal->kind) {
@@ -278,5 +278,4 @@ void plan_notes(const struct cluster_state *state, const struct goal *goal, stru
 		note_data(state, goal, list);
 	if (!goal->servers || goal->servers->count == 0)
 		note_failed_strangers(&diagnosis, list);
-	diagnosis_release(&diagnosis);
 }

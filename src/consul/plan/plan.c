@@ -287,13 +287,12 @@ static void check_arithmetic(struct planner *planner)
 	if (decision->kind != DECISION_STEP || costs_nothing(&step) || step.needs_no_quorum || step.has_no_vote ||
 	    (step.after.live_voters >= step.after.quorum && step.after.live_voters <= step.after.voters))
 		return;
-	decision->step = (struct step)STEP_INIT;
 	plan_refuse(planner, RULE_QUORUM, true, NULL,
 	            "this step would leave %" PRId64 " of %" PRId64 " voters alive, fewer than the quorum of %" PRId64
 	            ": %s",
 	            step.after.live_voters, step.after.voters, step.after.quorum, step.text);
 	plan_hint_health(planner, "dead voters must be removed first");
-	step_release(&step);
+	step_release(&decision->step);
 }
 
 /*
@@ -313,8 +312,7 @@ static void check_symptoms(struct planner *planner)
 	if (decision->kind != DECISION_STEP || (stops ? !target : step.kind != STEP_REPLICAS) || step.needs_no_quorum ||
 	    step.has_no_vote || !plan_check_writes(planner, target))
 		return;
-	decision->step = (struct step)STEP_INIT;
-	step_release(&step);
+	step_release(&decision->step);
 }
 
 typedef int step_guard(const struct cluster_state *state, const struct goal *goal, const struct step *step,
@@ -328,14 +326,12 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct decision *decision = planner->decision;
-	struct step step = decision->step;
 
-	if (decision->kind != DECISION_STEP || guard(planner->state, planner->goal, &step, &err) == 0)
+	if (decision->kind != DECISION_STEP || guard(planner->state, planner->goal, &decision->step, &err) == 0)
 		return;
-	decision->step = (struct step)STEP_INIT;
+	step_release(&decision->step);
 	plan_refuse(planner, rule, err.kind == ERR_UNAVAILABLE, NULL, "%s", err.message);
 	decision->hint = TAKE(err.hint);
-	step_release(&step);
 }
 
 /* Returns whether a server may have foreign data, which only the missing list of PVCs would show. */

@@ -66,13 +66,12 @@ static bool stays_down(const struct server_info *info)
 static bool is_hopeless(const struct server_info *info)
 {
 	const struct kube_container *container = info->server->container;
-	struct not_ready not_ready = NOT_READY_INIT;
+	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 	bool broken;
 
 	not_ready_explain(info->server, false, false, &not_ready);
 	broken = not_ready.broken || info->server->pod.unscheduled_message ||
 	         (container && container->terminated_reason && container->restarts >= CRASHES_MIN);
-	not_ready_release(&not_ready);
 	return broken && stays_down(info) && !info->server->pod.deleting;
 }
 

@@ -26,7 +26,7 @@ bool step_equal(const struct step *a, const struct step *b)
 		return false;
 	if (a->kind == STEP_RESTART && !str_equal(a->uid, b->uid))
 		return false;
-	return str_equal(a->object, b->object) || (!a->object && !b->object);
+	return str_equal(a->object, b->object);
 }
 
 void steps_release(struct steps *steps)
@@ -124,13 +124,9 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 
 bool step_shows(const struct cluster_state *state, const struct step *step)
 {
-	struct diagnosis diagnosis;
-	struct assessment assessment = ASSESSMENT_INIT;
-	bool result;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(diagnosis_release) struct diagnosis diagnosis = { 0 };
 
 	diagnosis_begin(&diagnosis, state, &assessment);
-	result = shows(&diagnosis, step);
-	diagnosis_release(&diagnosis);
-	assessment_release(&assessment);
-	return result;
+	return shows(&diagnosis, step);
 }

@@ -439,7 +439,7 @@ int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_op
 		.ops = ops, .options = options, .now = RECOVERY_OBSERVATION_INIT, .agreed = agreed
 	};
 	int status = observe_settled(&run, err);
-	struct recovery_observation seen = run.now;
+	_cleanup_(recovery_observation_release) struct recovery_observation seen = run.now;
 
 	*ret_begun = false;
 	run.now = (struct recovery_observation)RECOVERY_OBSERVATION_INIT;
@@ -453,6 +453,5 @@ int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_op
 		status = recover(&run, &seen, ret_begun, err);
 	free(run.undone);
 	recovery_observation_release(&run.now);
-	recovery_observation_release(&seen);
 	return status;
 }

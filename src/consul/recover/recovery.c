@@ -736,7 +736,7 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 {
 	const struct recovery *recovery = planner->recovery;
 	const struct server *led = find_led(planner->state);
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assess(planner->state, &assessment);
 	if (assessment.leader_name)
@@ -746,7 +746,6 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 	else if (led)
 		refuse(planner, true, ERR_REFUSED, "%s is still in contact with a leader: %s", led->name,
 		       led->view.self_known ? led->view.self.leader_address : led->view.status.leader_address);
-	assessment_release(&assessment);
 	return recovery->kind == RECOVERY_TIDY || recovery->text;
 }
 

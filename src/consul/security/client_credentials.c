@@ -44,14 +44,11 @@ static int create_secret(struct making *making, struct err *err)
 	_cleanup_free_ char *collection = kube_list_path(KUBE_SECRETS, state->namespace_name, NULL);
 	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, collection);
 	_cleanup_free_ char *body = json_text(secret);
-	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
-	int status = kube_client_do(making->client, &call, making->deadline_ms, err);
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
 
-	if (status == 0)
-		making->secret = TAKE(call.json);
-	kube_call_release(&call);
-	if (status < 0)
+	if (kube_client_do(making->client, &call, making->deadline_ms, err) < 0)
 		return err_wrap(err, "secret/%s", making->name);
+	making->secret = TAKE(call.json);
 	progress_notify(making->progress, "secret/%s created", making->name);
 	return 0;
 }
