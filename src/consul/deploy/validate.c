@@ -434,11 +434,10 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 	                                      "2Capp.kubernetes.io%%2Finstance%%3D%s",
 	                                      collection, set_name);
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *pod;
 
 	if (kube_get_optional(client, path, kube_deadline(client, REQUEST_LEASED, CLOCK_NEVER), &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (pod, json_get(list, "items")) {
+	JSON_FOR_EACH (pod, json_get(list, "items")) {
 		const char *phase = json_string_at(pod, "status.phase"), *name = json_string_at(pod, "metadata.name");
 		_cleanup_free_ char *old = name ? xasprintf("%s/%s", collection, name) : NULL;
 

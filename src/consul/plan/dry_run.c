@@ -79,13 +79,10 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
  */
 static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
 {
-	for (size_t i = 0; i < own->member_count; i++) {
-		const struct member *member = &own->members[i];
-
+	ARRAY_FOR_EACH (member, own->members, own->member_count)
 		if (member->is_server && (member->status == MEMBER_LEFT || member->status == MEMBER_FAILED) &&
 		    !plan_server(diagnosis, member->name) && !agent_view_member_by_name(to, member->name))
 			*ARRAY_PUSH(to->members, to->member_count) = copy_member(member);
-	}
 }
 
 /* Initializes the prediction from the member list and the peer list that the diagnosis uses. */
@@ -151,8 +148,7 @@ static void future_drop_peer(struct agent_view *view, const char *id_or_address)
 static void future_elect(struct future *future, const char *id, const char *not_address)
 {
 	replace_string(&future->leader, NULL);
-	for (size_t i = 0; i < future->view.peer_count; i++) {
-		struct peer *peer = &future->view.peers[i];
+	ARRAY_FOR_EACH (peer, future->view.peers, future->view.peer_count) {
 		bool fits = id ? str_equal(peer->id, id) : peer->voter && !str_equal(peer->address, not_address);
 
 		peer->leader = fits && !future->leader;
@@ -176,12 +172,9 @@ static void future_send(const struct future *future, struct server *server)
 /* Copies the prediction to every server that responded, except for servers whose peer list is empty. */
 static void future_apply(const struct future *future, struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		if (agent_view_answered(view) && !(view->peers_known && view->peer_count == 0))
-			future_send(future, &state->servers[i]);
-	}
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (agent_view_answered(&server->view) && !(server->view.peers_known && server->view.peer_count == 0))
+			future_send(future, server);
 }
 
 /* ------------------------------------------------------------------------------------------ servers */
@@ -344,8 +337,7 @@ static void future_leave(struct future *future, const struct server_info *info)
 
 static void future_force_leave(struct future *future, const char *node)
 {
-	for (size_t i = 0; i < future->view.member_count; i++) {
-		struct member *member = &future->view.members[i];
+	ARRAY_FOR_EACH (member, future->view.members, future->view.member_count) {
 		_cleanup_free_ char *address = NULL;
 
 		if (!str_equal(member->name, node))
@@ -446,9 +438,7 @@ static void predict_replicas(struct cluster_state *state, const struct step *ste
 
 static void predict_successor(struct cluster_state *state, const struct step *step, struct future *future)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!str_equal(server->name, step->object))
 			continue;
 		kube_pod_release(&server->pod);
@@ -565,9 +555,7 @@ static void settle_vote(struct future *future, const struct server_info *info)
 		future_list_server(info->server, future);
 		return;
 	}
-	for (size_t i = 0; i < future->view.peer_count; i++) {
-		struct peer *peer = &future->view.peers[i];
-
+	ARRAY_FOR_EACH (peer, future->view.peers, future->view.peer_count) {
 		if (!str_equal(peer->address, info->peer->address))
 			continue;
 		peer->voter = !info->reserve;

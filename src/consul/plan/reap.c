@@ -59,8 +59,7 @@ static const struct member *find_living(const struct planner *planner, const str
 {
 	const struct agent_view *view = &planner->diagnosis.members_of->view;
 
-	for (size_t i = 0; i < view->member_count; i++) {
-		const struct member *member = &view->members[i];
+	ARRAY_FOR_EACH (member, view->members, view->member_count) {
 		bool is_same = !str_is_empty(peer->id) && str_equal(peer->id, member->id);
 
 		if (member->is_server && member->status == MEMBER_ALIVE &&
@@ -94,9 +93,7 @@ static bool remove_peer(struct planner *planner, const struct peer *peer)
 
 static const struct server_info *server_of_peer(const struct planner *planner, const struct peer *peer)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->peer == peer || (peer->id && str_equal(peer->id, info->server->view.self.id)))
 			return info;
 	return NULL;
@@ -148,9 +145,7 @@ static bool clean_member(struct planner *planner, const struct member *member, b
  */
 bool plan_nodes_are_pods(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->member && !str_equal(info->member->name, info->server->name))
 			return false;
 	return true;
@@ -162,9 +157,7 @@ bool plan_nodes_are_pods(const struct planner *planner)
  */
 static const struct server_info *find_memberless(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && !info->member)
 			return info;
 	return NULL;
@@ -218,11 +211,10 @@ static bool has_live_leftover(struct planner *planner)
 		plan_refuse(planner, RULE_COULD_RETURN, true, NULL,
 		            "%s matches none of the server pods that were checked, but gossip reports it as alive (%s)",
 		            member->name, member->address);
-		plan_hint(planner,
-		          "find the pod with this address: kubectl get pods -A -o wide "
-		          "--field-selector=status.podIP=%s {context}",
-		          word);
-		return true;
+		return plan_hint(planner,
+		                 "find the pod with this address: kubectl get pods -A -o wide "
+		                 "--field-selector=status.podIP=%s {context}",
+		                 word);
 	}
 	return false;
 }
@@ -234,9 +226,7 @@ static bool has_live_leftover(struct planner *planner)
  */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if ((info->wanted && !info->answered) || ((info->wanted || info->server->has_pod) && !info->peer))
 			return info;
 	return NULL;
@@ -276,8 +266,7 @@ bool plan_reap_peers(struct planner *planner)
 		    planner, RULE_COULD_RETURN, true, peerless,
 		    "the unnamed Raft peer %s may belong to %s, which does not respond or has no known Raft peer",
 		    peer->address, peerless->server->name);
-		plan_hint(planner, "if you are sure that no server uses it: kubectl consul reap %s {set}", word);
-		return true;
+		return plan_hint(planner, "if you are sure that no server uses it: kubectl consul reap %s {set}", word);
 	}
 	return false;
 }
@@ -287,9 +276,7 @@ bool plan_reap_peers(struct planner *planner)
 /* Returns true if the member matches one of the current servers, by name or by ID. */
 static bool is_of_server(const struct planner *planner, const struct member *member)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (str_equal(member->name, info->server->name) ||
 		    (info->member && str_equal(member->name, info->member->name)) ||
 		    (!str_is_empty(member->id) && str_equal(member->id, info->server->view.self.id)))
@@ -339,9 +326,7 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
  */
 static bool clean_other_lists(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (viewer, diagnosis) {
+	FOR_EACH_SERVER (viewer, &planner->diagnosis) {
 		const struct agent_view *view = &viewer->server->view;
 
 		for (size_t i = 0; viewer->wanted && viewer->live && i < view->member_count; i++) {
@@ -361,11 +346,9 @@ static bool clean_other_lists(struct planner *planner)
 
 static bool names_member(const struct planner *planner, const struct member *member)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
 	if (is_named(planner, member->name))
 		return true;
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->member == member && is_named(planner, info->server->name))
 			return true;
 	return false;
@@ -382,12 +365,10 @@ static bool lives(struct planner *planner, const struct server_info *info)
 
 static bool refuses_named(struct planner *planner, const struct member *member)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
 	if (!member->is_server)
 		return plan_refuse(planner, RULE_COULD_RETURN, false, NULL, "%s is a client agent, not a server",
 		                   member->name);
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->member == member && lives(planner, info))
 			return true;
 	if (member->status == MEMBER_ALIVE)
@@ -400,13 +381,10 @@ static bool clean_named_members(struct planner *planner)
 {
 	const struct agent_view *view = &planner->diagnosis.members_of->view;
 
-	for (size_t i = 0; i < view->member_count; i++) {
-		const struct member *member = &view->members[i];
-
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
 		if (names_member(planner, member) &&
 		    (refuses_named(planner, member) || clean_member(planner, member, false)))
 			return true;
-	}
 	return false;
 }
 
@@ -425,16 +403,14 @@ static bool refuses_guess(struct planner *planner, const struct peer *peer, cons
 	plan_refuse(planner, RULE_COULD_RETURN, true, info,
 	            "cannot determine which Raft peer belongs to %s: several peers have addresses that match no pod",
 	            info->server->name);
-	plan_hint_health(planner, "specify the peer's address or ID instead");
-	return true;
+	return plan_hint_health(planner, "specify the peer's address or ID instead");
 }
 
 static bool clean_named_peers(struct planner *planner)
 {
 	const struct agent_view *view = &planner->diagnosis.peers_of->view;
 
-	for (size_t i = 0; i < view->peer_count; i++) {
-		const struct peer *peer = &view->peers[i];
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {
 		const struct server_info *info = server_of_peer(planner, peer);
 		const struct member *member = diagnosis_member_of_peer(&planner->diagnosis, peer);
 
@@ -456,9 +432,7 @@ static bool clean_named_peers(struct planner *planner)
  */
 static const struct server_info *find_unheard(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && info->running && !info->answered && !info->peer)
 			return info;
 	return NULL;
@@ -479,8 +453,7 @@ bool plan_reap(struct planner *planner)
 		    planner, RULE_UNKNOWN, true, unheard,
 		    "%s is running but does not respond, and the responding servers do not list it as a Raft peer",
 		    unheard->server->name);
-		plan_hint_health(planner, "this server may belong to another cluster");
-		return true;
+		return plan_hint_health(planner, "this server may belong to another cluster");
 	}
 	if (is_selective(planner))
 		return clean_named_members(planner) || clean_named_peers(planner) || clean_other_lists(planner);
@@ -506,8 +479,8 @@ bool plan_check_orphan_voter(struct planner *planner)
 		word = shell_quote(member ? member->name : str_is_empty(peer->id) ? peer->address : peer->id);
 		plan_refuse(planner, RULE_QUORUM, true, NULL, "Raft voter %s (%s) is dead and has no pod",
 		            peer->name ? peer->name : "(unknown)", peer->address);
-		plan_hint(planner, "if that server will not return, remove it: kubectl consul reap %s {set}", word);
-		return true;
+		return plan_hint(planner, "if that server will not return, remove it: kubectl consul reap %s {set}",
+		                 word);
 	}
 	return false;
 }

@@ -283,9 +283,8 @@ static bool scales_up(struct planner *planner)
 static const struct server_info *find_target(const struct planner *planner)
 {
 	const struct kube_statefulset *set = &planner->state->set;
-	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->server->ordinal == set->ordinal_start + set->replicas - 1)
 			return info;
 	return NULL;

@@ -157,9 +157,7 @@ const struct server *unblock_unjoined(const struct cluster_state *state, struct 
 	for (size_t i = 0; i < state->server_count; i++)
 		if (runs(&state->servers[i]) && !is_blank(state, &state->servers[i]))
 			return NULL;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!runs(server))
 			continue;
 		if (!target)

@@ -363,9 +363,7 @@ static void object_to_haste(struct recovery_planner *planner)
 		recovery_hint_wait(planner);
 		planner->is_transient = true;
 	}
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (row->role != ROLE_RETURNS || !may_count(row))
 			continue;
 		object(planner, "%s may return with its data (%s)", row->name, row->why);
@@ -523,13 +521,10 @@ static char *peers_json(const struct recovery *recovery)
 {
 	cJSON *peers = cJSON_CreateArray();
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (row->role == ROLE_REMAINS)
 			cJSON_AddItemToArray(peers,
 			                     recovery_peer_json(row->id, row->address, votes_at_once(recovery, row)));
-	}
 	return json_text_take(peers);
 }
 

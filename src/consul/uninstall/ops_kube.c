@@ -94,11 +94,10 @@ static int delete_revisions(void *context, struct err *err)
 	_cleanup_free_ char *path = uninstall_list_path(&kube->plan->request, &revisions);
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
-	const cJSON *item;
 
 	if (kube_get_optional(kube->cluster->client, path, kube->cluster->deadline_ms, &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, json_get(list, "items"))
+	JSON_FOR_EACH (item, json_get(list, "items"))
 		if (delete_orphan(kube, &revisions, item, &failure) < 0)
 			return uninstall_may_fail(&revisions, &failure) ? 0 : err_move(err, &failure);
 	return 0;
@@ -111,12 +110,10 @@ static int count_pods(struct uninstall_kube *kube, int *ret_count, struct err *e
 	_cleanup_free_ char *path = uninstall_list_path(&kube->plan->request, &pods);
 	_cleanup_(kube_call_release) struct kube_call call = { .path = path, .wants_metadata = true };
 
-	const cJSON *item;
-
 	if (kube_client_do(kube->cluster->client, &call, kube->cluster->deadline_ms, err) < 0)
 		return -1;
 	*ret_count = 0;
-	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
+	JSON_FOR_EACH (item, json_get(call.json, "items")) {
 		const char *name = json_string_at(item, "metadata.name");
 
 		if (!name || kube_ordinal(kube->plan->request.name, name) < 0)

@@ -90,9 +90,7 @@ static bool is_known(const struct uninstall_plan *plan, const char *uid)
  */
 static bool is_owned_by_set(const struct uninstall_plan *plan, const cJSON *claim)
 {
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(claim, "metadata.ownerReferences"))
+	JSON_FOR_EACH (owner, json_at(claim, "metadata.ownerReferences"))
 		if (plan->set && str_equal(json_string_at(owner, "uid"), json_string_at(plan->set, "metadata.uid")))
 			return true;
 	return false;
@@ -105,9 +103,7 @@ static bool is_owned_by_set(const struct uninstall_plan *plan, const cJSON *clai
  */
 static bool goes_anyway(const cJSON *item)
 {
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(item, "metadata.ownerReferences"))
+	JSON_FOR_EACH (owner, json_at(item, "metadata.ownerReferences"))
 		if (str_equal(json_string_at(owner, "kind"), "Pod"))
 			return true;
 	return json_at(item, "metadata.deletionTimestamp") != NULL;
