@@ -106,15 +106,12 @@ static char *shown_leftovers(const struct leftovers *leftovers)
 	return list_first(&leftovers->shown, CLAIMS_SHOWN, ", ", " and ");
 }
 
-static void hint_delete(const struct preflight_input *input, const struct leftovers *leftovers, const char *otherwise,
-                        struct preflight_check *check)
+static void hint_delete(const struct leftovers *leftovers, const char *otherwise, struct preflight_check *check)
 {
 	_cleanup_free_ char *names = strv_join(&leftovers->names, " ", " ");
-	_cleanup_free_ char *command =
-	    printed_text(input->target, "kubectl delete persistentvolumeclaim {namespace} %s", names);
 
 	check_hint(check, PREFLIGHT_PROBLEM, "%s; or delete the data if you do not need it:", otherwise);
-	check_paste(check, PREFLIGHT_PROBLEM, command);
+	check_paste(check, PREFLIGHT_PROBLEM, "kubectl delete persistentvolumeclaim {namespace} %s", names);
 }
 
 /*
@@ -194,7 +191,7 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 		          "data from an earlier cluster is in %s: servers that start with this data would use the old "
 		          "gossip key, and could not join servers that use the new key",
 		          shown);
-		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
+		hint_delete(leftovers, "to use the data, first restore the Secrets of that cluster", check);
 	} else if (leftovers->older.count > 0 && input->request->stopped_s == 0) {
 		_cleanup_free_ char *older = strv_join(&leftovers->older, ", ", " and ");
 

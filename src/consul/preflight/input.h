@@ -96,7 +96,8 @@ void check_say(struct preflight_check *check, enum preflight_outcome outcome, co
  */
 void check_hint(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *text);
+void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /*
  * Reports the outcome PREFLIGHT_UNKNOWN because a read has failed with `err`. `what` describes the data, for example

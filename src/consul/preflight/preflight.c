@@ -177,10 +177,10 @@ void check_hint(struct preflight_check *check, enum preflight_outcome outcome, c
 		join(&check->hint, "\n", TAKE(hint));
 }
 
-void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *text)
+void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
 {
 	if (outcome == check->outcome)
-		join(&check->paste, "\n", xstrdup(text));
+		join(&check->paste, "\n", PRINTED_ARGUMENTS(check->target, format));
 }
 
 void check_unknown(struct preflight_check *check, const char *what, const struct err *err)
@@ -231,13 +231,11 @@ void check_namespace(const struct preflight_input *input, struct preflight_check
 {
 	const struct kube_call *call = input->namespace_call;
 	const char *name = input->request->namespace_name;
-	_cleanup_free_ char *command = NULL;
 
 	if (call->err.kind == ERR_NOT_FOUND) {
 		check_say(check, PREFLIGHT_PROBLEM, "namespace \"%s\" does not exist", name);
 		check_hint(check, PREFLIGHT_PROBLEM, "create it, or choose another with -n:");
-		command = printed_text(input->target, "kubectl create namespace %s {context}", name);
-		check_paste(check, PREFLIGHT_PROBLEM, command);
+		check_paste(check, PREFLIGHT_PROBLEM, "kubectl create namespace %s {context}", name);
 	} else if (err_is_set(&call->err)) {
 		check_unknown(check, "the namespace", &call->err);
 	} else if (str_equal(json_string_at(call->json, "status.phase"), "Terminating")) {
@@ -421,7 +419,7 @@ void check_image(const struct preflight_input *input, struct preflight_check *ch
 		check_say(check, PREFLIGHT_FINE, "no pods are created");
 	if (input->request->refusal) {
 		check_say(check, PREFLIGHT_PROBLEM, "%s", input->request->refusal);
-		check_paste(check, PREFLIGHT_PROBLEM, input->request->refusal_paste);
+		check_paste(check, PREFLIGHT_PROBLEM, "%s", input->request->refusal_paste);
 	} else if (input->request->way) {
 		check_say(check, PREFLIGHT_FINE, "%s", input->request->way);
 	}

@@ -538,9 +538,9 @@ static void paste_roles(const struct preflight_input *input, bool wished, bool i
 	if (!user)
 		check_hint(check, check->outcome, "(replace " USER_UNKNOWN " with your user name)");
 	if (role)
-		check_paste(check, check->outcome, role);
+		check_paste(check, check->outcome, "%s", role);
 	if (cluster_role)
-		check_paste(check, check->outcome, cluster_role);
+		check_paste(check, check->outcome, "%s", cluster_role);
 }
 
 static void say_wished(const struct preflight_input *input, struct preflight_check *check)

@@ -340,20 +340,18 @@ static bool hint_webhook(const struct trial *trial, struct preflight_check *chec
 	                                manifest_is_ours(object->live));
 	check_hint(check, PREFLIGHT_PROBLEM, "%s:", advice.text);
 	if (!check->paste || !strstr(check->paste, advice.command))
-		check_paste(check, PREFLIGHT_PROBLEM, advice.command);
+		check_paste(check, PREFLIGHT_PROBLEM, "%s", advice.command);
 	return true;
 }
 
 static void hint_host_ports(const struct preflight_input *input, struct preflight_check *check)
 {
-	_cleanup_free_ char *command = printed_text(
-	    check->target, "kubectl label namespace %s " POD_SECURITY_LABEL "=privileged --overwrite {context}",
-	    input->request->namespace_name);
-
 	check_hint(check, PREFLIGHT_PROBLEM,
 	           "host ports require the Pod Security level \"privileged\"; to set this level for all pods in the "
 	           "namespace:");
-	check_paste(check, PREFLIGHT_PROBLEM, command);
+	check_paste(check, PREFLIGHT_PROBLEM,
+	            "kubectl label namespace %s " POD_SECURITY_LABEL "=privileged --overwrite {context}",
+	            input->request->namespace_name);
 }
 
 /*
@@ -375,7 +373,7 @@ static const char *level_against_host_ports(const struct preflight_input *input,
  */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
-	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL, *command = NULL;
+	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL;
 
 	if (trial->test.admission == KUBE_ADMISSION_NO_ROOM) {
 		check_hint(check, PREFLIGHT_PROBLEM, "raise the quota, or choose another namespace with -n");
@@ -390,8 +388,7 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 	check_hint(check, PREFLIGHT_PROBLEM,
 	           "the pods were tested without their ServiceAccount, which does not exist yet; if that "
 	           "ServiceAccount is exempt from the rule that rejected the pods, create it first:");
-	command = printed_text(check->target, "kubectl create serviceaccount %s {namespace}", account);
-	check_paste(check, PREFLIGHT_PROBLEM, command);
+	check_paste(check, PREFLIGHT_PROBLEM, "kubectl create serviceaccount %s {namespace}", account);
 }
 
 /*
