@@ -177,19 +177,24 @@ static bool needs_restart(const struct inventory_workload *workload, const void 
 	       gets_new_token(workload, context);
 }
 
+static void add_names(struct strv *lines, const char *text, const struct strv *names)
+{
+	_cleanup_free_ char *list = list_names(names);
+
+	if (names->count > 0)
+		strv_addf(lines, "%s: %s.", text, list);
+}
+
 static void name_workloads(const struct restore_clients *clients, restart_test *test, const char *text,
                            struct strv *lines)
 {
 	const struct cluster_state *state = clients->state;
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if ((workload->pod_count > 0 || !workload->pods_known) && test(workload, clients))
 			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
-	list = list_names(&names);
-	if (names.count > 0)
-		strv_addf(lines, "%s: %s.", text, list);
+	add_names(lines, text, &names);
 }
 
 static void add_restarts(const struct restore_clients *clients, restart_test *test, const char *heading,
@@ -244,19 +249,12 @@ static void describe_tokens(const struct restore_clients *clients, struct strv *
 	const struct client_tokens *tokens = &clients->tokens;
 	const struct strv *saved = &clients->saved_tokens->secrets;
 	_cleanup_strv_ struct strv kept = STRV_INIT, others = STRV_INIT;
-	_cleanup_free_ char *kept_list = NULL, *other_list = NULL;
 
 	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
 		strv_add_once(token->json || strv_contains(saved, token->secret) ? &kept : &others, token->place);
 	restore_access_name_lost(&clients->access, &others);
-	kept_list = list_names(&kept);
-	other_list = list_names(&others);
-	if (kept.count > 0)
-		strv_addf(lines, "The tokens of these clients are kept: %s.", kept_list);
-	if (others.count > 0)
-		strv_addf(lines,
-		          "The tokens of these clients were not found in the snapshot, and must be reissued: %s.",
-		          other_list);
+	add_names(lines, "The tokens of these clients are kept", &kept);
+	add_names(lines, "The tokens of these clients were not found in the snapshot, and must be reissued", &others);
 }
 
 static void describe_mesh(const struct restore_clients *clients, struct strv *lines)
