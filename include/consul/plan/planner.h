@@ -191,11 +191,8 @@ bool plan_nodes_are_pods(const struct planner *planner);
 /* Returns the server that runs in the pod with this name, or NULL if there is none. */
 const struct server_info *plan_server(const struct diagnosis *diagnosis, const char *name);
 
-/*
- * Returns the name of the pod whose agent should receive a request: the leader, or else a live voter, but never
- * `except`. Returns NULL if there is no such pod.
- */
-const char *plan_through(const struct planner *planner, const struct server_info *except);
+/* Returns the name of the pod whose agent should receive a request: the leader, or else a live voter, or NULL. */
+const char *plan_through(const struct planner *planner);
 
 /* Returns the PVC at position index (starting at 0) among the PVCs of this ordinal, or NULL if there is none. */
 const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);

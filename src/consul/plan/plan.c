@@ -207,15 +207,15 @@ const struct server_info *plan_server(const struct diagnosis *diagnosis, const c
 	return NULL;
 }
 
-const char *plan_through(const struct planner *planner, const struct server_info *except)
+const char *plan_through(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
 
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info != except && info->live && info->server == planner->assessment.leader)
+		if (info->live && info->server == planner->assessment.leader)
 			return info->server->name;
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info != except && info->live && info->peer && info->peer->voter)
+		if (info->live && info->peer && info->peer->voter)
 			return info->server->name;
 	return NULL;
 }

@@ -46,7 +46,7 @@ static bool prune(struct planner *planner, const struct member *member)
 	                              member->address);
 
 	step->object = xstrdup(member->name);
-	step->through = xstrdup_null(plan_through(planner, NULL));
+	step->through = xstrdup_null(plan_through(planner));
 	return true;
 }
 
@@ -84,7 +84,7 @@ static bool remove_peer(struct planner *planner, const struct peer *peer)
 	                 "remove peer %s (%s) from Raft", peer->address, name);
 	step->by_address = by_address;
 	step->object = xstrdup(by_address ? peer->address : peer->id);
-	step->through = xstrdup_null(plan_through(planner, NULL));
+	step->through = xstrdup_null(plan_through(planner));
 	plan_arithmetic(&step->after, peer->voter ? -1 : 0, 0);
 	return true;
 }
@@ -122,8 +122,7 @@ static bool clean_member(struct planner *planner, const struct member *member, b
 
 	switch (member->status) {
 	case MEMBER_FAILED:
-		return refuses_shared_id(planner, member, peer) ||
-		       force_leave(planner, member, plan_through(planner, NULL));
+		return refuses_shared_id(planner, member, peer) || force_leave(planner, member, plan_through(planner));
 	case MEMBER_LEAVING:
 		return plan_wait(planner, NULL, "%s: leaving", member->name);
 	case MEMBER_LEFT:

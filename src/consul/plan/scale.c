@@ -325,7 +325,7 @@ static bool sets_min_quorum(struct planner *planner)
 	step = plan_step(planner, STEP_MIN_QUORUM, NULL, "autopilot's min_quorum %" PRId64 " -> %" PRId64,
 	                 autopilot->min_quorum, wanted);
 	step->number = wanted;
-	step->through = xstrdup_null(plan_through(planner, NULL));
+	step->through = xstrdup_null(plan_through(planner));
 	return true;
 }
 
