@@ -26,7 +26,6 @@
 #define CONSUL_ROTATION_CERTIFICATE_STEPS_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "consul/model/owners/chart_secrets.h"

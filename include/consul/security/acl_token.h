@@ -13,7 +13,6 @@
 #include "consul/model/tokens/grants.h"
 #include "consul/run/poller.h"
 #include "util/json_stream.h"
-#include "util/str.h"
 
 /* This struct specifies the server that receives the requests, and how to reach it. All pointers are borrowed. */
 struct acl_caller {

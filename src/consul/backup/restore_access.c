@@ -3,7 +3,6 @@
 #include "consul/clients/access.h"
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/run/poller.h"
-#include "util/clock.h"
 
 void restore_access_release(struct restore_access *access)
 {

@@ -5,7 +5,6 @@
 #include "consul/manifest/clients.h"
 #include "consul/model/owners/chart_secrets.h"
 #include "consul/model/owners/injector.h"
-#include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
 #include "util/json.h"

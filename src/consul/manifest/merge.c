@@ -1,7 +1,5 @@
 #include "consul/manifest/merge.h"
 
-#include <string.h>
-
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"

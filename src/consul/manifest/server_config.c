@@ -15,7 +15,6 @@
 #include "consul/model/tls/tls_secret.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /*
  * Returns true if the servers open the port named "grpc", which the service mesh uses. With TLS fully enabled, the

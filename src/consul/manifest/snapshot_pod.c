@@ -1,6 +1,5 @@
 #include "consul/manifest/snapshot_pod.h"
 
-#include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
 #include "consul/model/owners/injector.h"

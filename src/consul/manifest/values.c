@@ -2,7 +2,6 @@
 #include "consul/manifest/values.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "consul/manifest/host_ports.h"

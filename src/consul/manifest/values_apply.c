@@ -1,7 +1,6 @@
 /* This file applies values to the rendered objects, and determines how new values replace earlier values. */
 #include "consul/manifest/values.h"
 
-#include "consul/manifest/manifest.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "util/json.h"

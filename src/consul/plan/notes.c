@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
-#include "consul/health/remedies/remedy.h"
 #include "consul/health/conditions.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/tls/encryption.h"

@@ -6,7 +6,6 @@
  * servers and from the data directories. If a peer matches no server, the plugin uses the peer's address as a
  * placeholder ID. A placeholder is never written to a peers.json file.
  */
-#include "consul/model/parse.h"
 #include "planner.h"
 #include "util/mem.h"
 

@@ -8,7 +8,6 @@
 #include "consul/agent/http.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
-#include "consul/model/parse.h"
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"

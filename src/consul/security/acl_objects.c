@@ -1,7 +1,6 @@
 #include "consul/security/acl_objects.h"
 
 #include "acl_setup.h"
-#include "util/buf.h"
 #include "util/json.h"
 
 void acl_objects_init(struct acl_objects *objects)

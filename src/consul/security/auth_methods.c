@@ -4,7 +4,6 @@
 #include "consul/agent/http.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/run/poller.h"
-#include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
 

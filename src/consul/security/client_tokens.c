@@ -1,6 +1,5 @@
 #include "consul/security/client_tokens.h"
 
-#include "acl_setup.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/inventory/client_secrets.h"
@@ -8,8 +7,6 @@
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"
-#include "util/clock.h"
-#include "util/format.h"
 
 /* Requests are retried for this long, because a restore can be followed by a leader election. */
 #define ELECTION_MS ((int64_t)20 * 1000)

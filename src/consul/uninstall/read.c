@@ -1,7 +1,6 @@
 #include "consul/uninstall/read.h"
 
 #include "consul/model/inventory/collect.h"
-#include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/observe/inventory/inventory.h"
 #include "kube/rest/batch.h"

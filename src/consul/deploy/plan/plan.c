@@ -7,7 +7,6 @@
 #include "consul/deploy/want/exposure.h"
 #include "consul/preflight/preflight.h"
 #include "planner.h"
-#include "util/format.h"
 
 /* -------------------------------------------------------------------------------------------- the stages */
 

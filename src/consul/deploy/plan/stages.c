@@ -1,7 +1,6 @@
 /* This file maintains the list of stages. */
 #include "consul/deploy/read/record_configmap.h"
 #include "planner.h"
-#include "util/format.h"
 
 void deploy_plan_release(struct deploy_plan *plan)
 {

@@ -11,10 +11,8 @@
 
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
-#include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"
 #include "kube/objects/host_ports.h"
-#include "kube/rest/resource.h"
 
 /* ------------------------------------------------------------------------------------------- former ports */
 

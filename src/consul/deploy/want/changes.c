@@ -4,7 +4,6 @@
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
-#include "consul/model/labels.h"
 #include "util/json.h"
 
 /*

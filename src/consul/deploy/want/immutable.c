@@ -1,8 +1,6 @@
 /* This file contains the checks for changes that a deploy refuses to make. */
 #include "immutable.h"
 
-#include <inttypes.h>
-
 #include "certificates.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/tls/certificate.h"

@@ -11,7 +11,6 @@
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/user_config.h"
-#include "consul/manifest/values.h"
 #include "immutable.h"
 #include "kube/objects/objects.h"
 #include "pause.h"
