@@ -80,4 +80,7 @@ int64_t clock_parse_period_ms(const char *text);
  */
 char *clock_format_age(int64_t seconds) __attribute__((warn_unused_result));
 
+/* Returns a new string such as "2024-05-01T10:00:00Z (3m ago)". A time after now_s has the age zero. */
+char *clock_format_time_and_age(int64_t wall_s, int64_t now_s) __attribute__((warn_unused_result));
+
 #endif

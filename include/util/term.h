@@ -85,6 +85,9 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
  */
 void term_add_wrapped(struct buf *out, const char *text, size_t width, const char *indent);
 
+/* Works like term_add_wrapped for the rest of a line whose first `column` columns are filled, and ends the line. */
+void term_finish_line(struct buf *out, const char *text, size_t column, size_t width, const char *indent);
+
 /* Works like term_add_wrapped, but may break a line at any space, even inside a command. */
 void term_add_filled(struct buf *out, const char *text, size_t width, const char *indent);
 

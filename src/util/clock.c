@@ -296,3 +296,11 @@ char *clock_format_age(int64_t seconds)
 		return xasprintf("%lldy%lldd", s / 31536000, s / 86400 % 365);
 	return xasprintf("%lldy", s / 31536000);
 }
+
+char *clock_format_time_and_age(int64_t wall_s, int64_t now_s)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(wall_s);
+	_cleanup_free_ char *age = clock_format_age(now_s > wall_s ? now_s - wall_s : 0);
+
+	return xasprintf("%s (%s ago)", time, age);
+}

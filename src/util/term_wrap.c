@@ -377,6 +377,15 @@ void term_add_wrapped(struct buf *out, const char *text, size_t width, const cha
 	add_lines(out, text, &(struct layout){ width, indent, .finds_commands = true });
 }
 
+void term_finish_line(struct buf *out, const char *text, size_t column, size_t width, const char *indent)
+{
+	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)column, "", text);
+	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
+
+	term_add_wrapped(&wrapped, padded, width, indent);
+	buf_addf(out, "%s\n", buf_text(&wrapped) + column);
+}
+
 void term_add_filled(struct buf *out, const char *text, size_t width, const char *indent)
 {
 	add_lines(out, text, &(struct layout){ width, indent, .finds_commands = false });
