@@ -40,17 +40,12 @@ struct selection {
 	size_t count;
 };
 
-static enum term_style severity_style(enum severity severity)
-{
-	static const enum term_style styles[] = {
-		[SEVERITY_INFO] = TERM_PLAIN,
-		[SEVERITY_WARNING] = TERM_YELLOW,
-		[SEVERITY_DEGRADED] = TERM_YELLOW,
-		[SEVERITY_CRITICAL] = TERM_RED,
-	};
-
-	return styles[severity];
-}
+static const enum term_style severity_styles[] = {
+	[SEVERITY_INFO] = TERM_PLAIN,
+	[SEVERITY_WARNING] = TERM_YELLOW,
+	[SEVERITY_DEGRADED] = TERM_YELLOW,
+	[SEVERITY_CRITICAL] = TERM_RED,
+};
 
 static int unknown_subject(const struct cmd_context *context, const char *word, struct err *err)
 {
@@ -107,7 +102,7 @@ static void add_findings(const struct term *term, struct buf *out)
 	for (const struct finding_kind *kind = finding_kinds; kind->code; kind++) {
 		table_add_styled(table, TERM_BOLD, kind->code);
 		table_add(table, kind->name);
-		table_add_styled(table, severity_style(kind->severity), severity_name(kind->severity));
+		table_add_styled(table, severity_styles[kind->severity], severity_name(kind->severity));
 		table_add(table, kind->title);
 	}
 	table_render(table, term, true, out);
@@ -177,7 +172,7 @@ static void add_kind(const struct finding_kind *kind, const struct term *term, s
 
 	term_add_styled(out, term, TERM_BOLD, kind->code);
 	buf_addf(out, "  %s  ", kind->name);
-	term_add_styled(out, term, severity_style(kind->severity), severity_name(kind->severity));
+	term_add_styled(out, term, severity_styles[kind->severity], severity_name(kind->severity));
 	buf_addc(out, '\n');
 	term_add_styled(out, term, TERM_BOLD, title);
 	buf_adds(out, "\n\n");

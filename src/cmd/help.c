@@ -35,16 +35,14 @@ static void add_commands(const struct program *program, size_t width, struct buf
 
 	for (size_t i = 0; program->commands[i]; i++) {
 		const struct command *command = program->commands[i];
-		_cleanup_free_ char *padded = xasprintf("%s%s", indent, command->summary);
-		_cleanup_buf_ struct buf lines = BUF_TEXT;
 
 		if (!command->group)
 			continue;
 		if (!str_equal(group, command->group))
 			buf_addf(out, "\n%s:\n", command->group);
 		group = command->group;
-		term_add_wrapped(&lines, padded, width, indent);
-		buf_addf(out, "  %-*s %s\n", NAME_WIDTH, command->name, buf_text(&lines) + strlen(indent));
+		buf_addf(out, "  %-*s ", NAME_WIDTH, command->name);
+		term_finish_line(out, command->summary, strlen(indent), width, indent);
 	}
 }
 

@@ -16,11 +16,8 @@
 static void add_line(struct buf *out, const struct term *term, size_t columns, const char *text, const char *indent)
 {
 	_cleanup_free_ char *shown = term_visible(term, text);
-	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)columns, "", shown);
-	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
 
-	term_add_wrapped(&wrapped, padded, term->width, indent);
-	buf_addf(out, "%s\n", buf_text(&wrapped) + columns);
+	term_finish_line(out, shown, columns, term->width, indent);
 }
 
 void cmd_add_line(struct buf *out, const struct term *term, const char *text, const char *indent)

@@ -15,14 +15,6 @@ static int64_t last_applied_at(const cJSON *set)
 	return 0;
 }
 
-static char *time_and_age(const struct deploy_run *run, int64_t at)
-{
-	_cleanup_free_ char *time = clock_format_rfc3339(at);
-	_cleanup_free_ char *age = clock_format_age(run->request.now_s > at ? run->request.now_s - at : 0);
-
-	return xasprintf("%s (%s ago)", time, age);
-}
-
 static void print_last_run(const struct deploy_run *run, const struct deploy_existing *existing)
 {
 	_cleanup_(journal_run_release) struct journal_run undone = { 0 };
@@ -31,7 +23,7 @@ static void print_last_run(const struct deploy_run *run, const struct deploy_exi
 
 	if (journal_find_run(existing->earlier.lease, last_run_checksum(existing->set), &undone) &&
 	    undone.began_at > 0) {
-		when = time_and_age(run, undone.began_at);
+		when = clock_format_time_and_age(undone.began_at, run->request.now_s);
 		line = str_escape(xasprintf("`%s`, which %s ran at %s", undone.command, undone.user, when));
 		cmd_notify(run->context, "This rollback undoes %s.", line);
 		return;
@@ -39,7 +31,7 @@ static void print_last_run(const struct deploy_run *run, const struct deploy_exi
 	cmd_notify(run->context,
 	           "This rollback undoes the last change of the values. No journal entry was found for that run.");
 	if (applied_at > 0) {
-		when = time_and_age(run, applied_at);
+		when = clock_format_time_and_age(applied_at, run->request.now_s);
 		cmd_notify(run->context, "The plugin last applied the StatefulSet at %s.", when);
 	}
 }

@@ -3,29 +3,20 @@
 #define DETAIL_INDENT "                       " /* As wide as the first two columns. */
 #define LABEL_INDENT  "           "             /* As wide as the label "cause" with its padding. */
 
-static enum term_style style_of(enum app_result result)
-{
-	static const enum term_style styles[] = { [APP_NOT_CHECKED] = TERM_PLAIN,
-		                                  [APP_NOT_USED] = TERM_DIM,
-		                                  [APP_OK] = TERM_GREEN,
-		                                  [APP_WARNING] = TERM_YELLOW,
-		                                  [APP_FAILED] = TERM_RED };
-
-	return styles[result];
-}
+static const enum term_style result_styles[] = { [APP_NOT_CHECKED] = TERM_PLAIN,
+	                                         [APP_NOT_USED] = TERM_DIM,
+	                                         [APP_OK] = TERM_GREEN,
+	                                         [APP_WARNING] = TERM_YELLOW,
+	                                         [APP_FAILED] = TERM_RED };
 
 /* Adds prefix and text, wrapped on a terminal. Further lines begin with indent, which is as wide as prefix. */
 static void add_wrapped(struct buf *out, const struct term *term, const char *prefix, const char *text,
                         const char *indent)
 {
-	_cleanup_free_ char *shown = term_visible(term, text), *padded = xasprintf("%s%s", indent, shown);
-	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
+	_cleanup_free_ char *shown = term_visible(term, text);
 
-	term_add_wrapped(&wrapped, padded, term->width, indent);
-	if (str_starts_with(buf_text(&wrapped), indent))
-		buf_addf(out, "%s%s\n", prefix, buf_text(&wrapped) + strlen(indent));
-	else
-		buf_addf(out, "%s%s\n", prefix, shown);
+	buf_adds(out, prefix);
+	term_finish_line(out, shown, strlen(indent), term->width, indent);
 }
 
 static void add_verdict(const struct app_report *report, const struct app *app, const struct term *term,
@@ -46,8 +37,9 @@ static void add_verdict(const struct app_report *report, const struct app *app, 
 
 static void add_row(const char *name, const struct app_step *step, const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *prefix = xasprintf("%-8s  %s%-11s%s  ", name, term_style(term, style_of(step->result)),
-	                                        app_result_name(step->result), term_reset(term));
+	_cleanup_free_ char *prefix =
+	    xasprintf("%-8s  %s%-11s%s  ", name, term_style(term, result_styles[step->result]),
+	              app_result_name(step->result), term_reset(term));
 
 	add_wrapped(out, term, prefix, step->detail, DETAIL_INDENT);
 }
@@ -58,7 +50,7 @@ static void add_advice(enum app_step_id id, const struct app_step *step, const s
 	if (!step->cause && step->next.count == 0)
 		return;
 	buf_addc(out, '\n');
-	term_add_styled(out, term, style_of(step->result), app_result_name(step->result));
+	term_add_styled(out, term, result_styles[step->result], app_result_name(step->result));
 	buf_addf(out, ": %s\n", app_step_name(id));
 	if (step->cause)
 		add_wrapped(out, term, "    cause  ", step->cause, LABEL_INDENT);

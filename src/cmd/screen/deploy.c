@@ -19,47 +19,27 @@ static const char text_indent[OUTCOME_WIDTH + NAME_WIDTH + 1] = "               
 static const char narrow_indent[] = "    ";
 static const char hint_indent[] = "           ";
 
-static enum term_style outcome_style(enum preflight_outcome outcome)
-{
-	static const enum term_style styles[] = {
-		[PREFLIGHT_FINE] = TERM_GREEN,
-		[PREFLIGHT_NOTE] = TERM_YELLOW,
-		[PREFLIGHT_UNKNOWN] = TERM_YELLOW,
-		[PREFLIGHT_PROBLEM] = TERM_RED,
-	};
-
-	return styles[outcome];
-}
-
-/*
- * Appends `prefix`, which is `columns` wide, followed by `text`. The text is wrapped at `width` unless `width` is 0.
- * Continuation lines start with `indent`.
- */
-static void add_beside(struct buf *out, const char *prefix, size_t columns, const char *text, size_t width,
-                       const char *indent)
-{
-	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)columns, "", text);
-	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
-
-	term_add_wrapped(&wrapped, padded, width, indent);
-	buf_addf(out, "%s%s\n", prefix, buf_text(&wrapped) + columns);
-}
+static const enum term_style outcome_styles[] = {
+	[PREFLIGHT_FINE] = TERM_GREEN,
+	[PREFLIGHT_NOTE] = TERM_YELLOW,
+	[PREFLIGHT_UNKNOWN] = TERM_YELLOW,
+	[PREFLIGHT_PROBLEM] = TERM_RED,
+};
 
 static void add_check(const struct preflight_check *check, const struct term *term, struct buf *out)
 {
 	const char *word = preflight_outcome_name(check->outcome);
 	_cleanup_free_ char *text = term_visible(term, check->text ? check->text : "");
-	_cleanup_buf_ struct buf prefix = BUF_TEXT;
 
-	term_add_styled(&prefix, term, outcome_style(check->outcome), word);
-	buf_addf(&prefix, "%*s%-*s", OUTCOME_WIDTH - (int)strlen(word), "",
-	         term->width > 0 && term->width < NARROW ? 0 : NAME_WIDTH, check->name);
+	term_add_styled(out, term, outcome_styles[check->outcome], word);
+	buf_addf(out, "%*s", OUTCOME_WIDTH - (int)strlen(word), "");
 	if (term->width == 0 || term->width >= NARROW) {
-		add_beside(out, buf_text(&prefix), OUTCOME_WIDTH + NAME_WIDTH, text, term->width, text_indent);
+		buf_addf(out, "%-*s", NAME_WIDTH, check->name);
+		term_finish_line(out, text, OUTCOME_WIDTH + NAME_WIDTH, term->width, text_indent);
 		return;
 	}
-	buf_addf(out, "%s\n", buf_text(&prefix));
-	add_beside(out, narrow_indent, strlen(narrow_indent), text, term->width, narrow_indent);
+	buf_addf(out, "%s\n%s", check->name, narrow_indent);
+	term_finish_line(out, text, strlen(narrow_indent), term->width, narrow_indent);
 }
 
 static void add_hint(const char *hint, const struct term *term, struct buf *out)
@@ -70,8 +50,8 @@ static void add_hint(const char *hint, const struct term *term, struct buf *out)
 	for (size_t i = 0; i < sentences.count; i++) {
 		_cleanup_free_ char *fit = term_visible(term, sentences.items[i]);
 
-		add_beside(out, i == 0 ? "    next   " : hint_indent, strlen(hint_indent), fit, term_prose_width(term),
-		           hint_indent);
+		buf_adds(out, i == 0 ? "    next   " : hint_indent);
+		term_finish_line(out, fit, strlen(hint_indent), term_prose_width(term), hint_indent);
 	}
 }
 
@@ -101,7 +81,7 @@ void preflight_screen(const struct preflight *preflight, bool only_problems, con
 		if (check->outcome < least || (!check->hint && !check->paste))
 			continue;
 		buf_addc(out, '\n');
-		term_add_styled(out, term, outcome_style(check->outcome), preflight_outcome_name(check->outcome));
+		term_add_styled(out, term, outcome_styles[check->outcome], preflight_outcome_name(check->outcome));
 		buf_addf(out, " %s\n", check->name);
 		if (check->hint)
 			add_hint(check->hint, term, out);

@@ -36,11 +36,10 @@ static void add_wrapped(const struct findings_screen *screen, const char *line, 
 
 static void add_labelled(const struct findings_screen *screen, const char *label, const char *text)
 {
-	_cleanup_free_ char *fit = term_visible(screen->term, text), *line = xasprintf("%s%s", label_indent, fit);
-	size_t start = screen->out->len;
+	_cleanup_free_ char *fit = term_visible(screen->term, text);
 
-	add_wrapped(screen, line, label_indent);
-	memcpy(screen->out->data + start + 4, label, strlen(label));
+	buf_addf(screen->out, "    %-6s ", label);
+	term_finish_line(screen->out, fit, LABEL_WIDTH, term_prose_width(screen->term), label_indent);
 }
 
 static void add_command(struct buf *out, const struct term *term, const char *label, const char *text)

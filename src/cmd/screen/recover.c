@@ -110,12 +110,13 @@ static char *names_that_remain(const struct recovery *recovery)
 	return list_names(&names);
 }
 
-static void add_step(struct buf *out, const struct term *term, int64_t *number, char *text)
+__attribute__((format(printf, 4, 5))) static void add_step(struct buf *out, const struct term *term, int64_t *number,
+                                                           const char *format, ...)
 {
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 	_cleanup_free_ char *line = xasprintf("%" PRId64 " %s", ++*number, text);
 
 	change_screen_line(out, term, line, "  ");
-	free(text);
 }
 
 /*
@@ -139,21 +140,19 @@ static void add_steps(const struct recovery_observation *observation, const char
 	int64_t number = 0;
 
 	if (directory)
-		add_step(out, term, &number, xasprintf("save the raft directory of %s in %s", best, directory));
+		add_step(out, term, &number, "save the raft directory of %s in %s", best, directory);
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (recovery_gets_id(recovery, row))
-			add_step(out, term, &number,
-			         xasprintf("write %s to the node-id file of %s", row->id, row->name));
-	add_step(out, term, &number, xasprintf("write this raft/peers.json on %s: %s", names, recovery->peers_json));
-	add_step(out, term, &number,
-	         xasprintf("kill the process%s of %s; Kubernetes restarts the container%s", one ? "" : "es", names,
-	                   one ? "" : "s"));
-	add_step(out, term, &number,
-	         xasprintf("wait until %s is the leader", one || leads_alone(recovery) ? best : "one of them"));
+			add_step(out, term, &number, "write %s to the node-id file of %s", row->id, row->name);
+	add_step(out, term, &number, "write this raft/peers.json on %s: %s", names, recovery->peers_json);
+	add_step(out, term, &number, "kill the process%s of %s; Kubernetes restarts the container%s", one ? "" : "es",
+	         names, one ? "" : "s");
+	add_step(out, term, &number, "wait until %s is the leader",
+	         one || leads_alone(recovery) ? best : "one of them");
 	if (observation->state.set.replicas > 1)
 		add_step(out, term, &number,
-		         xasprintf("wait until the others have joined, and all %" PRId64 " servers are voters",
-		                   observation->state.set.replicas));
+		         "wait until the others have joined, and all %" PRId64 " servers are voters",
+		         observation->state.set.replicas);
 }
 
 static void add_tidying(const struct recovery *recovery, const struct term *term, struct buf *out)
@@ -163,16 +162,14 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (recovery_loses_file(recovery, row))
 			add_step(out, term, &number,
-			         xasprintf("remove the leftover raft/peers.json on %s, because it would undo the "
-			                   "recovery when that server restarts",
-			                   row->name));
+			         "remove the leftover raft/peers.json on %s, because it would undo the "
+			         "recovery when that server restarts",
+			         row->name);
 		if (recovery_gets_peers(recovery, row))
-			add_step(
-			    out, term, &number,
-			    xasprintf(
-			        "write the leader's list of Raft peers to raft/peers.json on %s, and kill the Consul "
-			        "process there; Kubernetes restarts the container. The file will contain: %s",
-			        row->name, recovery->peers_json));
+			add_step(out, term, &number,
+			         "write the leader's list of Raft peers to raft/peers.json on %s, and kill the Consul "
+			         "process there; Kubernetes restarts the container. The file will contain: %s",
+			         row->name, recovery->peers_json);
 	}
 }
 

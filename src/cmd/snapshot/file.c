@@ -61,14 +61,7 @@ int snapshot_file_print_saved(const struct cmd_context *context, const char *pat
 
 char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 {
-	_cleanup_free_ char *time = NULL, *age = NULL;
-
-	if (info->saved_at <= 0)
-		return xstrdup("?");
-	time = clock_format_rfc3339(info->saved_at);
-	/* now_s may have been read before the snapshot was taken, so a negative age is shown as zero. */
-	age = clock_format_age(now_s > info->saved_at ? now_s - info->saved_at : 0);
-	return xasprintf("%s (%s ago)", time, age);
+	return info->saved_at > 0 ? clock_format_time_and_age(info->saved_at, now_s) : xstrdup("?");
 }
 
 static void add(struct buf *out, const char *label, const char *value)

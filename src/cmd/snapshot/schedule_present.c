@@ -141,16 +141,14 @@ static void print_last_saved(const struct cmd_context *context, const struct con
 	const char *succeeded = json_string_at(cron_job, "status.lastSuccessfulTime");
 	const int64_t now_s = clock_wall_s(), saved_at = read_saved_at(context, cluster, cron_job);
 	int64_t time_s = saved_at;
-	_cleanup_free_ char *time = NULL, *age = NULL;
+	_cleanup_free_ char *time = NULL;
 
 	if (saved_at == 0 && (!succeeded || clock_parse_rfc3339(succeeded, &time_s) < 0)) {
 		fputs("last saved   no job has completed yet\n", context->output);
 		return;
 	}
-	time = clock_format_rfc3339(time_s);
-	age = clock_format_age(now_s > time_s ? now_s - time_s : 0);
-	fprintf(context->output, "last saved   %s%s (%s ago)\n", saved_at > 0 ? "" : "by a job that ended at ", time,
-	        age);
+	time = clock_format_time_and_age(time_s, now_s);
+	fprintf(context->output, "last saved   %s%s\n", saved_at > 0 ? "" : "by a job that ended at ", time);
 }
 
 static void print_holds(FILE *output, const struct schedule_settings *settings)
