@@ -198,6 +198,9 @@ char *cmd_program_name(const char *argv0) __attribute__((warn_unused_result));
 /* Returns the command's long help. All members are NULL if the command has no long help. */
 struct command_help cmd_find_help(const struct program *program, const struct command *command);
 
+/* Returns the deadline for work that starts now: after --timeout if it is set, and otherwise after default_ms. */
+int64_t cmd_deadline_ms(const struct cmd_context *context, int64_t default_ms);
+
 /* Prints the overview, or one command's help. */
 void cmd_print_overview(const struct cmd_context *context);
 void cmd_print_help(const struct cmd_context *context, const struct command *command);

@@ -433,7 +433,7 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 	const struct cmd_context *context = health->context;
 	int64_t timeout_ms =
 	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CLUSTER_OBSERVE_MS);
-	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + DIAGNOSTICS_MS);
+	int64_t deadline_ms = cmd_deadline_ms(context, timeout_ms + DIAGNOSTICS_MS);
 	_cleanup_(check_release) struct check check = CHECK_INIT;
 
 	if (check_cluster(health, timeout_ms, deadline_ms, &check, err) < 0)
@@ -451,7 +451,7 @@ static int check_repeatedly(struct health *health, int *ret_exit_code, struct er
 	int64_t deadline_ms = CLOCK_NEVER;
 
 	if (options->wait)
-		deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
+		deadline_ms = cmd_deadline_ms(context, WAIT_TIMEOUT_MS);
 	if (watch(health, deadline_ms, ret_exit_code, err) == 0) {
 		/*
 		 * With --wait, machine-readable output is printed only once, so run a final check after the wait has

@@ -47,7 +47,7 @@ static int read_files(const struct cmd_context *context, int64_t since_ms, struc
 
 static int read_cluster(const struct cmd_context *context, int64_t since_ms, struct history *history, struct err *err)
 {
-	const int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	const int64_t deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS);
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	struct consul_cluster *cluster;
 

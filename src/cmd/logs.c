@@ -214,7 +214,7 @@ static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 
 static int read_logs(struct logs *logs, struct merged_log *lines, struct err *err)
 {
-	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS);
+	int64_t deadline_ms = cmd_deadline_ms(logs->context, TIMEOUT_MS);
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(logs->cluster->client, deadline_ms);
 
 	for (size_t i = 0; i < logs->source_count; i++)

@@ -232,7 +232,7 @@ static int report(struct report_run *run, const char *top, int64_t now_s, struct
 
 	if (connect_open(context, &run->cluster, err) < 0 || open_target(run, err) < 0)
 		return -1;
-	run->cluster->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	run->cluster->deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS);
 	live_begin(&run->live, run->cluster, context->messages, &context->messages_term);
 	status = collect(run, err);
 	term_live_clear(&run->live);

@@ -377,7 +377,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	_cleanup_(rotate_run_release) struct rotate_run run = {
 		.context = context,
 		.rotation = rotation,
-		.kube.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
+		.kube.deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS),
 	};
 	const struct rotation_round *renewed = &run.certificates;
 	int status;

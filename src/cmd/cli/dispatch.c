@@ -2,6 +2,7 @@
 #include "cmd/cmd.h"
 
 #include "cmd/common/connect.h"
+#include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -36,6 +37,11 @@ char *cmd_program_name(const char *argv0)
 	if (str_is_empty(file) || str_equal(file, PLUGIN_FILE))
 		return xstrdup(PLUGIN_NAME);
 	return xstrdup(file);
+}
+
+int64_t cmd_deadline_ms(const struct cmd_context *context, int64_t default_ms)
+{
+	return clock_monotonic_ms() + global_timeout_ms(context->global, default_ms);
 }
 
 const struct command *cmd_find(const struct program *program, const char *name)

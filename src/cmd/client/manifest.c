@@ -13,7 +13,7 @@ static int print(const struct cmd_context *context, const struct client_manifest
                  struct err *err)
 {
 	const struct clients_request request = { cluster_target(cluster), authority, clock_wall_s() };
-	const int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	const int64_t deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS);
 	const char *kind = client_manifest_kinds[manifest->kind];
 	struct progress progress = plain_progress(context, cluster);
 	_cleanup_json_ cJSON *values = json_object("name", json_string(cluster->name), NULL);

@@ -18,7 +18,7 @@ static void prepare(struct client_run *run, const struct server *leader)
 		.client = run->cluster->client,
 		.server = leader,
 		.access = &run->cluster->access,
-		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS),
+		.deadline_ms = cmd_deadline_ms(run->context, TIMEOUT_MS),
 	};
 	run->progress = plain_progress(run->context, run->cluster);
 	run->user = connect_user(run->context);

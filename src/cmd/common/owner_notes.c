@@ -203,5 +203,5 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 		has_told |= notify_other_owner(context, cluster, item);
 	if (!has_told || !may_ask || !confirm_is_possible(context))
 		return 0;
-	return confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, ANSWER_MS), err);
+	return confirm(context, cmd_deadline_ms(context, ANSWER_MS), err);
 }

@@ -20,11 +20,6 @@
  */
 #define EXPLAIN_MS ((int64_t)5000)
 
-static int64_t deadline_of(const struct deploy_run *run, int64_t timeout_ms)
-{
-	return clock_monotonic_ms() + global_timeout_ms(run->context->global, timeout_ms);
-}
-
 /* ------------------------------------------------------------------------------------------- renewal */
 
 static bool presents_older(const struct cluster_state *state, int64_t ends_s)
@@ -43,7 +38,7 @@ static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wan
                          struct err *err)
 {
 	struct rotation_kube kube = { run->cluster, plain_progress(run->context, run->cluster),
-		                      deadline_of(run, RENEW_TIMEOUT_MS) };
+		                      cmd_deadline_ms(run->context, RENEW_TIMEOUT_MS) };
 	const struct rotation_ops ops = rotation_ops_kube(&kube);
 	const struct rotation_request request = { .certificates = true,
 		                                  .is_renewal = true,
@@ -312,7 +307,7 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 	const struct deploy_wanted *wanted = &round->wanted;
 	const struct apply_options options = deploy_apply_options(run, &wanted->objects, APPLY_FOR_REAL);
 	struct apply_object *certificate = find_certificate(round);
-	struct poller poller = poller_on(run->cluster, INTERVAL_MS, deadline_of(run, ISSUE_TIMEOUT_MS));
+	struct poller poller = poller_on(run->cluster, INTERVAL_MS, cmd_deadline_ms(run->context, ISSUE_TIMEOUT_MS));
 	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, wanted->tls_secret);
 	int64_t explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 

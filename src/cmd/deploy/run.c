@@ -44,14 +44,12 @@ int deploy_observe(const struct deploy_run *run, const char *set_name, struct cl
 
 int64_t deploy_deadline_ms(const struct deploy_run *run)
 {
-	return clock_monotonic_ms() +
-	       global_timeout_ms(run->context->global, STEP_MS + OBJECT_MS * (int64_t)run->files.count);
+	return cmd_deadline_ms(run->context, STEP_MS + OBJECT_MS * (int64_t)run->files.count);
 }
 
 int deploy_confirm(struct deploy_run *run, const struct strv *questions, const struct upgrade *upgrade,
                    bool *ret_has_asked, struct err *err)
 {
-	const int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 	const size_t count = run->agreed.count;
 
 	connect_print_warnings(run->context, run->context->connection);
@@ -63,7 +61,7 @@ int deploy_confirm(struct deploy_run *run, const struct strv *questions, const s
 	if (confirm_is_possible(run->context))
 		strv_add_except(&run->agreed, &upgrade->before, &run->agreed);
 	*ret_has_asked = run->agreed.count > count && !run->options->yes;
-	return *ret_has_asked ? confirm(run->context, clock_monotonic_ms() + timeout_ms, err) : 0;
+	return *ret_has_asked ? confirm(run->context, cmd_deadline_ms(run->context, ANSWER_TIMEOUT_MS), err) : 0;
 }
 
 int deploy_lock(const struct deploy_run *run, struct consul_cluster *cluster, bool is_optional, struct err *err)

@@ -18,7 +18,7 @@
 
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 {
-	options.deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, WAIT_TIMEOUT_MS);
+	options.deadline_ms = cmd_deadline_ms(run->context, WAIT_TIMEOUT_MS);
 	run->exit_code = CMD_EXIT_FINE;
 	for (size_t i = 0; i < run->sets.count; i++) {
 		int exit_code = CMD_EXIT_FINE;

@@ -200,8 +200,7 @@ static int expand(const struct deploy_run *run, const struct deploy_observed *ob
 static int delete_set(struct deploy_run *run, const struct deploy_existing *existing, struct err *err)
 {
 	const struct apply_object *set = apply_list_find(&existing->objects, "StatefulSet", NULL);
-	const int64_t deadline_ms =
-	    clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+	const int64_t deadline_ms = cmd_deadline_ms(run->context, DEPLOY_ROLL_TIMEOUT_MS);
 	const struct progress progress = plain_progress(run->context, run->cluster);
 
 	if (claim_retention_is_at_risk(existing->set) &&

@@ -110,7 +110,7 @@ int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const str
 	_cleanup_free_ char *path = given ? xstrdup(given) : default_path(run, set_name, upgrade->from);
 
 	if (save_from_leader(run->context, deploy_cluster(run, set_name), path,
-	                     clock_monotonic_ms() + global_timeout_ms(run->context->global, SAVE_TIMEOUT_MS), err) == 0)
+	                     cmd_deadline_ms(run->context, SAVE_TIMEOUT_MS), err) == 0)
 		return 0;
 	return err->kind == ERR_CONFIG && !given ? err_hint(err, "choose another file with --snapshot") : -1;
 }

@@ -160,7 +160,7 @@ static int ask_pod(struct deploy_run *run, const struct apply_list *objects, con
 		.set_name = json_string_at(set->json, "metadata.name"),
 		.set = set->result ? set->result : set->json,
 		.has_account = has_account(objects, set->json),
-		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
+		.deadline_ms = cmd_deadline_ms(context, POD_TIMEOUT_MS),
 		.lease = lease_check_of(cluster),
 		.waiting = show_waiting,
 		.context = &checking,

@@ -157,7 +157,7 @@ int health_from(const struct cmd_context *context, const char *workload, const s
 		return err_wrap(err, "--from");
 	if (connect_open(context, &cluster, err) < 0)
 		return -1;
-	cluster->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	cluster->deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS);
 	if (app_find(cluster, &app, err) < 0 ||
 	    observe_servers(context, cluster, &app, &found, &other, &state, err) < 0)
 		return -1;

@@ -41,8 +41,7 @@ static int find_server(struct keys_run *run, struct err *err)
 	run->keys.idle_ms = run->cluster->idle_ms;
 	run->keys.caller =
 	    (struct acl_caller){ run->cluster->client, server, &run->cluster->access,
-		                 clock_monotonic_ms() + global_timeout_ms(run->context->global, RESTORE_TIMEOUT_MS),
-		                 lease_check_of(run->cluster) };
+		                 cmd_deadline_ms(run->context, RESTORE_TIMEOUT_MS), lease_check_of(run->cluster) };
 	return 0;
 }
 
@@ -241,7 +240,6 @@ static int write_keys(struct keys_run *run, struct err *err)
 static int run_steps(struct keys_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	const int64_t timeout_ms = global_timeout_ms(context->global, RESTORE_TIMEOUT_MS);
 
 	if (read_file(run, err) < 0 || connect_open(context, &run->cluster, err) < 0 || find_server(run, err) < 0)
 		return -1;
@@ -257,8 +255,9 @@ static int run_steps(struct keys_run *run, struct err *err)
 		print_rejected(run);
 		return check_rejected(&run->keys, err);
 	}
-	if ((!run->options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0) ||
-	    connect_lock(context, run->cluster, "snapshot restore", NULL, clock_monotonic_ms() + timeout_ms, err) < 0)
+	if ((!run->options->yes && confirm(context, cmd_deadline_ms(context, RESTORE_TIMEOUT_MS), err) < 0) ||
+	    connect_lock(context, run->cluster, "snapshot restore", NULL, cmd_deadline_ms(context, RESTORE_TIMEOUT_MS),
+	                 err) < 0)
 		return -1;
 	return write_keys(run, err);
 }

@@ -76,7 +76,7 @@ static int save(const struct cmd_context *context, struct save_run *run, const s
 
 	live_begin(&run->live, run->cluster, context->messages, &context->messages_term);
 	status = snapshot_download(run->cluster->client, run->server, &run->cluster->access, &target,
-	                           clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS), &info, err);
+	                           cmd_deadline_ms(context, TIMEOUT_MS), &info, err);
 	term_live_clear(&run->live);
 	live_end(&run->live, run->cluster);
 	if (status < 0)

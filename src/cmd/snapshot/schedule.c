@@ -219,7 +219,7 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 		return 0;
 	if (schedule_try(run->context, run->cluster, template, err) < 0)
 		return -1;
-	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
+	run->deadline_ms = cmd_deadline_ms(run->context, TIMEOUT_MS);
 	return 0;
 }
 
@@ -452,7 +452,7 @@ static int run_steps(struct schedule_run *run, struct err *err)
 
 	if (schedule_check_options(options, err) < 0)
 		return -1;
-	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
+	run->deadline_ms = cmd_deadline_ms(run->context, TIMEOUT_MS);
 	if (connect_open(run->context, &run->cluster, err) < 0)
 		return -1;
 	if (options->show)

@@ -45,7 +45,7 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
                         struct err *err)
 {
 	_cleanup_(poller_release) struct poller poller =
-	    poller_on(cluster, INTERVAL_MS, clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS));
+	    poller_on(cluster, INTERVAL_MS, cmd_deadline_ms(context, TIMEOUT_MS));
 	const int64_t start_ms = clock_monotonic_ms() + START_MS;
 
 	while (poller_next(&poller, err)) {

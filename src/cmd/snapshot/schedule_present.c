@@ -22,7 +22,7 @@
 
 static int64_t deadline_of(const struct cmd_context *context)
 {
-	return clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	return cmd_deadline_ms(context, TIMEOUT_MS);
 }
 
 /*

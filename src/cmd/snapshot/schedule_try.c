@@ -27,7 +27,7 @@ static int try_in_pod(const struct cmd_context *context, struct consul_cluster *
 {
 	_cleanup_temporary_pod_ struct temporary_pod pod = {
 		.cluster = cluster,
-		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TRY_MS),
+		.deadline_ms = cmd_deadline_ms(context, TRY_MS),
 	};
 	_cleanup_free_ char *said = NULL;
 

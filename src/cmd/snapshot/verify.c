@@ -84,8 +84,7 @@ static int rehearse(const struct cmd_context *context, const struct snapshot_fil
 	json_set(json_member(template, "spec"), "tolerations",
 	         cJSON_Duplicate(json_at(set, "spec.template.spec.tolerations"), true));
 	cmd_notify(context, "Restoring %s into a temporary server that runs %s.", file->shown, settings.image);
-	pod.deadline_ms =
-	    clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS + RECONCILE_LOAD_MS(file->info.bytes));
+	pod.deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS + RECONCILE_LOAD_MS(file->info.bytes));
 	if (temporary_pod_open(&pod, template, SNAPSHOT_POD_REHEARSAL, err) == 0 &&
 	    rehearsal_run(&pod, file->fd, file->info.bytes, ret, err) == 0)
 		return 0;
