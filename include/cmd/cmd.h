@@ -22,6 +22,7 @@
 #include "cmd/cli/environment.h"
 #include "cmd/cli/global_options.h"
 #include "util/err.h"
+#include "util/json.h"
 #include "util/option.h"
 #include "util/term.h"
 
@@ -205,7 +206,8 @@ int64_t cmd_deadline_ms(const struct cmd_context *context, int64_t default_ms);
 void cmd_print_overview(const struct cmd_context *context);
 void cmd_print_help(const struct cmd_context *context, const struct command *command);
 
-/* Prints the version line for `version` and --version. */
+/* Returns the version line for `version`, --version and `report` as a new string. */
+char *cmd_version_line(const struct program *program) __attribute__((warn_unused_result));
 void cmd_print_version(const struct cmd_context *context);
 
 /*
@@ -225,6 +227,12 @@ void cmd_notify(const struct cmd_context *context, const char *format, ...) __at
 
 /* Works like cmd_notify, but prints on context->output. */
 void cmd_print(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints `json` on context->output in the format of `kubectl -o json`, and frees it. */
+void cmd_print_json(const struct cmd_context *context, cJSON *json);
+
+/* Returns a copy of the context. If is_diverted is true, the copy's output goes to standard error. */
+struct cmd_context cmd_divert_output(const struct cmd_context *context, bool is_diverted);
 
 /* Prints a label that is padded to 8 columns, followed by a value on context->output. Only the value is wrapped. */
 void cmd_print_field(const struct cmd_context *context, const char *label, const char *format, ...)

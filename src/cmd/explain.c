@@ -236,14 +236,11 @@ static cJSON *subject_json(const struct subject *subject)
 static void print_json(const struct cmd_context *context, const struct selection *selection)
 {
 	cJSON *items = json_array(NULL);
-	_cleanup_json_ cJSON *json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind",
-	                                         json_string("FindingKindList"), "items", items, NULL);
-	_cleanup_free_ char *text = NULL;
 
 	for (size_t i = 0; i < selection->count; i++)
 		cJSON_AddItemToArray(items, subject_json(&selection->subjects[i]));
-	text = json_text_pretty(json);
-	fputs(text, context->output);
+	cmd_print_json(context, json_object("apiVersion", json_string("kubectl-consul/v1"), "kind",
+	                                    json_string("FindingKindList"), "items", items, NULL));
 }
 
 static int run_explain(const struct cmd_context *context, int *ret_exit_code, struct err *err)

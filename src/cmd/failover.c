@@ -215,6 +215,11 @@ static bool prints_object(const struct cmd_context *context)
 	return ((const struct failover_options *)context->options)->output != FAILOVER_OUTPUT_TABLE;
 }
 
+static FILE *text_output(const struct cmd_context *context)
+{
+	return prints_object(context) ? context->messages : context->output;
+}
+
 static void print_object(const struct failover *failover, const struct cluster_state *state,
                          const struct assessment *assessment)
 {
@@ -313,9 +318,7 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 		return err_set(err, ERR_UNAVAILABLE,
 		               "cannot save a snapshot: no running server reports that it has data");
 	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->drill.deadline_ms,
-	                        prints_object(failover->base.context) ? failover->base.context->messages
-	                                                              : failover->base.context->output,
-	                        err);
+	                        text_output(failover->base.context), err);
 }
 
 /* Asks for confirmation, runs the rounds, and prints the results. Each round observes the cluster again. */
@@ -365,14 +368,14 @@ static void print_plan(const struct failover *failover, const struct cluster_sta
 	const struct failover_options *options = context->options;
 	bool aside = prints_object(context) ||
 	             (!options->yes && options->dry_run == CHANGE_DRY_RUN_NONE && !context->output_term.is_tty);
+	const struct cmd_context shown = cmd_divert_output(context, aside);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	failover_screen_plan(state, pod, options->pod != NULL, options->rounds,
-	                     aside ? &context->messages_term : &context->output_term, &out);
-	add_notes(options, state, aside ? &context->messages_term : &context->output_term, &out);
-	change_screen_notes(losses, aside ? &context->messages_term : &context->output_term, &out);
-	fputs(buf_text(&out), aside ? context->messages : context->output);
-	fflush(aside ? context->messages : context->output);
+	failover_screen_plan(state, pod, options->pod != NULL, options->rounds, &shown.output_term, &out);
+	add_notes(options, state, &shown.output_term, &out);
+	change_screen_notes(losses, &shown.output_term, &out);
+	fputs(buf_text(&out), shown.output);
+	fflush(shown.output);
 }
 
 static int decide(struct failover *failover, struct cluster_state *state, const char *pod, struct err *err)
@@ -386,9 +389,7 @@ static int decide(struct failover *failover, struct cluster_state *state, const 
 		return -1;
 	print_plan(failover, state, pod, &losses);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE) {
-		fputs("dry run: no server was crashed\n", prints_object(failover->base.context)
-		                                              ? failover->base.context->messages
-		                                              : failover->base.context->output);
+		fputs("dry run: no server was crashed\n", text_output(failover->base.context));
 		return 0;
 	}
 	if (!options->yes)

@@ -76,10 +76,7 @@ static int run_history(const struct cmd_context *context, int *ret_exit_code, st
 	                                       : read_cluster(context, since_ms, &history, err) < 0)
 		return -1;
 	if (options->output == HISTORY_JSON) {
-		_cleanup_json_ cJSON *json = history_json(&history);
-		_cleanup_free_ char *text = json_text_pretty(json);
-
-		fputs(text, context->output);
+		cmd_print_json(context, history_json(&history));
 		return 0;
 	}
 	history_screen(&history, &context->output_term, options->output == HISTORY_WIDE, &screen);

@@ -130,21 +130,14 @@ static int observe_cluster(struct report_run *run, struct err *err)
 static int collect_versions(struct report_run *run, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
-	struct cmd_context context = *run->context;
 	_cleanup_json_ cJSON *server = NULL;
-	_cleanup_free_ char *own = NULL;
+	_cleanup_free_ char *own = cmd_version_line(run->context->program);
 	const char *kubernetes;
-	size_t length;
 
 	if (kube_get_optional(cluster->client, "/version", cluster_deadline(cluster, REQUEST_VERDICT), &server, err) <
 	    0)
 		return -1;
 	kubernetes = json_string_at(server, "gitVersion");
-	context.output = open_memstream(&own, &length);
-	if (!context.output)
-		abort(); /* Out of memory. */
-	cmd_print_version(&context);
-	fclose(context.output);
 	report_add(&run->archive, NULL, "versions.txt",
 	           json_stringf("%sKubernetes %s\n", own, kubernetes ? kubernetes : "(version unknown)"));
 	return 0;

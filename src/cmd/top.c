@@ -156,10 +156,7 @@ static void print_report(const struct cmd_context *context, const struct top_rep
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
 
 	if (options->output == TOP_JSON) {
-		_cleanup_json_ cJSON *json = top_json(report);
-		_cleanup_free_ char *text = json_text_pretty(json);
-
-		fputs(text, context->output);
+		cmd_print_json(context, top_json(report));
 		return;
 	}
 	top_render(report, &context->output_term, options->output == TOP_WIDE, &screen);

@@ -47,22 +47,25 @@ static const struct option option_table[] = {
 	{ 0 },
 };
 
+char *cmd_version_line(const struct program *program)
+{
+	return xasprintf("%s %s (%s)\n", program->name, VERSION_TEXT, PLATFORM);
+}
+
 void cmd_print_version(const struct cmd_context *context)
 {
-	fprintf(context->output, "%s %s (%s)\n", context->program->name, VERSION_TEXT, PLATFORM);
+	_cleanup_free_ char *line = cmd_version_line(context->program);
+
+	fputs(line, context->output);
 }
 
 /* Uses the same keys as `kubectl version -o json`, so that scripts can parse both outputs in the same way. */
-static void print_json(FILE *output)
+static cJSON *version_json(void)
 {
-	_cleanup_json_ cJSON *json =
-	    json_object("clientVersion",
-	                json_object("gitVersion", json_string(VERSION_TEXT), "compiler", json_string(COMPILER),
-	                            "platform", json_string(PLATFORM), NULL),
-	                NULL);
-	_cleanup_free_ char *text = json_text_pretty(json);
-
-	fputs(text, output);
+	return json_object("clientVersion",
+	                   json_object("gitVersion", json_string(VERSION_TEXT), "compiler", json_string(COMPILER),
+	                               "platform", json_string(PLATFORM), NULL),
+	                   NULL);
 }
 
 static void print_yaml(FILE *output)
@@ -82,7 +85,7 @@ static int run_version(const struct cmd_context *context, int *ret_exit_code, st
 	(void)ret_exit_code;
 	(void)err;
 	if (options->output == VERSION_JSON)
-		print_json(context->output);
+		cmd_print_json(context, version_json());
 	else if (options->output == VERSION_YAML)
 		print_yaml(context->output);
 	else

@@ -119,6 +119,12 @@ void change_renew_clock(struct change_run *run, int64_t more_ms);
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);
 
+/*
+ * Returns whether a prompt follows the plan although standard output is redirected. The plan must then go to standard
+ * error, because the user must see the plan before confirming it.
+ */
+bool change_hides_plan(const struct change_run *run);
+
 /* Reads the cluster again with the Lease held, and sets run->has_changed if the plan that was shown is out of date. */
 typedef int change_read_again(struct change_run *run, void *context, struct err *err);
 

@@ -50,6 +50,25 @@ void cmd_print(const struct cmd_context *context, const char *format, ...)
 	fputs(buf_text(&out), context->output);
 }
 
+void cmd_print_json(const struct cmd_context *context, cJSON *json)
+{
+	_cleanup_free_ char *text = json_text_pretty(json);
+
+	fputs(text, context->output);
+	cJSON_Delete(json);
+}
+
+struct cmd_context cmd_divert_output(const struct cmd_context *context, bool is_diverted)
+{
+	struct cmd_context copy = *context;
+
+	if (is_diverted) {
+		copy.output = context->messages;
+		copy.output_term = context->messages_term;
+	}
+	return copy;
+}
+
 void cmd_print_field(const struct cmd_context *context, const char *label, const char *format, ...)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;

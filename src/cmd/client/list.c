@@ -126,7 +126,6 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = true };
 	_cleanup_(client_list_release) struct client_list list = { .client = &run.secret };
 	_cleanup_json_ cJSON *json = NULL;
-	_cleanup_free_ char *text = NULL;
 
 	(void)ret_exit_code;
 	if (client_open(&run, err) < 0 || client_list_read(&list, true, err) < 0 ||
@@ -134,9 +133,8 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 		return -1;
 	if (list.count == 0 && err_move(err, &run.no_servers) < 0)
 		return -1;
-	text = json_text_pretty(json);
 	if (run.options->format == OUTPUT_JSON)
-		fputs(text, context->output);
+		cmd_print_json(context, TAKE(json));
 	else
 		print_table(&run, &list, json);
 	return 0;

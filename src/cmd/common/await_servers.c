@@ -47,8 +47,7 @@ int await_servers(const struct cmd_context *context, struct consul_cluster *clus
 
 	live_begin(&display.live, cluster, context->messages, &context->messages_term);
 	status = deploy_wait(cluster, options, &output, err);
-	if (status < 0 && err->kind == ERR_INTERRUPTED)
-		cmd_end_line(context, err);
+	cmd_end_line(context, err);
 	live_end(&display.live, cluster);
 	if (status < 0)
 		(void)examine_after_failure(context, cluster, err);

@@ -101,6 +101,12 @@ void change_give_lease_back(struct change_run *run)
 		cluster_unlock(run->cluster);
 }
 
+bool change_hides_plan(const struct change_run *run)
+{
+	return !run->change->yes && !run->change->dry_run && confirm_is_possible(run->context) &&
+	       !run->context->output_term.is_tty;
+}
+
 int change_approve(struct change_run *run, change_read_again *read_again, void *context, struct err *err)
 {
 	run->is_confirmed = run->has_changed = false;
@@ -181,9 +187,11 @@ static int make_plan(struct change_run *run, struct preview *preview, struct err
 
 /* ------------------------------------------------------------------------------------------- showing */
 
-static void print(const struct change_run *run, FILE *file, const struct term *term, const struct preview *preview,
-                  const char *head)
+static void print_plan(const struct change_run *run, const struct preview *preview, const char *head)
 {
+	const struct cmd_context context =
+	    cmd_divert_output(run->context, preview_has_work(preview) && change_hides_plan(run));
+	const struct term *term = &context.output_term;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_free_ char *fit = term_text(term, head);
 
@@ -193,26 +201,10 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 		change_screen_goal(&preview->state, &run->change->goal, true, term, &out);
 	change_screen_plan(&preview->steps, &preview->last, &preview->notes, term, &out);
 	change_screen_notes(&preview->application_notes, term, &out);
-	fputs(buf_text(&out), file);
+	fputs(buf_text(&out), context.output);
 	if (preview_has_work(preview))
-		owner_print(&preview->owner_notes, file, term);
-	fflush(file);
-}
-
-/*
- * Prints the plan. If standard output is redirected and a prompt follows, the plan goes to context->messages instead,
- * because the user must see the plan before confirming it.
- */
-static void print_plan(const struct change_run *run, const struct preview *preview, const char *head)
-{
-	const struct cmd_context *context = run->context;
-	bool asks =
-	    !run->change->yes && !run->change->dry_run && preview_has_work(preview) && confirm_is_possible(context);
-
-	if (asks && !context->output_term.is_tty)
-		print(run, context->messages, &context->messages_term, preview, head);
-	else
-		print(run, context->output, &context->output_term, preview, head);
+		owner_print(&preview->owner_notes, context.output, term);
+	fflush(context.output);
 }
 
 /* Returns whether progress is shown in a block of lines that is redrawn in place. */
@@ -591,10 +583,10 @@ static int decide(struct change_run *run, struct preview *preview, const char *h
 	print_plan(run, preview, head);
 	if (preview->last.kind == DECISION_REFUSE)
 		return decision_refusal(&preview->last, err);
-	if (change->dry_run)
+	if (change->dry_run) {
 		fputs("dry run: nothing was changed\n", run->context->output);
-	if (change->dry_run)
 		return 0;
+	}
 	if (!preview_has_work(preview))
 		return finish_only(run, preview, err);
 	return carry_out(run, preview, err);

@@ -19,11 +19,9 @@ int deploy_mark_pause(void *context, const char *value, struct err *err)
 
 void deploy_print_client_steps(const struct deploy_run *run, const char *heading)
 {
-	struct cmd_context context = *run->context;
+	const struct cmd_context context = cmd_divert_output(run->context, true);
 
-	fflush(context.output);
-	context.output = context.messages;
-	context.output_term = context.messages_term;
+	fflush(run->context->output);
 	ca_notes_print(&context, heading, &run->client_steps);
 }
 

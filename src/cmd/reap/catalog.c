@@ -218,12 +218,9 @@ static void print_json(const struct reap_run *run, const struct strv *notes)
 	cJSON *head = json_object(
 	    "apiVersion", json_string(OUTPUT_API_VERSION), "kind", json_string("Reap"), "metadata",
 	    json_object("namespace", json_string(state->namespace_name), "name", json_string(state->set.name), NULL),
-	    "notes", cJSON_CreateArray(), NULL);
-	_cleanup_free_ char *text = NULL;
+	    "notes", json_strings(notes), NULL);
+	_cleanup_free_ char *text = json_text_take(head);
 
-	for (size_t i = 0; i < notes->count; i++)
-		cJSON_AddItemToArray(json_member(head, "notes"), json_string(notes->items[i]));
-	text = json_text_take(head);
 	fprintf(output, "%.*s,\"entries\":[\n", (int)strlen(text) - 1, text);
 	for (size_t i = 0; i < list->count; i++) {
 		_cleanup_free_ char *line = json_text_take(catalog_screen_json(list->items[i]));

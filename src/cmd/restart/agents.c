@@ -34,11 +34,8 @@ static void add_step(struct table *table, const struct agent_step *step, size_t 
 /* Prints the plan. If the user must confirm it and standard output is redirected, the plan goes to standard error. */
 static void print_plan(const struct change_run *run, const struct agents_restart *restart)
 {
-	const struct cmd_context *context = run->context;
-	const bool is_hidden =
-	    !run->change->yes && !run->change->dry_run && confirm_is_possible(context) && !context->output_term.is_tty;
-	const struct term *term = is_hidden ? &context->messages_term : &context->output_term;
-	FILE *file = is_hidden ? context->messages : context->output;
+	const struct cmd_context context = cmd_divert_output(run->context, change_hides_plan(run));
+	const struct term *term = &context.output_term;
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 	_cleanup_buf_ struct buf head = BUF_TEXT, out = BUF_TEXT;
@@ -55,8 +52,8 @@ static void print_plan(const struct change_run *run, const struct agents_restart
 	change_screen_notes(&restart->notes, term, &out);
 	if (!agents_restart_has_work(restart))
 		buf_adds(&out, "no client agent needs a restart: nothing to do\n");
-	fputs(buf_text(&out), file);
-	fflush(file);
+	fputs(buf_text(&out), context.output);
+	fflush(context.output);
 }
 
 static void show_line(void *context, const char *line)

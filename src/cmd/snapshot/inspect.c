@@ -23,21 +23,17 @@ static const struct option inspect_option_table[] = {
 	{ 0 },
 };
 
-static void print_json(const struct cmd_context *context, const struct snapshot_info *info)
+static cJSON *info_json(const struct snapshot_info *info)
 {
 	_cleanup_free_ char *time = info->saved_at > 0 ? clock_format_rfc3339(info->saved_at) : NULL;
 	cJSON *content = info->counted ? cJSON_CreateObject() : NULL;
-	_cleanup_json_ cJSON *json = NULL;
-	_cleanup_free_ char *text = NULL;
 
 	for (enum snapshot_kind kind = 0; content && kind < SNAPSHOT_KINDS; kind++)
 		json_set(content, snapshot_kind_key(kind), json_int((int64_t)info->counts[kind]));
-	json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("Snapshot"), "savedAt",
+	return json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("Snapshot"), "savedAt",
 	                   json_string(time), "index", json_int((int64_t)info->index), "term",
 	                   json_int((int64_t)info->term), "version", json_int(info->version), "bytes",
 	                   json_int((int64_t)info->bytes), "content", content, NULL);
-	text = json_text_pretty(json);
-	fputs(text, context->output);
 }
 
 static int run_inspect(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -50,7 +46,7 @@ static int run_inspect(const struct cmd_context *context, int *ret_exit_code, st
 	if (source_read(context, false, &file, err) < 0)
 		return -1;
 	if (options->output == INSPECT_JSON) {
-		print_json(context, &file.info);
+		cmd_print_json(context, info_json(&file.info));
 	} else {
 		snapshot_file_describe(&file.info, clock_wall_s(), &text);
 		fprintf(context->output, "%s is complete\n\n%s", file.shown, buf_text(&text));

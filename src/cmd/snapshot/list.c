@@ -61,16 +61,13 @@ static cJSON *items_json(const struct stored_snapshot *items, size_t count)
 	return list;
 }
 
-static void print_json(const struct cmd_context *context, const struct places *places)
+static cJSON *places_json(const struct places *places)
 {
 	const struct stored_list *list = &places->list;
-	_cleanup_json_ cJSON *json =
-	    json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("SnapshotList"), "complete",
-	                json_bool(!places->is_partial), "items", items_json(list->items, list->count), "undoCopies",
-	                items_json(list->copies, list->copy_count), NULL);
-	_cleanup_free_ char *text = json_text_pretty(json);
 
-	fputs(text, context->output);
+	return json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("SnapshotList"),
+	                   "complete", json_bool(!places->is_partial), "items", items_json(list->items, list->count),
+	                   "undoCopies", items_json(list->copies, list->copy_count), NULL);
 }
 
 static void add_row(struct table *table, const struct stored_snapshot *item, bool in_both)
@@ -221,7 +218,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	if (listing_read(context, &options->from, &places, err) < 0)
 		return -1;
 	if (options->output == LIST_JSON)
-		print_json(context, &places);
+		cmd_print_json(context, places_json(&places));
 	else if (places.list.count > 0)
 		listing_print(context, &places.list, options->output == LIST_WIDE);
 	else
