@@ -79,14 +79,22 @@ struct cmd_context {
 	int interrupt_fd;                    /* Becomes readable after Ctrl-C or SIGTERM; see loop_set_interrupt. */
 };
 
-enum cmd_detail { CMD_BRIEF, CMD_WIDE };
+enum cmd_format { CMD_BRIEF, CMD_WIDE, CMD_JSON };
+extern const char *const cmd_wide_choices[], *const cmd_wide_or_json_choices[];
 
-extern const char *const cmd_detail_choices[];
-
-/* Defines -o for a command whose only additional format is "wide". The member is an enum cmd_detail. */
+/* Defines -o for a command whose only additional format is "wide". The member is an enum cmd_format. */
 #define CMD_OPTION_WIDE(type_, member_, help_)                                                                         \
-	OPTION(type_, member_, OPTION_CHOICE, "output", .letter = 'o', .choices = cmd_detail_choices,                  \
+	OPTION(type_, member_, OPTION_CHOICE, "output", .letter = 'o', .choices = cmd_wide_choices,                    \
 	       .first_choice = CMD_WIDE, .wrong_choice = CMD_WRONG_OUTPUT("wide"), .help = (help_))
+
+/* Defines -o for a command that also has the format "json". */
+#define CMD_OPTION_WIDE_OR_JSON(type_, member_, help_)                                                      \
+	OPTION(type_, member_, OPTION_CHOICE, "output", .letter = 'o', .choices = cmd_wide_or_json_choices, \
+	       .default_text = "", .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"), .help = (help_))
+
+/* Defines an option whose value is the path of a file. */
+#define CMD_OPTION_FILE(type_, member_, name_, help_) \
+	OPTION(type_, member_, OPTION_STRING, name_, .value_name = "FILE", .complete = COMPLETE_FILE, .help = (help_))
 
 /* Describes a section of a command's help. */
 struct option_group {

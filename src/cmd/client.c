@@ -6,13 +6,11 @@
 #include "cmd/client/manifest.h"
 
 static const struct option agent_option_table[] = {
-	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
-	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA, to sign the agents' certificate. Use this option if "
-	                      "the CA's private key is not stored in the cluster."),
-	CLIENT_OPTION(
-	    authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	    .help = "Unencrypted private key (PEM) of your own CA. The key is used for signing and is not stored."),
+	CMD_OPTION_FILE(struct client_options, authority.certificate, "tls-ca-cert",
+	                "Certificate (PEM) of your own CA, to sign the agents' certificate. Use this option if "
+	                "the CA's private key is not stored in the cluster."),
+	CMD_OPTION_FILE(struct client_options, authority.key, "tls-ca-key",
+	                "Unencrypted private key (PEM) of your own CA. The key is used for signing and is not stored."),
 	CLIENT_OPTION(keeps_registrations, OPTION_FLAG, "keep-registrations", .shown_default = OPTION_VARIES,
 	              .help = "Store registered services and checks in a hostPath volume, so that they survive a "
 	                      "rollout of the agents. By default, new agents get the volume if the namespace allows "

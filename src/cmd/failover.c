@@ -56,10 +56,9 @@ static const struct option failover_option_table[] = {
 	       .help = "Write and read keys through the other servers during the test, and report how long requests "
 	               "failed and whether writes were lost. The keys have the prefix kubectl-consul/probe/ and are "
 	               "deleted afterwards."),
-	OPTION(struct failover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Save a snapshot of Consul's data to this new file before the first crash. The file contains "
-	               "all secrets stored in Consul."),
+	CMD_OPTION_FILE(struct failover_options, snapshot_path, "snapshot",
+	                "Save a snapshot of Consul's data to this new file before the first crash. The file contains "
+	                "all secrets stored in Consul."),
 	CHANGE_OPTION_YES(struct failover_options, yes),
 	OPTION(struct failover_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
 	       .default_text = "none", .bare_text = "client",
@@ -435,7 +434,7 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 		return err_set(err, ERR_USAGE, "--pod and --leader cannot be combined");
 	if (options->pod && str_is_empty(options->pod))
 		return err_set(err, ERR_USAGE, "--pod: the pod name must not be empty");
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	failover.rounds = xcalloc((size_t)options->rounds, sizeof(*failover.rounds));
 	for (int64_t i = 0; i < options->rounds; i++)

@@ -10,19 +10,14 @@
 #define OBSERVE_MS SECONDS(10)
 #define TIMEOUT_MS MINUTES(5)
 
-enum history_output { HISTORY_BRIEF, HISTORY_WIDE, HISTORY_JSON };
-
 struct history_options {
-	enum history_output output;
+	enum cmd_format output;
 	const char *since;
 };
 
-static const char *const output_choices[] = { "", "wide", "json", NULL };
-
 static const struct option history_option_table[] = {
-	OPTION(struct history_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
-	       .default_text = "", .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	       .help = "Output format. One of: (json, wide). Both include every incident and its evidence."),
+	CMD_OPTION_WIDE_OR_JSON(struct history_options, output,
+	                        "Output format. One of: (json, wide). Both include every incident and its evidence."),
 	OPTION(struct history_options, since, OPTION_STRING, "since", .value_name = "DURATION",
 	       .help = "How far to go back, such as 30m or 7d. Defaults to 24h for a cluster. Files are read "
 	               "completely by default, and the period ends at their newest line."),
@@ -75,11 +70,11 @@ static int run_history(const struct cmd_context *context, int *ret_exit_code, st
 	if (context->words->operands.count > 0 ? read_files(context, since_ms, &history, err) < 0
 	                                       : read_cluster(context, since_ms, &history, err) < 0)
 		return -1;
-	if (options->output == HISTORY_JSON) {
+	if (options->output == CMD_JSON) {
 		cmd_print_json(context, history_json(&history));
 		return 0;
 	}
-	history_screen(&history, &context->output_term, options->output == HISTORY_WIDE, &screen);
+	history_screen(&history, &context->output_term, options->output == CMD_WIDE, &screen);
 	fputs(buf_text(&screen), context->output);
 	return 0;
 }

@@ -80,7 +80,7 @@ static int check_options(const struct cmd_context *context, struct err *err)
 			    err, ERR_USAGE,
 			    "invalid --pod-cidr \"%s\": expected one range of pod addresses, such as 10.244.0.0/16",
 			    ranges->items[i]);
-	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
+	return save_check_path(options->snapshot_path, err);
 }
 
 static int run_reap(const struct cmd_context *context, int *ret_exit_code, struct err *err)

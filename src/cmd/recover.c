@@ -45,11 +45,11 @@ static const struct option recover_option_table[] = {
 	       .complete = COMPLETE_DIRECTORY,
 	       .help = "Before any change, save the Raft directory of the server with the newest data as DIR/POD.tar. "
 	               "The file must not exist yet. It contains all secrets stored in Consul."),
-	OPTION(struct recover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Before any change, save a snapshot of Consul's data to this new file. The file contains all "
-	               "secrets stored in Consul. If the server cannot create a snapshot, for example after a restart, "
-	               "its Raft directory is saved as FILE.raft/POD.tar instead."),
+	CMD_OPTION_FILE(
+	    struct recover_options, snapshot_path, "snapshot",
+	    "Before any change, save a snapshot of Consul's data to this new file. The file contains all "
+	    "secrets stored in Consul. If the server cannot create a snapshot, for example after a restart, "
+	    "its Raft directory is saved as FILE.raft/POD.tar instead."),
 	OPTION(struct recover_options, force, OPTION_FLAG, "force",
 	       .help = "Recover even if this leaves out servers that may return or may have newer data. Data that "
 	               "exists only on those servers is lost. The command still refuses if there is a leader, or if "
@@ -442,7 +442,7 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 	if (options->accepts_loss && (options->force || options->directory || options->snapshot_path))
 		return err_set(err, ERR_USAGE,
 		               "--accept-data-loss cannot be combined with --force, --save or --snapshot");
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	status = change_begin(&run.base, err);
 	if (status == 0)

@@ -139,7 +139,7 @@ static int check_operands(const struct cmd_context *context, struct err *err)
 		return err_set(err, ERR_USAGE, "POD and --all cannot be combined");
 	if (!has_pods && !options->all)
 		return err_set(err, ERR_USAGE, "specify a server pod (%s POD), or use --all", context->title);
-	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
+	return save_check_path(options->snapshot_path, err);
 }
 
 static int run_replace(const struct cmd_context *context, int *ret_exit_code, struct err *err)

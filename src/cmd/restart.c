@@ -21,15 +21,6 @@
 #define NOTICE_MS  ((int64_t)30 * 1000)
 #define AGAIN_MS   ((int64_t)250)
 
-struct restart_options {
-	const char *older_than;
-	bool agents;
-	bool yes;
-	bool skip_preflight;
-	bool force;
-	enum change_dry_run dry_run;
-};
-
 static const struct option restart_option_table[] = {
 	OPTION(struct restart_options, agents, OPTION_FLAG, "agents",
 	       .help = "Restart the client agents instead of the servers, one node at a time. The arguments are then "
@@ -147,19 +138,6 @@ static int check_pending(const struct cmd_context *context, const struct cluster
 	return 0;
 }
 
-static int run_for_agents(const struct cmd_context *context, struct err *err)
-{
-	const struct restart_options *options = context->options;
-	const struct restart_agents_request request = { .older_than = options->older_than,
-		                                        .yes = options->yes,
-		                                        .dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
-		                                        .skip_preflight = options->skip_preflight };
-
-	if (options->force)
-		return err_set(err, ERR_USAGE, "--force applies only to servers, and cannot be used with --agents");
-	return restart_agents(context, &request, err);
-}
-
 static int run_restart(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct restart_options *options = context->options;
@@ -177,8 +155,10 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	(void)ret_exit_code;
+	if (options->agents && options->force)
+		return err_set(err, ERR_USAGE, "--force applies only to servers, and cannot be used with --agents");
 	if (options->agents)
-		return run_for_agents(context, err);
+		return restart_agents(context, err);
 	if (connect_open(context, &cluster, err) < 0 || observe_noticed(cluster, &state, err) < 0 ||
 	    change_read_older_than(options->older_than, state.taken_at, &change.goal.created_before, err) < 0)
 		return -1;

@@ -22,17 +22,17 @@ extern const struct command cmd_rotate;
 static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
 
 static const struct option rotate_option_table[] = {
-	OPTION(struct rotation, files.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Certificate (PEM) of your own CA, which signs the server certificate. If the cluster currently "
-	               "uses a different CA, it switches to yours."),
-	OPTION(struct rotation, files.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	       .help = "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is stored only for "
-	               "HashiCorp's chart, which needs it to issue certificates."),
-	OPTION(struct rotation, key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Private key of the current CA. Use this option when you switch from your own CA to another CA. "
-	               "The key is used for signing and is not stored."),
+	CMD_OPTION_FILE(
+	    struct rotation, files.certificate, "tls-ca-cert",
+	    "Certificate (PEM) of your own CA, which signs the server certificate. If the cluster currently "
+	    "uses a different CA, it switches to yours."),
+	CMD_OPTION_FILE(struct rotation, files.key, "tls-ca-key",
+	                "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is stored only for "
+	                "HashiCorp's chart, which needs it to issue certificates."),
+	CMD_OPTION_FILE(
+	    struct rotation, key_in_use_path, "tls-ca-key-in-use",
+	    "Private key of the current CA. Use this option when you switch from your own CA to another CA. "
+	    "The key is used for signing and is not stored."),
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
 	       .help = "New Kubernetes DNS domain to use in the DNS names of the server certificate. By default, the "
 	               "DNS names do not change."),

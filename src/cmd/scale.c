@@ -76,7 +76,7 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 	(void)ret_exit_code;
 	if (read_number(context, &change.goal.replicas, err) < 0)
 		return -1;
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	label = xasprintf("scale %" PRId64, change.goal.replicas);
 	change.label = label;

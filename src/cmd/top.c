@@ -12,22 +12,16 @@
 #define SAMPLE_MIN_MS ((int64_t)1000)
 #define SAMPLE_MAX_MS ((int64_t)5 * 60 * 1000)
 
-enum top_output { TOP_TABLE, TOP_WIDE, TOP_JSON };
-
 struct top_options {
-	enum top_output output;
+	enum cmd_format output;
 	const char *prefix;
 	struct top_request request;
 };
 
-static const char *const output_choices[] = { "", "wide", "json", NULL };
-
 static const struct option top_option_table[] = {
 	OPTION(struct top_options, request.wants_fresh, OPTION_FLAG, "fresh",
 	       .help = "Take a new snapshot, even if the server may not have enough memory or disk space for it."),
-	OPTION(struct top_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
-	       .default_text = "", .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	       .help = "Output format. One of: (json, wide)."),
+	CMD_OPTION_WIDE_OR_JSON(struct top_options, output, "Output format. One of: (json, wide)."),
 	OPTION(struct top_options, prefix, OPTION_STRING, "prefix", .value_name = "PREFIX",
 	       .help = "Analyze only the keys that start with this prefix."),
 	OPTION(struct top_options, request.sample_ms, OPTION_DURATION, "sample", .default_text = "5s",
@@ -155,11 +149,11 @@ static void print_report(const struct cmd_context *context, const struct top_rep
 	const struct top_options *options = context->options;
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
 
-	if (options->output == TOP_JSON) {
+	if (options->output == CMD_JSON) {
 		cmd_print_json(context, top_json(report));
 		return;
 	}
-	top_render(report, &context->output_term, options->output == TOP_WIDE, &screen);
+	top_render(report, &context->output_term, options->output == CMD_WIDE, &screen);
 	fputs(buf_text(&screen), context->output);
 }
 

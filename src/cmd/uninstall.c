@@ -25,7 +25,7 @@ struct uninstall_options {
 	bool keys;
 	bool keeps_backups;
 	const char *snapshot_path;
-	enum cmd_detail detail;
+	enum cmd_format detail;
 	enum change_dry_run dry_run;
 };
 
@@ -38,12 +38,10 @@ static const struct option uninstall_option_table[] = {
 	OPTION(struct uninstall_options, keys, OPTION_FLAG, "delete-keys",
 	       .help = "Also delete the Secrets with the gossip key, certificates and ACL tokens. If you keep the "
 	               "data, you need these Secrets to use it again."),
-	OPTION(struct uninstall_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Save a snapshot of Consul's data to this new file before deleting anything. The file contains "
-	               "all secrets stored in Consul."),
-	OPTION(struct uninstall_options, yes, OPTION_FLAG, "yes", .letter = 'y',
-	       .help = "Do not ask for confirmation. Required in scripts."),
+	CMD_OPTION_FILE(struct uninstall_options, snapshot_path, "snapshot",
+	                "Save a snapshot of Consul's data to this new file before deleting anything. The file contains "
+	                "all secrets stored in Consul."),
+	CHANGE_OPTION_YES(struct uninstall_options, yes),
 	CMD_OPTION_WIDE(
 	    struct uninstall_options, detail,
 	    "With \"wide\", print a line for each object. This is the default if the output is not a terminal."),
@@ -192,7 +190,7 @@ static int run(struct uninstall *uninstall, struct err *err)
 	const struct uninstall_options *options = uninstall->options;
 	struct change_run *base = &uninstall->base;
 
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	if (change_begin(base, err) < 0)
 		return -1;

@@ -26,8 +26,8 @@ static const struct option upgrade_option_table[] = {
 	UPGRADE(rollback, OPTION_FLAG, "rollback",
 	        .help = "Return to the values from before the last deploy or upgrade. The number of servers, their "
 	                "volumes and the snapshot schedule do not change."),
-	UPGRADE(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
-	        .help = "Save a snapshot of Consul's data to this new file before the upgrade. The file contains all "
+	CMD_OPTION_FILE(struct deploy_options, snapshot_path, "snapshot",
+	                "Save a snapshot of Consul's data to this new file before the upgrade. The file contains all "
 	                "secrets stored in Consul. With --via-versions, defaults to NAMESPACE-NAME-VERSION-TIME.snap "
 	                "in the current directory."),
 	UPGRADE(force, OPTION_FLAG, "force",

@@ -12,7 +12,10 @@
 #include "cmd/common/connect.h"
 #include "consul/model/cluster_state.h"
 
-/* Fails with ERR_CONFIG if the file for --snapshot already exists. Call this function before the first request. */
+/*
+ * Fails with ERR_CONFIG if the file for --snapshot already exists. Call this function before the first request.
+ * `path` is NULL if the option was omitted.
+ */
 int save_check_path(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*

@@ -10,7 +10,8 @@
 #define PLUGIN_NAME "kubectl consul"
 
 const char *const cmd_dry_run_choices[] = { "none", "client", "server", NULL };
-const char *const cmd_detail_choices[] = { "wide", NULL };
+const char *const cmd_wide_choices[] = { "wide", NULL };
+const char *const cmd_wide_or_json_choices[] = { "", "wide", "json", NULL };
 
 struct root_options {
 	bool help;

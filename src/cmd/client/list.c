@@ -4,14 +4,11 @@
 #include "util/json.h"
 #include "util/table.h"
 
-enum { OUTPUT_TABLE, OUTPUT_WIDE, OUTPUT_JSON };
-static const char *const output_choices[] = { "", "wide", "json", NULL };
-
 static const struct option list_option_table[] = {
-	CLIENT_OPTION(format, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "",
-	              .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	              .help = "Output format. One of: (json, wide). Both add the Secret's name, the accessor IDs, and "
-	                      "the tokens that others created."),
+	CMD_OPTION_WIDE_OR_JSON(
+	    struct client_options, detail,
+	    "Output format. One of: (json, wide). Both add the Secret's name, the accessor IDs, and "
+	    "the tokens that others created."),
 	{ 0 },
 };
 
@@ -100,7 +97,7 @@ static void print_others(const struct client_run *run, const cJSON *others)
 static void print_table(const struct client_run *run, const struct client_list *list, const cJSON *json)
 {
 	const struct cmd_context *context = run->context;
-	const bool is_wide = run->options->format == OUTPUT_WIDE;
+	const bool is_wide = run->options->detail == CMD_WIDE;
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
@@ -133,7 +130,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 		return -1;
 	if (list.count == 0 && err_move(err, &run.no_servers) < 0)
 		return -1;
-	if (run.options->format == OUTPUT_JSON)
+	if (run.options->detail == CMD_JSON)
 		cmd_print_json(context, TAKE(json));
 	else
 		print_table(&run, &list, json);

@@ -22,14 +22,12 @@ static const struct option machine_option_table[] = {
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
 	              .help = "Revoke the machine's token, and remove the machine from the list of machines that the "
 	                      "plugin stores in the cluster. No file is deleted."),
-	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
-	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA, to sign the machine's certificate. Use this option if "
-	                      "the CA's private key is not stored in the cluster."),
-	CLIENT_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help =
-	                  "Unencrypted private key (PEM) of your own CA. The key is used for signing, and is neither "
-	                  "stored nor written to the directory."),
+	CMD_OPTION_FILE(struct client_options, authority.certificate, "tls-ca-cert",
+	                "Certificate (PEM) of your own CA, to sign the machine's certificate. Use this option if "
+	                "the CA's private key is not stored in the cluster."),
+	CMD_OPTION_FILE(struct client_options, authority.key, "tls-ca-key",
+	                "Unencrypted private key (PEM) of your own CA. The key is used for signing, and is neither "
+	                "stored nor written to the directory."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };

@@ -30,7 +30,7 @@ struct client_options {
 	bool has_host_port;
 	bool remove;
 	bool overwrite;
-	enum cmd_detail detail;
+	enum cmd_format detail;
 	enum change_dry_run dry_run;
 };
 

@@ -13,7 +13,7 @@
 
 int save_check_path(const char *path, struct err *err)
 {
-	if (access(path, F_OK) != 0)
+	if (!path || access(path, F_OK) != 0)
 		return 0;
 	err_set(err, ERR_CONFIG, "--snapshot %s: the file already exists", path);
 	return err_hint(err, "choose another file; to continue an interrupted run, omit --snapshot");

@@ -21,22 +21,21 @@ static const char *const secrets_choices[] = { "all", "none", "only", NULL };
  * (consul/manifest/settings.h).
  */
 static const struct option cluster_options[] = {
-	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
-	                      "`kubectl consul explain values`."),
-	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
-	                      "('log_level = \"DEBUG\"'). Replaces all earlier additional settings; {} removes them. "
-	                      "Consul validates them before any restart."),
+	CMD_OPTION_FILE(struct deploy_options, values_path, "values",
+	                "Values file (YAML or JSON), or - for standard input. Options override the file. See "
+	                "`kubectl consul explain values`."),
+	CMD_OPTION_FILE(struct deploy_options, config_path, "set-config",
+	                "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
+	                "('log_level = \"DEBUG\"'). Replaces all earlier additional settings; {} removes them. "
+	                "Consul validates them before any restart."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
-	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
-	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA. By default, a new CA is created."),
-	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Unencrypted private key (PEM) of your own CA. The key is not stored."),
-	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
-	                      "license, pass the new file. A renewal does not restart the servers."),
+	CMD_OPTION_FILE(struct deploy_options, authority.certificate, "tls-ca-cert",
+	                "Certificate (PEM) of your own CA. By default, a new CA is created."),
+	CMD_OPTION_FILE(struct deploy_options, authority.key, "tls-ca-key",
+	                "Unencrypted private key (PEM) of your own CA. The key is not stored."),
+	CMD_OPTION_FILE(struct deploy_options, license_path, "license-file",
+	                "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
+	                "license, pass the new file. A renewal does not restart the servers."),
 	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
 	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
 	                      "pods/exec permission. Other tokens remain valid."),
@@ -67,9 +66,9 @@ static const struct option run_options[] = {
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voters, then show their health. Without --timeout, wait as "
 	                      "long as the servers make progress. Replacing running servers requires --wait."),
-	DEPLOY_OPTION(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Save a snapshot to this new file before changing an existing cluster. The file contains "
-	                      "all secrets stored in Consul."),
+	CMD_OPTION_FILE(struct deploy_options, snapshot_path, "snapshot",
+	                "Save a snapshot to this new file before changing an existing cluster. The file contains "
+	                "all secrets stored in Consul."),
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
 	              .help = "Do not ask for confirmation, for example before removing servers, or before removing "
 	                      "settings that users or other tools have made."),
@@ -160,13 +159,12 @@ const struct values_options deploy_file_options[] = {
 
 /* ------------------------------------------------------------------------------- combinations */
 
-/* Returns the first option in the array `names` that the user specified, or NULL if there is none. */
-static const char *first_given(const struct cmd_context *context, const char *const *names, size_t count)
+/* Returns the first option in the NULL-terminated list `names` that the user specified, or NULL if there is none. */
+static const char *first_given(const struct cmd_context *context, const char *const *names)
 {
-	for (size_t i = 0; i < count; i++)
-		if (option_was_given(context->words, names[i]))
-			return names[i];
-	return NULL;
+	while (*names && !option_was_given(context->words, *names))
+		names++;
+	return *names;
 }
 
 /* The two options in each pair are mutually exclusive. */
@@ -222,13 +220,13 @@ static bool is_built_in(const struct option *option)
 }
 
 /* Each of these options performs one task, and cannot be combined with options that change the cluster's settings. */
-static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
-	                             "show-values", "values-schema", "print-client" };
+static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",    "rotate-gossip-key",
+	                             "show-values", "values-schema", "print-client", NULL };
 
 static int check_alone(const struct cmd_context *context, struct err *err)
 {
 	const struct deploy_options *options = context->options;
-	const char *one = first_given(context, alone, ARRAY_SIZE(alone));
+	const char *one = first_given(context, alone);
 	bool rotates = options->rotate_certs || options->rotate_authority || options->rotate_gossip_key;
 
 	for (const struct option *option = deploy_option_table; one && option->name; option++) {
@@ -286,7 +284,7 @@ static int check(const struct cmd_context *context, struct err *err)
 		if (is_built_in(option) && option_was_given(context->words, option->name))
 			given = option->name;
 	if (!given)
-		given = first_given(context, alone, ARRAY_SIZE(alone));
+		given = first_given(context, alone);
 	if (!given && option_was_given(context->words, "name"))
 		given = "name";
 	if (options->files.count > 0 && given)
@@ -307,7 +305,7 @@ static int check(const struct cmd_context *context, struct err *err)
 		return err_set(err, ERR_USAGE,
 		               "--via-versions cannot be combined with --wait=false, because each upgrade must finish "
 		               "before the next one starts");
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	return check_alone(context, err) < 0 ? -1 : check_secrets(context, err);
 }
@@ -411,8 +409,7 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	 * --values cannot be combined with -f or with the options in the array `alone`. If the user has combined them,
 	 * do not read the values file, so that an error in the file does not hide the usage error.
 	 */
-	if (ret_options->values_path && ret_options->files.count == 0 &&
-	    !first_given(context, alone, ARRAY_SIZE(alone))) {
+	if (ret_options->values_path && ret_options->files.count == 0 && !first_given(context, alone)) {
 		strv_add_all(&words.given, &context->words->given);
 		if (take_file(context, ret_options, &words, err) < 0)
 			return -1;

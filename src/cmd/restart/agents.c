@@ -128,11 +128,12 @@ static int carry_out(struct change_run *run, struct agents_restart *restart, str
 	return hint_to_resume(run, &restart->plan, err);
 }
 
-int restart_agents(const struct cmd_context *context, const struct restart_agents_request *request, struct err *err)
+int restart_agents(const struct cmd_context *context, struct err *err)
 {
+	const struct restart_options *options = context->options;
 	const struct change change = { .label = "restart --agents",
-		                       .yes = request->yes,
-		                       .dry_run = request->dry_run,
+		                       .yes = options->yes,
+		                       .dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		                       .timeout_ms = global_timeout_ms(context->global, AGENT_TIMEOUT_MS) };
 	_cleanup_(change_end) struct change_run run = CHANGE_RUN_INIT(context, &change);
 	_cleanup_(agents_restart_release) struct agents_restart restart = { .state = CLUSTER_STATE_INIT };
@@ -146,8 +147,8 @@ int restart_agents(const struct cmd_context *context, const struct restart_agent
 	if (agents_restart_observe(&restart, err) < 0)
 		return change_hint_health(&run, err);
 	connect_notify_found(context, &restart.state);
-	if (change_read_older_than(request->older_than, restart.state.taken_at, &created_before, err) < 0 ||
-	    agents_restart_plan(&restart, &context->words->operands, created_before, !request->skip_preflight, err) <
+	if (change_read_older_than(options->older_than, restart.state.taken_at, &created_before, err) < 0 ||
+	    agents_restart_plan(&restart, &context->words->operands, created_before, !options->skip_preflight, err) <
 	        0 ||
 	    ((!change.yes || change.dry_run) && cluster_lease_holder(run.cluster, &holder, err) < 0))
 		return -1;

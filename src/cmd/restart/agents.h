@@ -5,18 +5,19 @@
 #ifndef CMD_RESTART_AGENTS_H
 #define CMD_RESTART_AGENTS_H
 
-#include "cmd/common/connect.h"
+#include "cmd/common/change.h"
 
-struct restart_agents_request {
-	const char *older_than; /* The value of --older-than, or NULL. */
+struct restart_options {
+	const char *older_than;
+	bool agents;
 	bool yes;
-	bool dry_run;
 	bool skip_preflight;
+	bool force;
+	enum change_dry_run dry_run;
 };
 
-/* Restarts the client agents. The operands in `context`, if any, select nodes or agent pods. */
-int restart_agents(const struct cmd_context *context, const struct restart_agents_request *request, struct err *err)
-	__attribute__((warn_unused_result));
+/* Restarts the client agents. context->options must be a struct restart_options. Operands select nodes or agent pods. */
+int restart_agents(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Fails with a hint to use --agents if an operand is not a server, but is the name of a client agent's pod, node or

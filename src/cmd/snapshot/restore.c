@@ -24,9 +24,8 @@ static const struct option restore_option_table[] = {
 	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
 	       .help = "Restore only the KV keys that have this prefix and are missing or differ from the snapshot. "
 	               "Use / for all keys. Other data is not changed. Can be repeated."),
-	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help = "Save a snapshot of the current data to this new file before restoring."),
+	CMD_OPTION_FILE(struct restore_options, snapshot_path, "snapshot",
+	                "Save a snapshot of the current data to this new file before restoring."),
 	CHANGE_OPTION_YES(struct restore_options, yes),
 	OPTION(struct restore_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
 	       .default_text = "none", .bare_text = "client",
@@ -201,7 +200,7 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 {
 	const struct restore_options *options = context->options;
 
-	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
+	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	return options->key_prefixes.count > 0 ? restore_keys(context, err) : restore_all(context, ret_exit_code, err);
 }
