@@ -3,7 +3,6 @@
  * machine.
  */
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -66,39 +65,19 @@ static bool reads_input(const struct strv *arguments)
 	return false;
 }
 
-static int wait_for_input(const struct cmd_context *context, struct err *err)
-{
-	struct pollfd fds[] = {
-		{ .fd = context->input_fd, .events = POLLIN },
-		{ .fd = context->interrupt_fd, .events = POLLIN },
-	};
-
-	while (poll(fds, ARRAY_SIZE(fds), -1) < 0)
-		if (errno != EINTR)
-			return err_set(err, ERR_FAILED, "cannot read standard input: %s", strerror(errno));
-	return fds[1].revents ? err_set(err, ERR_INTERRUPTED, "interrupted") : 0;
-}
-
 static int read_input(const struct cmd_context *context, struct buf *input, struct err *err)
 {
 	_cleanup_free_ char *piece = xmalloc(PIECE);
+	size_t count;
 
-	for (;;) {
-		ssize_t count;
-
-		if (wait_for_input(context, err) < 0)
+	do {
+		if (file_read_piece(context->input_fd, context->interrupt_fd, "standard input", piece, PIECE, &count,
+		                    err) < 0)
 			return -1;
-		count = read(context->input_fd, piece, PIECE);
-		if (count < 0 && (errno == EINTR || errno == EAGAIN))
-			continue;
-		if (count < 0)
-			return err_set(err, ERR_FAILED, "cannot read standard input: %s", strerror(errno));
-		if (count == 0)
-			break;
-		if (buf_add(input, piece, (size_t)count) < 0)
+		if (buf_add(input, piece, count) < 0)
 			return err_set(err, ERR_TOO_LARGE, "standard input is larger than %zu MiB",
 			               INPUT_MAX / 1024 / 1024);
-	}
+	} while (count > 0);
 	mem_wipe(piece, PIECE);
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
+#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "consul/model/logs/merged_log.h"
 #include "consul/model/logs/log_lines.h"
@@ -104,18 +105,10 @@ static void add_sources(struct logs *logs, const struct cluster_state *state)
 
 static int check_pods(const struct strv *pods, const struct cluster_state *state, struct err *err)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	for (size_t i = 0; i < state->server_count; i++)
-		strv_add(&names, state->servers[i].name);
-	list = list_names(&names);
-	for (size_t i = 0; i < pods->count; i++)
-		if (!strv_contains(&names, pods->items[i])) {
-			err_set(err, ERR_NOT_FOUND, "no server is named %s", pods->items[i]);
-			if (names.count == 1)
-				return err_hint(err, "the only server is %s", list);
-			return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		if (!cluster_state_server_by_name(state, *pod)) {
+			err_set(err, ERR_NOT_FOUND, "no server is named %s", *pod);
+			return choose_hint_servers(state, err);
 		}
 	return 0;
 }

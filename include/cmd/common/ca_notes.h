@@ -5,9 +5,6 @@
 #include "cmd/cmd.h"
 #include "consul/observe/cluster.h"
 
-/* Prints a warning for each part of the installation that could not be read. */
-void ca_notes_warn_of_gaps(const struct cmd_context *context, const struct cluster_state *state);
-
 /* Prints the heading and the indented lines on context->output, or nothing if there are no lines. */
 void ca_notes_print(const struct cmd_context *context, const char *heading, const struct strv *lines);
 

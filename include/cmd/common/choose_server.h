@@ -32,9 +32,10 @@ int choose_server_for_user(const struct cmd_context *context, const char *pod, s
 int choose_server_observing(const struct cmd_context *context, unsigned wants, struct cluster_state *ret_state,
 			    const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Sets ERR_NOT_FOUND because no server is named `pod`, with a hint that lists the existing servers. Always returns -1.
- */
+/* Adds a hint that lists the existing servers. Always returns -1. */
+int choose_hint_servers(const struct cluster_state *state, struct err *err);
+
+/* Sets ERR_NOT_FOUND because no server is named `pod`, and calls choose_hint_servers. */
 int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err);
 
 #endif

@@ -79,16 +79,14 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 	const char *service = context->words->operands.items[0];
 	const struct client_options *options = context->options;
 	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = options->remove };
-	_cleanup_free_ char *name = NULL;
 
 	(void)ret_exit_code;
 	if (str_equal(service, "consul"))
 		return err_set(err, ERR_USAGE, "invalid service name \"consul\": the name is reserved for the servers");
 	if (client_check_options(options, "service", service, err) < 0 || client_open(&run, err) < 0)
 		return -1;
-	name = client_secret_app_name(run.state.set.name, service);
 	run.secret.kind = "app";
-	run.secret.name = name;
+	run.secret.name = run.secret_name = client_secret_app_name(run.state.set.name, service);
 	run.secret.token_key = "CONSUL_HTTP_TOKEN";
 	run.secret.grant.service = service;
 	return options->remove ? client_access_revoke(&run.secret, !options->namespace_name, err)

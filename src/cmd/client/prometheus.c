@@ -146,14 +146,12 @@ static int run_prometheus(const struct cmd_context *context, int *ret_exit_code,
 {
 	const struct client_options *options = context->options;
 	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = options->remove };
-	_cleanup_free_ char *name = NULL;
 
 	(void)ret_exit_code;
 	if (client_open(&run, err) < 0)
 		return -1;
-	name = client_secret_name(cluster_state_target(&run.state), "prometheus", NULL);
 	run.secret.kind = "prometheus";
-	run.secret.name = name;
+	run.secret.name = run.secret_name = client_secret_name(cluster_state_target(&run.state), "prometheus", NULL);
 	run.secret.format = format_choices[run.options->format];
 	run.secret.token_key = MANIFEST_KEY_TOKEN;
 	run.secret.grant.policy = "kubectl-consul-prometheus";

@@ -108,6 +108,7 @@ void client_release(struct client_run *run)
 	grants_release(&run->grants);
 	free_secret(run->token);
 	free(run->user);
+	free(run->secret_name);
 	cJSON_Delete(run->values);
 }
 

@@ -69,6 +69,7 @@ struct client_run {
 	bool uses_tls;
 	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
 	char *user;
+	char *secret_name; /* Owns the string in secret.name. */
 	cJSON *values; /* The values for the placeholders in the templates. */
 };
 

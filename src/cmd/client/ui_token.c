@@ -16,10 +16,8 @@ static const struct acl_grant read_only = {
 	         "session_prefix \"\" { policy = \"read\" }",
 };
 
-/*
- * Calls client_open, and sets up run->secret for the UI token. The caller frees *ret_name after it has released `run`.
- */
-static int open_run(struct client_run *run, char **ret_name, struct err *err)
+/* Calls client_open, and sets up run->secret for the UI token. */
+static int open_run(struct client_run *run, struct err *err)
 {
 	static const struct client_options defaults;
 
@@ -27,7 +25,8 @@ static int open_run(struct client_run *run, char **ret_name, struct err *err)
 	if (client_open(run, err) < 0)
 		return -1;
 	run->secret.kind = CLIENT_KIND_UI;
-	run->secret.name = *ret_name = client_secret_name(cluster_state_target(&run->state), CLIENT_KIND_UI, NULL);
+	run->secret.name = run->secret_name =
+	    client_secret_name(cluster_state_target(&run->state), CLIENT_KIND_UI, NULL);
 	run->secret.token_key = MANIFEST_KEY_TOKEN;
 	run->secret.grant = read_only;
 	return 0;
@@ -68,10 +67,9 @@ static void print_login(const struct client_run *run)
 
 int ui_token_create(const struct cmd_context *context, struct err *err)
 {
-	_cleanup_free_ char *name = NULL;
 	_cleanup_(client_release) struct client_run run = { .context = context };
 
-	if (open_run(&run, &name, err) < 0)
+	if (open_run(&run, err) < 0)
 		return -1;
 	if (!run.secret.has_token) {
 		err_set(err, ERR_REFUSED, "cannot create a read-only token: ACLs are disabled in %s",
@@ -87,8 +85,7 @@ int ui_token_create(const struct cmd_context *context, struct err *err)
 
 int ui_token_revoke(const struct cmd_context *context, struct err *err)
 {
-	_cleanup_free_ char *name = NULL;
 	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = true };
 
-	return open_run(&run, &name, err) < 0 ? -1 : client_access_revoke(&run.secret, false, err);
+	return open_run(&run, err) < 0 ? -1 : client_access_revoke(&run.secret, false, err);
 }

@@ -33,7 +33,7 @@ static const struct server *find_refusing(const struct cluster_state *state)
 	return NULL;
 }
 
-int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err)
+int choose_hint_servers(const struct cluster_state *state, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
@@ -41,10 +41,15 @@ int choose_fail_unknown(const struct cluster_state *state, const char *pod, stru
 	for (size_t i = 0; i < state->server_count; i++)
 		strv_add(&names, state->servers[i].name);
 	list = list_names(&names);
-	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, state->namespace_name);
 	if (names.count == 1)
 		return err_hint(err, "the only server is %s", list);
 	return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
+}
+
+int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err)
+{
+	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, state->namespace_name);
+	return choose_hint_servers(state, err);
 }
 
 static int fail_silent(const struct cluster_state *state, struct err *err)

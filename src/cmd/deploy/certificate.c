@@ -64,16 +64,11 @@ static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wan
 	return 0;
 }
 
-static int change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
+int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
 {
 	return renew_servers(run, wanted, false, is_test, err) < 0
 	           ? err_wrap(err, "cannot change the names in the certificate")
 	           : 0;
-}
-
-int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err)
-{
-	return change_names(run, wanted, true, err);
 }
 
 /*
@@ -86,7 +81,7 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *
 	const bool is_test = deploy_only_shows(run->options);
 
 	if (wanted->renewal.is_due)
-		return change_names(run, wanted, is_test, err);
+		return deploy_change_names(run, wanted, is_test, err);
 	if (!wanted->renewal.is_old || round->observed.existing.state != DEPLOY_LIVE ||
 	    renew_servers(run, wanted, false, is_test, err) == 0)
 		return 0;
@@ -175,7 +170,7 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wan
 	if (wanted->settings.tls == MANIFEST_TLS_OFF)
 		return 0;
 	if (!run->has_renewed && renewal->added.count + renewal->dropped.count > 0 &&
-	    change_names(run, wanted, false, err) < 0)
+	    deploy_change_names(run, wanted, false, err) < 0)
 		return -1;
 	status = renew_all(run, wanted, err);
 	cluster_unlock(run->cluster);

@@ -25,10 +25,11 @@ void deploy_withdraw_certificate(const struct deploy_run *run);
 
 /*
  * deploy_renew_certificate renews the server certificate before the apply, if its DNS names change or it expires soon.
- * deploy_test_renewal runs the checks for a change of the names, but stops before the first write.
+ * deploy_change_names only changes the names. With is_test, it runs the checks, but stops before the first write.
  */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
-int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
+int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Renews the remaining certificates once the servers are running, and updates wanted->renewal. If the Secret has a

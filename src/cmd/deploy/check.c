@@ -164,7 +164,7 @@ static int test_later_stages(struct deploy_run *run, struct deploy_round *round,
 	if (round->plan.stages[0].is_final || run->options->dry_run != CMD_DRY_RUN_NONE)
 		return 0;
 	if (certificate && certificate != round->plan.stages && round->wanted.renewal.is_due &&
-	    deploy_test_renewal(run, &round->wanted, err) < 0)
+	    deploy_change_names(run, &round->wanted, true, err) < 0)
 		return -1;
 	return apply_try_new(run->cluster->client, &round->wanted.objects.applied, deploy_deadline_ms(run), err);
 }

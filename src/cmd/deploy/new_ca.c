@@ -54,7 +54,7 @@ int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_ca_holders_ struct ca_holders holders = { 0 };
-	_cleanup_strv_ struct strv steps = STRV_INIT;
+	_cleanup_strv_ struct strv steps = STRV_INIT, gaps = STRV_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (!run->has_new_ca)
@@ -68,7 +68,9 @@ int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
 	}
 	holders = ca_holders_find(&state, CA_GOAL_CURRENT);
 	ca_steps_lines(&holders, false, &steps);
-	ca_notes_warn_of_gaps(run->context, &state);
+	inventory_describe_gaps(&state.inventory, &gaps);
+	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
+		cmd_notify(run->context, "Warning: %s", *gap);
 	ca_notes_print(run->context,
 	               "the servers have a new CA; to reconnect the clients, follow these steps in order:", &steps);
 	return 0;

@@ -65,8 +65,7 @@ static int conclude(struct deploy_run *run, const struct apply_object *set, cons
 static const struct server *find_server(const struct cluster_state *state, const char *image)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (server->container && server->container->running && !server->pod.deleting &&
-		    str_equal(server->container->image, image))
+		if (server_is_running(server) && str_equal(server->container->image, image))
 			return server;
 	return NULL;
 }

@@ -321,13 +321,9 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 /* Returns whether all desired pods are running and no other server pods exist. */
 static bool kubernetes_is_done(const struct cluster_state *state)
 {
-	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		bool wanted = cluster_state_wants(state, server);
-		bool runs = server->container && server->container->running && !server->pod.deleting;
-
-		if (wanted ? !runs : server->has_pod)
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (cluster_state_wants(state, server) ? !server_is_running(server) : server->has_pod)
 			return false;
-	}
 	return true;
 }
 

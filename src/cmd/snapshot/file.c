@@ -71,9 +71,7 @@ static void add(struct buf *out, const char *label, const char *value)
 
 static void add_number(struct buf *out, const char *label, uint64_t value)
 {
-	_cleanup_free_ char *text = xasprintf("%" PRIu64, value);
-
-	add(out, label, text);
+	buf_addf(out, "%-*s %" PRIu64 "\n", LABEL_SIZE, label, value);
 }
 
 void snapshot_file_describe(const struct snapshot_info *info, int64_t now_s, struct buf *out)

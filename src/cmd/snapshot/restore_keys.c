@@ -18,6 +18,8 @@
  */
 #define NAMES_SHOWN ((size_t)10)
 
+#define REJECTED_HEADING "Rejected by Consul"
+
 struct keys_run {
 	const struct cmd_context *context;
 	const struct restore_options *options;
@@ -200,11 +202,6 @@ static int check_rejected(const struct saved_keys *keys, struct err *err)
 	return -1;
 }
 
-static void print_rejected(const struct keys_run *run)
-{
-	print_keys(run, KEY_REJECTED, "Rejected by Consul", SIZE_MAX);
-}
-
 static int write_keys(struct keys_run *run, struct err *err)
 {
 	struct saved_keys *keys = &run->keys;
@@ -228,7 +225,7 @@ static int write_keys(struct keys_run *run, struct err *err)
 	    snapshot_file_visit_again(&run->file, run->context->interrupt_fd, err) < 0 ? -1 : keys_flush(keys, err);
 	written = keys_count(keys, KEY_WRITTEN);
 	print_keys(run, KEY_CHANGED, "Skipped, because they changed in the cluster during this run", SIZE_MAX);
-	print_rejected(run);
+	print_keys(run, KEY_REJECTED, REJECTED_HEADING, SIZE_MAX);
 	if (status < 0) {
 		err_wrap(err, "the restore stopped after Consul confirmed %zu of %zu keys", written, wanted);
 		return source_hint(run->context, run->cluster, "to resume", run->file.label, WORDS("snapshot"), err);
@@ -252,7 +249,7 @@ static int run_steps(struct keys_run *run, struct err *err)
 		return err_wrap(err, "cannot compare the keys");
 	print_plan(run);
 	if (!will_write(run)) {
-		print_rejected(run);
+		print_keys(run, KEY_REJECTED, REJECTED_HEADING, SIZE_MAX);
 		return check_rejected(&run->keys, err);
 	}
 	if ((!run->options->yes && confirm(context, cmd_deadline_ms(context, RESTORE_TIMEOUT_MS), err) < 0) ||

@@ -170,17 +170,9 @@ static int find_way(struct schedule_run *run, struct schedule_settings *servers,
 
 /* ------------------------------------------------------------------------------------------------ making */
 
-static const struct apply_object *object_of(const struct apply_list *list, const char *kind)
-{
-	for (size_t i = 0; i < list->count; i++)
-		if (str_equal(json_string_at(list->items[i].json, "kind"), kind))
-			return &list->items[i];
-	return NULL;
-}
-
 static const struct apply_object *cron_job_of(const struct apply_list *list)
 {
-	const struct apply_object *job = object_of(list, "CronJob");
+	const struct apply_object *job = apply_list_find(list, "CronJob", NULL);
 
 	assert(job);
 	return job;
@@ -225,7 +217,7 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 
 static void warn_of_removals(const struct schedule_run *run, const struct apply_list *list)
 {
-	const struct apply_object *claim = object_of(list, "PersistentVolumeClaim");
+	const struct apply_object *claim = apply_list_find(list, "PersistentVolumeClaim", NULL);
 	_cleanup_strv_ struct strv sentences = STRV_INIT;
 
 	schedule_list_removals(run->last, cron_job_of(list)->json, claim && claim->live, run->state.taken_at,
@@ -390,7 +382,7 @@ static int make(struct schedule_run *run, struct err *err)
 	    snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access, &(struct lease_check){ 0 },
 	                       run->deadline_ms, err) < 0)
 		return err_wrap(err, "the schedule exists, but its jobs have no ACL token yet");
-	claim = object_of(&list, "PersistentVolumeClaim");
+	claim = apply_list_find(&list, "PersistentVolumeClaim", NULL);
 	if (!is_real || !claim || (options->request.is_of_file && !has_changed(&list)))
 		return 0;
 	return warn_of_size(run, most_kept(cron_job_of(&list)->json), claim_bytes(claim), err);
