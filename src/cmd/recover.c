@@ -13,7 +13,6 @@
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/poller.h"
-#include "recover/accept.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -426,6 +425,47 @@ static int observe_and_decide(struct recover_run *run, struct err *err)
 	return 0;
 }
 
+/* Records in the journal that the user accepts the current data. Without `yes`, only shows the loss. */
+static int accept_loss(struct change_run *run, bool yes, struct err *err)
+{
+	const unsigned wants = OBSERVE_FOR_LOSS | OBSERVE_ANY_WORKLOAD;
+	struct consul_cluster *cluster = run->cluster;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *text = NULL, *command = NULL;
+
+	change_begin_clock(run);
+	if (cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	connect_notify_found(run->context, &state);
+	if (yes) {
+		cluster_state_release(&state);
+		if (change_take_lease(run, err) < 0 ||
+		    cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &state, err) < 0)
+			return -1;
+	}
+	if (!state.lineage.loss.evidence && state.lineage.at != state.taken_at) {
+		err_set(err, ERR_UNAVAILABLE,
+		        "cannot check for lost data, because the state of the leader or of the PVCs is unknown");
+		return printed_hint_command(err, cluster_target(cluster), "to see why", "health");
+	}
+	if (!state.lineage.loss.evidence) {
+		cmd_print(run->context, "found no data loss to accept");
+		return 0;
+	}
+	text = data_loss_describe(&state.lineage.loss);
+	cmd_print(run->context, "%s: %s", text, state.lineage.loss.evidence);
+	if (yes) {
+		if (cluster_accept_data(cluster, err) < 0)
+			return -1;
+		cmd_print(run->context, "data loss accepted: the servers continue with their current data");
+		return 0;
+	}
+	command = printed_command(cluster_target(cluster), "recover --accept-data-loss --yes");
+	cmd_print(run->context, "dry run: nothing was changed; to continue with the current data, run:");
+	cmd_print(run->context, "  %s", command);
+	return 0;
+}
+
 static int run_recover(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct recover_options *options = context->options;
@@ -446,8 +486,8 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 		return -1;
 	status = change_begin(&run.base, err);
 	if (status == 0)
-		status = options->accepts_loss ? recover_accept_loss(&run.base, options->yes, err)
-		                               : observe_and_decide(&run, err);
+		status =
+		    options->accepts_loss ? accept_loss(&run.base, options->yes, err) : observe_and_decide(&run, err);
 	change_output_release(&run.output);
 	recovery_observation_release(&run.observation);
 	change_end(&run.base);

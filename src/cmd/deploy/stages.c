@@ -6,16 +6,19 @@
 #include "certificate.h"
 #include "check.h"
 #include "clients.h"
+#include "cmd/common/ca_notes.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
+#include "cmd/common/resume.h"
 #include "cmd/screen/deploy.h"
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/deploy/want/exposure.h"
 #include "consul/run/agents_rejoin.h"
+#include "consul/run/state_annotations.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"
-#include "pause.h"
+#include "kube/rest/resource.h"
 #include "util/json.h"
 #include "modes.h"
 #include "new_ca.h"
@@ -126,6 +129,15 @@ static int lock(void *context, const struct deploy_existing *existing, bool *ret
 
 /* ------------------------------------------------------------------------------------------------- the stages */
 
+/* Prints the steps of run->client_steps as messages, below the heading. Prints nothing if there are no steps. */
+static void print_client_steps(const struct deploy_run *run, const char *heading)
+{
+	const struct cmd_context context = cmd_divert_output(run->context, true);
+
+	fflush(run->context->output);
+	ca_notes_print(&context, heading, &run->client_steps);
+}
+
 static void announce(void *context, const struct deploy_round *round, const struct deploy_stage *stage)
 {
 	struct deploy_run *run = context;
@@ -145,7 +157,7 @@ static void announce(void *context, const struct deploy_round *round, const stru
 		strv_add_all(&run->client_steps, &plan->client_steps);
 	}
 	if (stage->cuts_off_clients)
-		deploy_print_client_steps(run, "Warning: this stage cuts off clients. To update them:");
+		print_client_steps(run, "Warning: this stage cuts off clients. To update them:");
 	if (stage->kind == STAGE_OBJECTS)
 		deploy_print_upgrade_path(run, &plan->upgrade);
 }
@@ -165,6 +177,18 @@ static int record(void *context, bool is_required, struct err *err)
 		return -1;
 	deploy_warn(run, &run->unchecked);
 	return 0;
+}
+
+static int mark_pause(void *context, const char *value, struct err *err)
+{
+	const struct deploy_run *run = context;
+	_cleanup_free_ char *path =
+	    kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, run->cluster->name);
+
+	if (cluster_check_lease(run->cluster, err) < 0)
+		return -1;
+	return state_annotation_set(run->cluster->client, path, MANIFEST_ANNOTATION_PAUSED, value,
+	                            deploy_deadline_ms(run), err);
 }
 
 static int wait_for_servers(void *context, const struct deploy_round *round, const struct deploy_stage *stage,
@@ -288,11 +312,30 @@ static void advise_agents(const struct deploy_run *run, const struct deploy_chan
 		cmd_notify(run->context, "Then run deploy again to close the previous ports in the NetworkPolicies.");
 }
 
+/* Prints why the run has stopped before the round's first stage, and how to continue. */
+static void print_pause(const struct deploy_run *run, const struct deploy_round *round)
+{
+	static const char *const omitted[] = { "pause", "snapshot", NULL };
+	const struct deploy_stage *stage = &round->plan.stages[0];
+	_cleanup_free_ char *words = resume_arguments(run->context, omitted);
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
+
+	cmd_print(run->context, "paused: clients %s be cut off by the next stage, \"%s\"",
+	          stage->cuts_off_clients ? "would" : "may", stage->title);
+	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);
+	cmd_print(run->context,
+	          "%supdate any clients that the plugin cannot find or read; for their settings, see: kubectl consul "
+	          "explain security",
+	          round->plan.client_steps.count > 0 ? "also " : "");
+	cmd_print(run->context, "when the clients are updated, continue; this command does not pause again:");
+	cmd_print(run->context, "  %s", command);
+}
+
 static void print_result(struct deploy_run *run, const struct deploy_round *round)
 {
 	if (round->plan.stages[0].pauses) {
 		run->cluster->journal.is_paused = true;
-		deploy_print_pause(run, round);
+		print_pause(run, round);
 		return;
 	}
 	if (run->options->wait) {
@@ -308,7 +351,7 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 		schedule_warn_if_off(run->context, run->cluster);
 	if (strv_contains(&run->said, "owner"))
 		owner_warn(run->context, &run->owner);
-	deploy_print_client_steps(run, "Warning: unless you have updated the clients, follow these steps now:");
+	print_client_steps(run, "Warning: unless you have updated the clients, follow these steps now:");
 }
 
 int deploy_run_stages(struct deploy_run *run, struct err *err)
@@ -326,7 +369,7 @@ int deploy_run_stages(struct deploy_run *run, struct err *err)
 	ops.apply = deploy_apply_stage;
 	ops.apply_set = deploy_apply_set;
 	ops.record = record;
-	ops.mark_pause = deploy_mark_pause;
+	ops.mark_pause = mark_pause;
 	ops.replace_pods = deploy_replace_pods;
 	ops.pursue = deploy_pursue;
 	ops.wait = wait_for_servers;
