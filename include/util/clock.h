@@ -61,6 +61,8 @@ const char *clock_scan_ms(const char *text, int64_t *ret_wall_ms) __attribute__(
  */
 int clock_parse_http_date(const char *text, int64_t *ret_wall_s) __attribute__((warn_unused_result));
 
+#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
+
 /* Formats seconds since 1970 as a new string, such as "2024-05-01T10:00:00Z". */
 char *clock_format_rfc3339(int64_t wall_s) __attribute__((warn_unused_result));
 

@@ -131,7 +131,7 @@ static void print_pause(const struct rotate_run *run)
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
 	rest.gossip_key = false;
-	words = arguments_of(run, &rest, (const char *const[]){ "pause", NULL });
+	words = arguments_of(run, &rest, WORDS("pause"));
 	if (run->certificates.is_unrecorded)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);

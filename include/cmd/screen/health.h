@@ -34,9 +34,6 @@ enum term_style health_screen_style(enum verdict verdict);
 void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			   struct buf *out);
 
-/* Adds "clients  agents 0/3 ready · injector 1/1" with a newline, unless the installation has only servers. */
-void health_screen_clients(const struct assessment *assessment, const struct term *term, struct buf *out);
-
 /*
  * Appends the findings, and the command that explains them. Appends nothing if there are no findings. Consequences are
  * listed below their cause. A command that is wider than the terminal is continued with a backslash, so that it can be

@@ -65,8 +65,8 @@ char *condition_expired(const struct cluster_state *state) __attribute__((warn_u
 /* Returns whether the server uses a certificate that a newly started server would reject. */
 bool condition_cert_untrusted(const struct cluster_state *state, const struct server *server);
 
-/* Adds to ret_names the names of the client agents that the server assessment->members_of lists as failed. */
-void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names);
+/* Returns the number of client agents that the server assessment->members_of lists as failed. */
+size_t condition_count_failed_clients(const struct assessment *assessment);
 
 /* Adds each server to group for which the callback `has` returns true. */
 void condition_group(const struct diagnosis *diagnosis, bool (*has)(const struct cluster_state *, const struct server *),

@@ -230,6 +230,9 @@ struct group {
 
 void group_add(struct group *group, struct server_info *info);
 
+/* Adds the wanted servers of the main StatefulSet whose pods are older than its template. */
+void group_add_old_pods(struct group *group, const struct diagnosis *diagnosis);
+
 /*
  * Returns the servers' names, for example "consul-0 and consul-2". The group owns the string. Call this after all
  * servers have been added.

@@ -13,8 +13,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define DATE_LENGTH 10 /* The length of the date part of an RFC 3339 time. */
-
 static const struct option machine_option_table[] = {
 	CLIENT_OPTION(overwrite, OPTION_FLAG, "overwrite",
 	              .help = "Replace the files that an earlier run wrote to the directory, for example to renew the "

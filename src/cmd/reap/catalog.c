@@ -339,7 +339,7 @@ static int carry_out(struct reap_run *run, struct err *err)
 	struct change_run *base = &run->base;
 	const struct cmd_context *context = base->context;
 	const char *path = base->change->snapshot_path;
-	_cleanup_free_ char *words = resume_arguments(context, (const char *const[]){ "snapshot", NULL });
+	_cleanup_free_ char *words = resume_arguments(context, WORDS("snapshot"));
 	int status;
 
 	run->told_ms = base->started_ms;

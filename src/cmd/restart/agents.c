@@ -91,7 +91,7 @@ static int hint_to_resume(const struct change_run *run, const struct agents_plan
 
 	words.operands = plan->nodes;
 	context.words = &words;
-	arguments = resume_arguments_with(&context, (const char *const[]){ "older-than", NULL }, pinned);
+	arguments = resume_arguments_with(&context, WORDS("older-than"), pinned);
 	return printed_hint_command(err, cluster_target(run->cluster), "to resume", arguments);
 }
 

@@ -32,7 +32,8 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
 	term_add_line(out, term, buf_text(&line), "    ");
 }
 
-void health_screen_clients(const struct assessment *assessment, const struct term *term, struct buf *out)
+/* Adds "clients  agents 0/3 ready · injector 1/1" with a newline, unless the installation has only servers. */
+static void add_clients_line(const struct assessment *assessment, const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *summary = assessment->clients ? term_visible(term, assessment->clients) : NULL;
 	_cleanup_buf_ struct buf line = BUF_TEXT;
@@ -246,7 +247,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
 	health_screen_verdict(state, assessment, term, &text);
-	health_screen_clients(assessment, term, &text);
+	add_clients_line(assessment, term, &text);
 	if (options->shows_past)
 		add_past(state, assessment, term, &text);
 	buf_addc(&text, '\n');
@@ -264,7 +265,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 		/* The verdict has scrolled off the screen, so repeat it. */
 		buf_addc(&text, '\n');
 		health_screen_verdict(state, assessment, term, &text);
-		health_screen_clients(assessment, term, &text);
+		add_clients_line(assessment, term, &text);
 	}
 	buf_adds(out, buf_text(&text));
 }

@@ -115,13 +115,14 @@ bool condition_cert_untrusted(const struct cluster_state *state, const struct se
 	return server->diagnostics.cert_untrusted;
 }
 
-void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names)
+size_t condition_count_failed_clients(const struct assessment *assessment)
 {
 	const struct agent_view *view = assessment->members_of ? &assessment->members_of->view : NULL;
+	size_t count = 0;
 
 	for (size_t i = 0; view && i < view->member_count; i++)
-		if (!view->members[i].is_server && view->members[i].status == MEMBER_FAILED)
-			strv_add(ret_names, view->members[i].name);
+		count += !view->members[i].is_server && view->members[i].status == MEMBER_FAILED;
+	return count;
 }
 
 void condition_group(const struct diagnosis *diagnosis,

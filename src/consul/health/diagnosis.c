@@ -123,6 +123,13 @@ void group_add(struct group *group, struct server_info *info)
 	*ARRAY_PUSH(group->infos, group->count) = info;
 }
 
+void group_add_old_pods(struct group *group, const struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(group, info);
+}
+
 const char *group_names(struct group *group)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;

@@ -229,11 +229,10 @@ static void note_unknown_names(const struct diagnosis *diagnosis, const struct g
 
 static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT;
+	const size_t count = condition_count_failed_clients(diagnosis->assessment);
 	_cleanup_free_ char *command = NULL;
 
-	condition_failed_clients(diagnosis->assessment, &names);
-	if (names.count == 0)
+	if (count == 0)
 		return;
 	/*
 	 * Refer the user to `health`. A failed agent must not be removed if a running pod has its name, and only
@@ -243,7 +242,7 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	strv_addf(
 	    list,
 	    "%zu client agent%s failed. Without --agents, reap removes only servers. To see the cause and the fix: %s",
-	    names.count, names.count == 1 ? " has" : "s have", command);
+	    count, count == 1 ? " has" : "s have", command);
 }
 
 void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)

@@ -66,10 +66,4 @@ char *finding_name_senders(struct finding *finding, const struct diagnosis *diag
 /* Adds the result of finding_name_senders as evidence, unless addresses is empty. */
 void finding_add_senders(struct finding *finding, const struct diagnosis *diagnosis, const struct strv *addresses, int64_t at);
 
-/*
- * Returns the pod's workload, such as "deployment/shop", followed by " in namespace web" if the pod is outside the
- * servers' namespace. The caller frees the string.
- */
-char *client_workload_text(const struct diagnosis *diagnosis, const struct client_pod *pod) __attribute__((warn_unused_result));
-
 #endif

@@ -11,8 +11,6 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
-
 /* Returns whether a server presented this certificate. Such certificates are reported by encryption.c. */
 static bool is_presented(const struct diagnosis *diagnosis, const struct cert_in_use *cert)
 {

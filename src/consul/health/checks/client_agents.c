@@ -412,13 +412,12 @@ static bool quotes_mention(const struct log_quotes *quotes, const char *const *w
  */
 static bool are_stranded(const struct diagnosis *diagnosis, const struct agents *agents)
 {
-	if (agents->newest_start == 0 || quotes_mention(&agents->quotes, (const char *const[]){ "join", NULL }))
+	if (agents->newest_start == 0 || quotes_mention(&agents->quotes, WORDS("join")))
 		return false;
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->running && info->server->container->started_at < agents->newest_start)
 			return false;
-	return quotes_mention(&agents->quotes,
-	                      (const char *const[]){ "No known Consul servers", "No servers available", NULL });
+	return quotes_mention(&agents->quotes, WORDS("No known Consul servers", "No servers available"));
 }
 
 /*

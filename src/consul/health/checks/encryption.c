@@ -10,8 +10,6 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
-
 static const struct certificate *certificate_of(const struct server_info *info)
 {
 	const struct certificate *certificate = &info->server->view.certificate;

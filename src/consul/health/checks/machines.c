@@ -13,8 +13,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
-
 /*
  * Without a connection test, a TCP fault is reported only if the logs have at least this many lines about TCP failures,
  * because restarting a machine can cause one such line.

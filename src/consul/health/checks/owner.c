@@ -84,9 +84,7 @@ static void check_unfinished(struct diagnosis *diagnosis)
 
 	if (!unfinished_has(&diagnosis->state->unfinished, UNFINISHED_RESTART))
 		return;
-	FOR_EACH_SERVER (info, diagnosis)
-		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
-			group_add(&group, info);
+	group_add_old_pods(&group, diagnosis);
 	finding = diagnosis_add(
 	    diagnosis, FINDING_RESTART_UNFINISHED, NULL, "a restart is in progress, or was interrupted%s%s",
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");

@@ -146,9 +146,7 @@ static void check_rollout(struct diagnosis *diagnosis)
 
 	if (!str_equal(set->update_strategy, "OnDelete") || !str_equal(set->managed_by, MANIFEST_MANAGED_BY))
 		return;
-	FOR_EACH_SERVER (info, diagnosis)
-		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
-			group_add(&group, info);
+	group_add_old_pods(&group, diagnosis);
 	if (group.count > 0)
 		finding = diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL, "%s still %s the older revision",
 		                        group_names(&group), group.count == 1 ? "has" : "have");

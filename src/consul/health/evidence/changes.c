@@ -285,9 +285,7 @@ static bool blame_old_rule(struct comparison *comparison)
 	    !finding_is(finding, FINDING_POD_UNSCHEDULABLE) || !strstr(finding->message, "anti-affinity") ||
 	    count_if(comparison, &comparison->broken, fails_own_rules) > 0)
 		return false;
-	FOR_EACH_SERVER (info, diagnosis)
-		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
-			group_add(&old, info);
+	group_add_old_pods(&old, diagnosis);
 	if (old.count == 0)
 		return false;
 	finding_set_cause(finding,

@@ -147,7 +147,11 @@ void finding_add_container_quote(struct finding *finding, const struct container
 
 /* -------------------------------------------------------------------------------------------- senders */
 
-char *client_workload_text(const struct diagnosis *diagnosis, const struct client_pod *pod)
+/*
+ * Returns the pod's workload, such as "deployment/shop", followed by " in namespace web" if the pod is outside the
+ * servers' namespace. The caller frees the string.
+ */
+static char *client_workload_text(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
 	if (str_equal(pod->pod.namespace_name, diagnosis->state->namespace_name))
 		return xstrdup(pod->workload);

@@ -22,7 +22,7 @@ struct search {
 
 static bool says(const struct search *search, const char *text)
 {
-	return str_has_any_nocase(search->words, (const char *const[]){ text, NULL });
+	return str_has_any_nocase(search->words, WORDS(text));
 }
 
 static bool says_denied(const struct search *search)

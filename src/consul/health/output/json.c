@@ -301,10 +301,7 @@ static cJSON *elections_json(const struct cluster_state *state)
 
 static cJSON *failed_clients_json(const struct assessment *assessment)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT;
-
-	condition_failed_clients(assessment, &names);
-	return assessment->members_of ? counter_json(names.count) : NULL;
+	return assessment->members_of ? counter_json(condition_count_failed_clients(assessment)) : NULL;
 }
 
 static cJSON *names_json(const struct strv *names)
@@ -328,9 +325,9 @@ static cJSON *schedule_json(const struct schedule_state *schedule, int64_t now_s
 		return NULL;
 	return json_object("schedule", json_string(schedule->cron),
 			   "suspended", json_bool(schedule->suspended),
-			   "lastSavedAt", schedule->saved_at > 0 ? time_json(schedule->saved_at) : NULL,
+			   "lastSavedAt", time_json(schedule->saved_at),
 			   "remote", json_string(schedule->remote),
-			   "lastCopiedAt", schedule->copied_at > 0 ? time_json(schedule->copied_at) : NULL,
+			   "lastCopiedAt", time_json(schedule->copied_at),
 			   "copyAgeSeconds", schedule->copied_at > 0 ? json_int(now_s > schedule->copied_at ? now_s - schedule->copied_at : 0) : NULL,
 			   "lastJob", schedule->job ? json_object("name", json_string(schedule->job),
 								  "succeeded", json_bool(!schedule->job_fails),
@@ -445,7 +442,7 @@ static cJSON *machines_json(const struct machines *machines, const struct server
 			"address", json_string(member ? member->address : NULL),
 			"caFingerprints", names_json(&machine->trusted_cas),
 			"certificateIssuer", json_string(machine->issuer),
-			"certificateExpiresAt", machine->not_after > 0 ? time_json(machine->not_after) : NULL,
+			"certificateExpiresAt", time_json(machine->not_after),
 			NULL));
 	}
 	return list;
@@ -497,8 +494,8 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "viewsAgree", json_bool(assessment->views_agree),
 			   "writesCommit", flag_json(condition_writes_commit(state, assessment)),
 			   "recentElections", elections_json(state),
-			   "changes", assessment->changes.count > 0 ? names_json(&assessment->changes) : NULL,
-			   "recent", assessment->recent.count > 0 ? names_json(&assessment->recent) : NULL,
+			   "changes", names_json(&assessment->changes),
+			   "recent", names_json(&assessment->recent),
 			   "failedClients", failed_clients_json(assessment),
 			   "clients", clients_json(state, assessment),
 			   "serviceInstances", instances_json(&state->diagnostics.instances),

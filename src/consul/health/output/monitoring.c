@@ -35,6 +35,7 @@ enum cluster_value {
 	REPLICATES,
 	SNAPSHOT_SAVED,
 	SNAPSHOT_COPIED,
+	DEAD_PASSING,
 	CLUSTER_VALUES
 };
 
@@ -77,20 +78,13 @@ static double when(bool known, int64_t value)
 	return known ? (double)value : NAN;
 }
 
-static int64_t count_failed_clients(const struct assessment *assessment)
-{
-	_cleanup_strv_ struct strv names = STRV_INIT;
-
-	condition_failed_clients(assessment, &names);
-	return (int64_t)names.count;
-}
-
 static double value_of_cluster(const struct metrics *metrics, enum cluster_value value)
 {
 	const struct cluster_state *state = metrics->state;
 	const struct assessment *assessment = metrics->assessment;
 	const struct quorum *quorum = &assessment->quorum;
 	const struct federation *federation = &state->diagnostics.federation;
+	const struct instance_counts *instances = &state->diagnostics.instances;
 	const struct log_error_count *elections = condition_elections(state);
 	int64_t commits = condition_writes_commit(state, assessment);
 	const double values[CLUSTER_VALUES] = {
@@ -104,13 +98,15 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 		[TOLERANCE] = when(quorum->known, quorum->tolerance),
 		[WRITES_COMMIT] = when(commits >= 0, commits),
 		[ELECTIONS] = elections ? (double)elections->count : NAN,
-		[FAILED_CLIENTS] = when(assessment->members_of != NULL, count_failed_clients(assessment)),
+		[FAILED_CLIENTS] =
+		    when(assessment->members_of != NULL, (int64_t)condition_count_failed_clients(assessment)),
 		[CLIENT_FAULTS] = (double)findings_count_client_faults(&assessment->findings),
 		[LOST_DATACENTERS] =
 		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
 		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
 		[SNAPSHOT_SAVED] = when(state->schedule.saved_at > 0, state->schedule.saved_at),
 		[SNAPSHOT_COPIED] = when(state->schedule.copied_at > 0, state->schedule.copied_at),
+		[DEAD_PASSING] = when(instances->known, (int64_t)instances->dead_passing),
 	};
 
 	return values[value];
@@ -276,14 +272,6 @@ static void client_pod_samples(const struct metrics *metrics, const struct famil
 	}
 }
 
-static void dead_passing_samples(const struct metrics *metrics, const struct family *family)
-{
-	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
-
-	if (counts->known)
-		add_sample(metrics, family->name, "", NULL, (double)counts->dead_passing);
-}
-
 static void encryption_samples(const struct metrics *metrics, const struct family *family)
 {
 	struct encryption encryption;
@@ -388,7 +376,7 @@ static const struct family families[] = {
 	{ "consul_service_instances", "gauge", NULL, "Service instances visible to the token, by state (alive, dead or unknown).",
 	  .samples = instance_samples },
 	{ "consul_dead_passing_instances", "gauge", NULL, "Service instances that are dead, but that Consul still returns in service lookups.",
-	  .samples = dead_passing_samples },
+	  .cluster_value = DEAD_PASSING },
 	{ "consul_lost_datacenters", "gauge", NULL, "Other datacenters without a live server.",
 	  .cluster_value = LOST_DATACENTERS },
 	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last ACL replication succeeded.",
