@@ -6,7 +6,6 @@
 #define CMD_DEPLOY_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "cmd/cmd.h"
 #include "cmd/common/key_files.h"

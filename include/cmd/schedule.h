@@ -3,7 +3,6 @@
 #define CMD_SCHEDULE_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "cmd/cmd.h"
 #include "consul/backup/schedule.h"

@@ -4,7 +4,6 @@
  */
 #include "cmd/cmd.h"
 #include "cmd/common/snapshot_first.h"
-#include "consul/health/diagnosis.h"
 #include "consul/observe/observe.h"
 #include "reap/catalog.h"
 #include "util/cidr.h"

@@ -9,7 +9,6 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
 #include "cmd/screen/recover.h"
-#include "consul/health/diagnosis.h"
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/poller.h"

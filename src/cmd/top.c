@@ -7,7 +7,6 @@
 #include "snapshot/file.h"
 #include "top/screen.h"
 #include "util/clock.h"
-#include "util/json.h"
 
 #define SAMPLE_MIN_MS ((int64_t)1000)
 #define SAMPLE_MAX_MS ((int64_t)5 * 60 * 1000)

@@ -2,7 +2,6 @@
  * Implements `kubectl consul uninstall`, which deletes the objects that `deploy` created. Data and keys are deleted
  * only with --delete-data and --delete-keys.
  */
-#include <stdlib.h>
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"

@@ -3,7 +3,6 @@
 #define CMD_COMMON_CA_NOTES_H
 
 #include "cmd/cmd.h"
-#include "consul/observe/cluster.h"
 
 /* Prints the heading and the indented lines on context->output, or nothing if there are no lines. */
 void ca_notes_print(const struct cmd_context *context, const char *heading, const struct strv *lines);

@@ -9,12 +9,10 @@
 
 #include <cjson/cJSON.h>
 
-#include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
 #include "util/buf.h"
 #include "util/err.h"
-#include "util/jsonpath.h"
 #include "util/term.h"
 
 enum health_format {

@@ -10,7 +10,6 @@
 
 #include "consul/failover/drill.h"
 #include "consul/failover/drill_json.h"
-#include "consul/health/assess.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -2,7 +2,6 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
-#include "consul/model/tls/encryption.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"

@@ -2,7 +2,6 @@
 #include "consul/model/parse.h"
 #include "run.h"
 #include "util/clock.h"
-#include "util/json.h"
 
 /* Consul's limits are in agent/consul/config.go. Release 1.16 removed the maximum (hashicorp/consul, pull request
  * 17066). */

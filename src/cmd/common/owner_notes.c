@@ -9,7 +9,6 @@
 #include "consul/observe/inventory/helm_release.h"
 #include "consul/run/partition_override.h"
 #include "kube/rest/resource.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 

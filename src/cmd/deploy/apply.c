@@ -4,7 +4,6 @@
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/errors/permission_error.h"
-#include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"

@@ -5,7 +5,6 @@
 #include "cmd/screen/app.h"
 #include "consul/discovery/all_namespaces.h"
 #include "consul/observe/app.h"
-#include "util/clock.h"
 #include "util/json.h"
 
 /* This is the default of --timeout. */

@@ -3,6 +3,7 @@
 #include "consul/health/output/monitoring.h"
 #include "consul/health/output/json.h"
 #include "util/json.h"
+#include "util/jsonpath.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/yaml.h"

@@ -1,7 +1,6 @@
 #include "agents.h"
 
 #include "cmd/common/change.h"
-#include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
 #include "cmd/screen/change.h"

@@ -4,8 +4,6 @@
  */
 #include "cmd/screen/health.h"
 
-#include <string.h>
-
 #include "consul/model/logs/log_lines.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -6,7 +6,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"

@@ -14,7 +14,6 @@
 #include "kube/rest/batch.h"
 #include "listing.h"
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/json.h"
 
 #define TIMEOUT_MS  ((int64_t)60 * 1000)

@@ -5,7 +5,6 @@
 #include "cmd/schedule.h"
 #include "consul/model/redact.h"
 #include "consul/backup/temporary_pod.h"
-#include "util/clock.h"
 
 /* This is the timeout for each test pod. It includes the time to pull the image. */
 #define TRY_MS ((int64_t)5 * 60 * 1000)

@@ -10,7 +10,6 @@
 #include "consul/backup/places.h"
 #include "consul/backup/rehearsal.h"
 #include "source.h"
-#include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/table.h"

@@ -6,7 +6,6 @@
 #include "consul/health/diagnosis.h"
 
 #include "consul/health/remedies/remedy.h"
-#include "consul/model/parse.h"
 #include "util/mem.h"
 
 /*

@@ -16,7 +16,6 @@
 #include "consul/model/redact.h"
 #include "kube/objects/sidecar.h"
 #include "util/format.h"
-#include "util/json.h"
 
 /* The evidence that was found about a failed agent. */
 enum sighting {

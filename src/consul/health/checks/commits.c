@@ -5,7 +5,6 @@
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "consul/health/remedies/remedy.h"
 #include "consul/health/conditions.h"

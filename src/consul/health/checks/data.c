@@ -2,7 +2,6 @@
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/settings/data_volume.h"
-#include "consul/observe/diagnostics/data_dir.h"
 #include "util/format.h"
 #include "util/mem.h"
 

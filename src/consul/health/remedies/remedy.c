@@ -12,7 +12,6 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/errors/permission_error.h"
-#include "consul/observe/diagnostics/data_dir.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/mem.h"
