@@ -1,5 +1,6 @@
 /*
- * util/format.h - formats lists of names and sizes, quotes shell arguments, and finds similar words. Performs no I/O.
+ * util/format.h - formats lists of names, sizes and URLs, quotes shell arguments, and finds similar words. Performs no
+ * I/O.
  */
 #ifndef UTIL_FORMAT_H
 #define UTIL_FORMAT_H
@@ -36,6 +37,9 @@ size_t format_edit_distance(const char *a, const char *b);
  * similar if their edit distance is small, or if one word contains the other.
  */
 const char *format_nearest(const char *word, const struct strv *candidates);
+
+/* Returns a part of a URL as a new string. Only `name` is percent-encoded, as in buf_add_url. */
+char *format_url(const char *prefix, const char *name, const char *suffix) __attribute__((warn_unused_result));
 
 /* Returns the text as a new string, quoted for a POSIX shell if necessary. */
 char *shell_quote(const char *text) __attribute__((warn_unused_result));

@@ -77,6 +77,9 @@ const cJSON *json_named(const cJSON *list, const char *name);                  /
 /* Works like json_at, but returns a copy that the caller owns. */
 cJSON *json_copy_at(const cJSON *obj, const char *path) __attribute__((warn_unused_result));
 
+/* Returns the first item of the list whose string at `path` equals `text`, or NULL. */
+const cJSON *json_find(const cJSON *list, const char *path, const char *text);
+
 static inline const cJSON *json_first(const cJSON *json)
 {
 	return json ? json->child : NULL;

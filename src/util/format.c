@@ -28,6 +28,16 @@ char *list_names(const struct strv *names)
 	return list_first(names, names->count <= NAMES_SHOWN ? NAMES_SHOWN : NAMES_SHOWN - 1, ", ", " and ");
 }
 
+char *format_url(const char *prefix, const char *name, const char *suffix)
+{
+	struct buf url = BUF_TEXT;
+
+	buf_adds(&url, prefix);
+	buf_add_url(&url, name);
+	buf_adds(&url, suffix);
+	return buf_detach(&url);
+}
+
 char *shell_quote(const char *text)
 {
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._/:=,@";

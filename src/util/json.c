@@ -71,12 +71,17 @@ const char *json_string_or(const cJSON *obj, const char *path, const char *other
 	return text ? text : otherwise;
 }
 
-const cJSON *json_named(const cJSON *list, const char *name)
+const cJSON *json_find(const cJSON *list, const char *path, const char *text)
 {
 	JSON_FOR_EACH (item, list)
-		if (str_equal(json_string_at(item, "name"), name))
+		if (str_equal(json_string_at(item, path), text))
 			return item;
 	return NULL;
+}
+
+const cJSON *json_named(const cJSON *list, const char *name)
+{
+	return json_find(list, "name", name);
 }
 
 bool json_bool_at(const cJSON *obj, const char *path, bool otherwise)
