@@ -7,6 +7,7 @@
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/client_copy.h"
 #include "observer.h"
+#include "util/format.h"
 #include "util/json.h"
 
 enum { SERVICE_NAMES_MAX = 8 };
@@ -180,15 +181,6 @@ int app_ask_server(const struct app_observer *observer, const char *path, const 
 	return app_call_server(observer, &call, response, err);
 }
 
-char *app_path_with_name(const char *prefix, const char *name)
-{
-	struct buf path = BUF_TEXT;
-
-	buf_adds(&path, prefix);
-	buf_add_url(&path, name);
-	return buf_detach(&path);
-}
-
 int app_read_mesh_roots(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
@@ -241,7 +233,7 @@ static void add_likely_names(struct app *app)
 static int add_names_at_address(const struct app_observer *observer, struct err *err)
 {
 	_cleanup_free_ char *filter = xasprintf("ServiceAddress == \"%s\"", observer->app->status.ip);
-	_cleanup_free_ char *path = app_path_with_name("/v1/catalog/services?stale&filter=", filter);
+	_cleanup_free_ char *path = format_url("/v1/catalog/services?stale&filter=", filter, "");
 	_cleanup_(app_response_release) struct app_response names = { 0 };
 
 	if (app_ask_server(observer, path, NULL, &names, err) < 0)
@@ -292,8 +284,7 @@ int app_read_instances(const struct app_observer *observer, struct err *err)
 		return -1;
 	app->instances = cJSON_CreateArray();
 	for (size_t i = 0; i < app->service_names.count && !err_is_set(&app->instances_err); i++) {
-		_cleanup_free_ char *base = app_path_with_name("/v1/health/service/", app->service_names.items[i]);
-		_cleanup_free_ char *path = xasprintf("%s?stale", base);
+		_cleanup_free_ char *path = format_url("/v1/health/service/", app->service_names.items[i], "?stale");
 		_cleanup_(app_response_release) struct app_response response = { 0 };
 
 		if (app_ask_server(observer, path, NULL, &response, err) < 0)
@@ -313,9 +304,9 @@ int app_read_instances(const struct app_observer *observer, struct err *err)
 static int check_upstream(const struct app_observer *observer, const char *source, const char *upstream,
                           struct fact *ret_is_allowed, struct err *err)
 {
-	_cleanup_free_ char *prefix = app_path_with_name("/v1/connect/intentions/check?source=", source);
+	_cleanup_free_ char *prefix = format_url("/v1/connect/intentions/check?source=", source, "");
 	_cleanup_free_ char *check = xasprintf("%s&destination=%s", prefix, upstream);
-	_cleanup_free_ char *match = app_path_with_name("/v1/connect/intentions/match?by=destination&name=", upstream);
+	_cleanup_free_ char *match = format_url("/v1/connect/intentions/match?by=destination&name=", upstream, "");
 	_cleanup_(app_response_release) struct app_response result = { 0 }, intentions = { 0 };
 
 	if (app_ask_server(observer, check, NULL, &result, err) < 0 ||

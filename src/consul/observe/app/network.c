@@ -3,6 +3,7 @@
  * NetworkPolicies.
  */
 #include "observer.h"
+#include "util/format.h"
 #include "util/json.h"
 
 char *app_selector_text(const cJSON *labels)
@@ -52,20 +53,18 @@ int app_read_services(const struct app_observer *observer, struct err *err)
 static char *pods_path(const struct app *app, const struct app_route *route)
 {
 	_cleanup_free_ char *selector = app_selector_text(json_at(route->service, "spec.selector"));
-	_cleanup_buf_ struct buf query = BUF_TEXT;
+	_cleanup_free_ char *query = NULL;
 
 	if (route->kind == ROUTE_SERVICE)
 		return selector ? kube_selector_path(KUBE_PODS, route->namespace_name, selector) : NULL;
 	if (route->kind == ROUTE_POD) {
-		buf_adds(&query, "fieldSelector=metadata.name%3D");
-		buf_add_url(&query, route->pod_name);
-		return kube_list_path(KUBE_PODS, route->namespace_name, buf_text(&query));
+		query = format_url("fieldSelector=metadata.name%3D", route->pod_name, "");
+		return kube_list_path(KUBE_PODS, route->namespace_name, query);
 	}
 	if (route->kind != ROUTE_NODE || !app->status.node)
 		return NULL;
-	buf_adds(&query, "fieldSelector=spec.nodeName%3D");
-	buf_add_url(&query, app->status.node);
-	return kube_list_path(KUBE_PODS, NULL, buf_text(&query));
+	query = format_url("fieldSelector=spec.nodeName%3D", app->status.node, "");
+	return kube_list_path(KUBE_PODS, NULL, query);
 }
 
 int app_follow_route(const struct app_observer *observer, struct app_route *route, struct err *err)

@@ -77,7 +77,6 @@ int app_call_server(const struct app_observer *observer, struct agent_call *call
 		    struct err *err) __attribute__((warn_unused_result));
 int app_ask_server(const struct app_observer *observer, const char *path, const char *token,
 		   struct app_response *response, struct err *err) __attribute__((warn_unused_result));
-char *app_path_with_name(const char *prefix, const char *name) __attribute__((warn_unused_result));
 
 /* These functions in token.c look up the application's token, and then fill app->lists. */
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));

@@ -2,13 +2,14 @@
 #include "consul/model/acl_summary.h"
 #include "consul/model/api_path.h"
 #include "observer.h"
+#include "util/format.h"
 #include "util/json.h"
 
 static int read_auth_method(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
-	_cleanup_free_ char *method = app_path_with_name("/v1/acl/auth-method/", app->settings.auth_method);
-	_cleanup_free_ char *rules = app_path_with_name("/v1/acl/binding-rules?authmethod=", app->settings.auth_method);
+	_cleanup_free_ char *method = format_url("/v1/acl/auth-method/", app->settings.auth_method, "");
+	_cleanup_free_ char *rules = format_url("/v1/acl/binding-rules?authmethod=", app->settings.auth_method, "");
 
 	if (app_ask_server(observer, method, NULL, &app->auth_method, err) < 0)
 		return -1;
@@ -47,8 +48,7 @@ static int summarize_token(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
 	const char *accessor = json_string_at(app->token.json, "AccessorID");
-	_cleanup_free_ char *base = app_path_with_name("/v1/acl/token/", accessor ? accessor : "");
-	_cleanup_free_ char *path = xasprintf("%s?expanded=true", base);
+	_cleanup_free_ char *path = format_url("/v1/acl/token/", accessor ? accessor : "", "?expanded=true");
 	_cleanup_(app_response_release) struct app_response expanded = { 0 };
 
 	if (accessor && access_token(&observer->cluster->access) &&

@@ -2,6 +2,7 @@
 
 #include "consul/agent/acl_rights.h"
 #include "consul/observe/catalog/locks.h"
+#include "util/format.h"
 #include "util/json.h"
 
 #define RIGHTS "read on all services, nodes and sessions"
@@ -137,12 +138,7 @@ static bool take_lists(const struct agent_call calls[LISTS], struct registration
  */
 static struct agent_call catalog_call(const struct server *asked, const char *node, enum list list, struct strv *paths)
 {
-	struct buf path = BUF_TEXT;
-
-	buf_adds(&path, lists[list].node_path);
-	buf_add_url(&path, node);
-	buf_adds(&path, "?stale");
-	strv_take(paths, buf_detach(&path));
+	strv_take(paths, format_url(lists[list].node_path, node, "?stale"));
 	return (struct agent_call)AGENT_CALL(.server = asked, .path = paths->items[paths->count - 1]);
 }
 

@@ -6,6 +6,7 @@
 #include "kube/rest/pages.h"
 #include "util/cidr.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json_stream.h"
 
 /* ---------------------------------------------------------------------------------------------- Consul */
@@ -83,13 +84,10 @@ static int read_methods(const struct catalog_request *request, const struct serv
 		strv_add(&catalog->unchecked,
 		         "which auth methods belong to this cluster: cannot read configmap/kube-root-ca.crt");
 	for (size_t i = 0; root && i < names->count; i++) {
-		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET);
+		_cleanup_free_ char *path = format_url("/v1/acl/auth-method/", names->items[i], "");
+		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
 		_cleanup_json_secret_ cJSON *method = NULL;
-		_cleanup_buf_ struct buf path = BUF_TEXT;
 
-		buf_adds(&path, "/v1/acl/auth-method/");
-		buf_add_url(&path, names->items[i]);
-		call.path = buf_text(&path);
 		if (agent_call(request->client, leader, request->access, &call, request->deadline_ms, err) < 0)
 			return -1;
 		method = json_parse_or_null(buf_text(&call.answer), call.answer.len);

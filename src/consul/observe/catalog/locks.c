@@ -158,12 +158,7 @@ static int list_folders(struct search *search, int64_t deadline_ms, struct err *
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
-		struct buf path = BUF_TEXT;
-
-		buf_adds(&path, "/v1/kv/");
-		buf_add_url(&path, search->folders.items[i].path);
-		buf_adds(&path, "?keys&separator=/&stale");
-		strv_take(&paths, buf_detach(&path));
+		strv_take(&paths, format_url("/v1/kv/", search->folders.items[i].path, "?keys&separator=/&stale"));
 		listings[i] = (struct buf)BUF_INIT(LISTING_BYTES_MAX);
 		calls[i] = (struct agent_call)AGENT_CALL(.server = search->source, .path = paths.items[i],
 		                                         .sink = add_to_listing, .sink_context = &listings[i]);

@@ -4,6 +4,7 @@
 #include "consul/agent/http.h"
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics/diagnostics.h"
+#include "util/format.h"
 #include "util/json.h"
 
 #define SERVICES_MAX ((size_t)8)
@@ -82,10 +83,7 @@ static int ask_services(struct kube_client *client, const struct access *access,
 		err_set(&clients->unhealthy_err, ERR_TOO_LARGE, "more than %zu services have a critical check",
 		        SERVICES_MAX);
 	for (size_t i = 0; i < names.count && i < SERVICES_MAX; i++) {
-		_cleanup_buf_ struct buf name = BUF_TEXT;
-
-		buf_add_url(&name, names.items[i]);
-		strv_addf(&paths, "/v1/health/service/%s", buf_text(&name));
+		strv_take(&paths, format_url("/v1/health/service/", names.items[i], ""));
 		calls[i] = (struct agent_call){ .server = cluster_state_claimed_leader(state), .path = paths.items[i] };
 	}
 	for (size_t i = 0; paths.count > 0 && i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)

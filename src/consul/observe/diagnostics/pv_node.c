@@ -2,6 +2,7 @@
 
 #include "kube/rest/resource.h"
 #include "util/buf.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -56,18 +57,16 @@ static void take_nodes(const cJSON *nodes, struct kube_claim *claim)
 static int find_node(struct kube_client *client, struct kube_claim *claim, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *volume_path = kube_object_path(KUBE_VOLUMES, NULL, claim->volume);
-	_cleanup_buf_ struct buf nodes_path = BUF_TEXT;
 	_cleanup_json_ cJSON *volume = NULL, *nodes = NULL;
-	_cleanup_free_ char *selector = NULL;
+	_cleanup_free_ char *selector = NULL, *nodes_path = NULL;
 
 	if (kube_get_optional(client, volume_path, deadline_ms, &volume, err) < 0)
 		return -1;
 	selector = pv_node_selector(volume);
 	if (!selector)
 		return 0;
-	buf_adds(&nodes_path, "/api/v1/nodes?limit=" NODES_AT_ONCE "&labelSelector=");
-	buf_add_url(&nodes_path, selector);
-	if (kube_get_optional(client, buf_text(&nodes_path), deadline_ms, &nodes, err) < 0)
+	nodes_path = format_url("/api/v1/nodes?limit=" NODES_AT_ONCE "&labelSelector=", selector, "");
+	if (kube_get_optional(client, nodes_path, deadline_ms, &nodes, err) < 0)
 		return -1;
 	if (cJSON_IsArray(json_get(nodes, "items")))
 		take_nodes(json_get(nodes, "items"), claim);
