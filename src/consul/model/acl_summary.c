@@ -104,22 +104,14 @@ static void add_policy(struct rules *rules, const cJSON *policy)
 		add_unknown(rules, "policy", name);
 }
 
-static bool is_expanded(const cJSON *list, const cJSON *link)
-{
-	JSON_FOR_EACH (item, list)
-		if (str_equal(json_string_at(item, "Name"), json_string_at(link, "Name")))
-			return true;
-	return false;
-}
-
 /* Adds what ExpandedPolicies may not contain. `holder` is the token, or one of its roles. */
 static void add_links(struct rules *rules, const cJSON *token, const cJSON *holder)
 {
 	JSON_FOR_EACH (link, json_get(holder, "Policies"))
-		if (!is_expanded(json_get(token, "ExpandedPolicies"), link))
+		if (!json_find(json_get(token, "ExpandedPolicies"), "Name", json_string_at(link, "Name")))
 			add_policy(rules, link);
 	JSON_FOR_EACH (link, json_get(holder, "Roles"))
-		if (!is_expanded(json_get(token, "ExpandedRoles"), link))
+		if (!json_find(json_get(token, "ExpandedRoles"), "Name", json_string_at(link, "Name")))
 			add_unknown(rules, "role", json_string_at(link, "Name"));
 	JSON_FOR_EACH (link, json_get(holder, "ServiceIdentities"))
 		add_rule(rules, "service", json_string_at(link, "ServiceName"), "write");

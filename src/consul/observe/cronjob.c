@@ -300,10 +300,7 @@ const cJSON *cronjob_find(const cJSON *cron_jobs, const char *cluster)
 {
 	_cleanup_free_ char *name = schedule_cron_job_name(cluster);
 
-	JSON_FOR_EACH (item, json_get(cron_jobs, "items"))
-		if (str_equal(json_string_at(item, "metadata.name"), name))
-			return item;
-	return NULL;
+	return kube_find_named(json_get(cron_jobs, "items"), name);
 }
 
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, const cJSON *events,
@@ -339,7 +336,6 @@ void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state)
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 
 	state->schedule.is_absent = !state->schedule.exists;
-	JSON_FOR_EACH (item, json_get(config_maps, "items"))
-		if (str_equal(json_string_at(item, "metadata.name"), name) && manifest_is_ours(item))
-			state->schedule.was_removed = !state->schedule.exists;
+	if (manifest_is_ours(kube_find_named(json_get(config_maps, "items"), name)))
+		state->schedule.was_removed = !state->schedule.exists;
 }

@@ -318,26 +318,16 @@ static void sort_servers(struct cluster_state *state, size_t first)
 		qsort(servers, count, sizeof(*servers), compare_servers);
 }
 
-static bool mounts(const cJSON *pod, const char *claim_name)
-{
-	const cJSON *volumes = json_at(pod, "spec.volumes"), *volume;
-
-	cJSON_ArrayForEach (volume, volumes)
-		if (str_equal(json_string_at(volume, "persistentVolumeClaim.claimName"), claim_name))
-			return true;
-	return false;
-}
-
 /*
  * Returns the name of a pod that mounts the PVC but is not a server, such as a backup pod. Returns NULL if there is
  * none.
  */
 static const char *find_user(const cJSON *pods, const struct cluster_state *state, const char *claim_name)
 {
-	const cJSON *items = json_get(pods, "items"), *item;
-
-	cJSON_ArrayForEach (item, items) {
-		const char *name = mounts(item, claim_name) ? json_string_at(item, "metadata.name") : NULL;
+	JSON_FOR_EACH (item, json_get(pods, "items")) {
+		const cJSON *volume =
+		    json_find(json_at(item, "spec.volumes"), "persistentVolumeClaim.claimName", claim_name);
+		const char *name = volume ? json_string_at(item, "metadata.name") : NULL;
 		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
 
 		if (name && !(server && server->has_pod))

@@ -106,10 +106,8 @@ bool app_owns_pod(const struct app_reference *reference, const cJSON *pod)
 
 bool app_pod_is_ready(const cJSON *pod)
 {
-	JSON_FOR_EACH (condition, json_at(pod, "status.conditions"))
-		if (str_equal(json_string_at(condition, "type"), "Ready"))
-			return str_equal(json_string_at(condition, "status"), "True");
-	return false;
+	return str_equal(json_string_at(json_find(json_at(pod, "status.conditions"), "type", "Ready"), "status"),
+	                 "True");
 }
 
 bool app_pod_is_active(const cJSON *pod)

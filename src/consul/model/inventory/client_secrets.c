@@ -124,17 +124,14 @@ struct client_secret_use client_secret_use_of(const cJSON *secrets, const cJSON 
 	if (!name)
 		return use;
 	JSON_FOR_EACH (container, json_get(spec, "containers"))
-		JSON_FOR_EACH (source, json_get(container, "envFrom"))
-			if (str_equal(json_string_at(source, "secretRef.name"), name) &&
-			    json_string_at(container, "name"))
-				strv_add_once(&use.containers, json_string_at(container, "name"));
+		if (json_find(json_get(container, "envFrom"), "secretRef.name", name) &&
+		    json_string_at(container, "name"))
+			strv_add_once(&use.containers, json_string_at(container, "name"));
 	JSON_FOR_EACH (volume, json_get(spec, "volumes")) {
 		if (!str_equal(json_string_at(volume, "secret.secretName"), name))
 			continue;
 		use.mounts_ca |= !json_at(volume, "secret.items");
-		JSON_FOR_EACH (item, json_at(volume, "secret.items")) {
-			if (!str_equal(json_string_at(item, "key"), MANIFEST_KEY_AUTHORITY))
-				continue;
+		if (json_find(json_at(volume, "secret.items"), "key", MANIFEST_KEY_AUTHORITY)) {
 			use.mounts_ca = true;
 			use.needs_ca |= !json_bool_at(volume, "secret.optional", false);
 		}

@@ -211,10 +211,7 @@ static struct inventory_workload *add_workload(struct collector *collector, cons
 
 static const cJSON *condition_of(const cJSON *object, const char *type)
 {
-	JSON_FOR_EACH (condition, json_at(object, "status.conditions"))
-		if (str_equal(json_string_at(condition, "type"), type))
-			return condition;
-	return NULL;
+	return json_find(json_at(object, "status.conditions"), "type", type);
 }
 
 /* Records agents in another namespace that join an address from a Secret or ConfigMap, which is not read. */

@@ -179,9 +179,8 @@ void rejections_release(struct rejections *rejections)
 
 bool workload_misses_pods(const cJSON *controller)
 {
-	JSON_FOR_EACH (condition, json_at(controller, "status.conditions"))
-		if (str_equal(json_string_at(condition, "type"), "ReplicaFailure"))
-			return true;
+	if (json_find(json_at(controller, "status.conditions"), "type", "ReplicaFailure"))
+		return true;
 	return json_int_at(controller, "status.replicas", 0) < json_int_at(controller, "spec.replicas", 0) ||
 	       json_int_at(controller, "status.currentNumberScheduled", 0) <
 	           json_int_at(controller, "status.desiredNumberScheduled", 0);

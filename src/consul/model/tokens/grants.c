@@ -109,10 +109,7 @@ static struct acl_grant policy_for(size_t option, const char *prefix, struct str
 
 bool grants_is_attached(const cJSON *token, const char *name)
 {
-	JSON_FOR_EACH (link, json_get(token, "Policies"))
-		if (str_equal(json_string_at(link, "Name"), name))
-			return true;
-	return false;
+	return json_find(json_get(token, "Policies"), "Name", name) != NULL;
 }
 
 void grants_add_missing(struct grants *grants, const struct grants *from, const cJSON *token)

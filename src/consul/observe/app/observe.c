@@ -88,9 +88,8 @@ static bool stands_out(const struct app *app, const cJSON *pod)
 	const struct app_traffic *traffic = app_watch_find(&app->watch, json_string_at(pod, "status.podIP"));
 	const cJSON *instance = app_instance_of(app, pod);
 
-	JSON_FOR_EACH (check, json_get(instance, "Checks"))
-		if (str_equal(json_string_at(check, "Status"), "critical"))
-			return true;
+	if (json_find(json_get(instance, "Checks"), "Status", "critical"))
+		return true;
 	return !app_pod_is_ready(pod) || !traffic || traffic->failed > 0 || (!traffic->agent && app->traffic.agent) ||
 	       (!instance && app_instance_of(app, app->pod)) ||
 	       (app->route.is_node_local && !route_serves_node(&app->route, json_string_at(pod, "spec.nodeName")));

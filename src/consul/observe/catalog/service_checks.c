@@ -43,10 +43,7 @@ static void take_outputs(const cJSON *checks, struct client_access *clients)
  */
 static bool is_critical(const cJSON *instance)
 {
-	JSON_FOR_EACH (check, json_get(instance, "Checks"))
-		if (str_equal(json_string_at(check, "Status"), "critical"))
-			return true;
-	return false;
+	return json_find(json_get(instance, "Checks"), "Status", "critical") != NULL;
 }
 
 static void take_instances(const struct agent_call *call, const char *name, struct client_access *clients)

@@ -18,9 +18,7 @@ void inventory_take_machines(struct cluster_state *state, const struct kube_call
 	machines->is_read = true;
 	if (err_is_set(&list->err) && list->err.kind != ERR_NOT_FOUND)
 		err_copy(&machines->err, &list->err);
-	JSON_FOR_EACH (item, json_get(list->json, "items"))
-		if (str_equal(json_string_at(item, "metadata.name"), name))
-			machines_decode(item, machines);
+	machines_decode(kube_find_named(json_get(list->json, "items"), name), machines);
 }
 
 int inventory_read_machines(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms,

@@ -80,10 +80,7 @@ static const char *key_of(const cJSON *source, const char *file)
 
 	if (cJSON_GetArraySize(items) == 0)
 		return strchr(file, '/') ? NULL : file;
-	JSON_FOR_EACH (item, items)
-		if (str_equal(json_string_at(item, "path"), file))
-			return json_string_at(item, "key");
-	return NULL;
+	return json_string_at(json_find(items, "path", file), "key");
 }
 
 /*
