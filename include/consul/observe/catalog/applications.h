@@ -37,12 +37,12 @@ int applications_read_proxies(struct kube_client *client, const struct access *a
 			      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Checks that the token can read all services and nodes, and also all sessions if with_sessions is true. If that cannot
- * be confirmed, sets `reason`. This check is needed because Consul returns an empty list, not an error, to a token
- * without the permission.
+ * Checks that the token can read all objects of the resources, such as WORDS("service", "node"). If that cannot be
+ * confirmed, sets `reason`. This check is needed because Consul returns an empty list, not an error, to a token without
+ * the permission.
  */
 int applications_check_rights(struct kube_client *client, const struct access *access, const struct server *source,
-			      bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
+			      const char *const *resources, int64_t deadline_ms, struct err *reason, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

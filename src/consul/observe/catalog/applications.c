@@ -36,17 +36,17 @@ static const struct server *find_source(const struct cluster_state *state, struc
 }
 
 int applications_check_rights(struct kube_client *client, const struct access *access, const struct server *source,
-                              bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
+                              const char *const *resources, int64_t deadline_ms, struct err *reason, struct err *err)
 {
-	struct acl_right rights[] = { { "service", "", "read", false },
-		                      { "node", "", "read", false },
-		                      { "session", "", "read", false } };
-	const size_t count = ARRAY_SIZE(rights) - !with_sessions;
+	_cleanup_free_ struct acl_right *rights = NULL;
 	_cleanup_strv_ struct strv hidden = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
+	size_t count = 0;
 
 	if (source->view.self.acls_enabled != 1)
 		return 0;
+	for (; *resources; resources++)
+		*ARRAY_PUSH(rights, count) = (struct acl_right){ *resources, "", "read", false };
 	if (acl_rights_ask(client, source, access, NULL, rights, count, deadline_ms, reason) < 0)
 		return reason->kind == ERR_INTERRUPTED ? err_move(err, reason) : 0;
 	for (size_t i = 0; i < count; i++)
@@ -154,76 +154,66 @@ static struct agent_call call_for(const struct server *server, const struct serv
 }
 
 /*
- * Sets *ret_source to the server to query, or to NULL if no server can be queried. If there is no such server, or if
- * the ACL token lacks permission to read all services, nodes and sessions, copies the reason to the `err` field of each
- * element of `owners`.
+ * Reads the registrations of the nodes in `query`, or of the state's servers if query->nodes is NULL. If no server can
+ * be queried, or if the ACL token is not allowed to read everything, each result gets the reason.
  */
-static int begin_reading(struct kube_client *client, const struct access *access, const struct cluster_state *state,
-                         struct registrations *const *owners, size_t count, int64_t deadline_ms,
-                         const struct server **ret_source, struct err *err)
+static int read_registrations(struct kube_client *client, const struct access *access,
+                              const struct cluster_state *state, const struct node_query *query, bool of_catalog,
+                              int64_t deadline_ms, struct err *err)
 {
+	const size_t count = query->count;
+	_cleanup_free_ struct agent_call *calls = xcalloc(count * LISTS + 1, sizeof(*calls));
+	_cleanup_strv_ struct strv paths = STRV_INIT;
 	_cleanup_err_ struct err reason = ERR_INIT;
+	const struct server *source = find_source(state, &reason);
+	int status;
 
-	*ret_source = find_source(state, &reason);
-	if (*ret_source && applications_check_rights(client, access, *ret_source, true, deadline_ms, &reason, err) < 0)
+	if (source && applications_check_rights(client, access, source, WORDS("service", "node", "session"),
+	                                        deadline_ms, &reason, err) < 0)
 		return -1;
 	for (size_t i = 0; err_is_set(&reason) && i < count; i++)
-		err_copy(&owners[i]->err, &reason);
-	return 0;
+		err_copy(&query->results[i]->err, &reason);
+	if (!source)
+		return 0;
+	for (size_t i = 0; i < count * LISTS; i++) {
+		const enum list list = (enum list)(i % LISTS);
+
+		if (query->nodes)
+			calls[i] = catalog_call(source, query->nodes[i / LISTS], list, &paths);
+		else
+			calls[i] = call_for(&state->servers[i / LISTS], source, list, of_catalog, &paths);
+	}
+	status = agent_call_all(client, access, calls, count * LISTS, deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < count; i++)
+		if (!take_lists(&calls[i * LISTS], query->results[i]) && !query->nodes &&
+		    !err_is_set(&query->results[i]->err))
+			err_set(&query->results[i]->err, ERR_UNAVAILABLE,
+			        "the server was not queried directly, and Consul's catalog has no node with the "
+			        "server's name");
+	agent_calls_release(calls, count * LISTS);
+	if (status < 0 || !query->wants_locks)
+		return status;
+	return locks_read(client, access, source, query->results, count, deadline_ms, err);
 }
 
 int applications_read(struct kube_client *client, const struct access *access, bool of_catalog,
                       struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	const size_t count = state->server_count;
-	_cleanup_free_ struct agent_call *calls = xcalloc(count * LISTS + 1, sizeof(*calls));
-	_cleanup_free_ struct registrations **owners = xcalloc(count + 1, sizeof(struct registrations *));
-	_cleanup_strv_ struct strv paths = STRV_INIT;
-	const struct server *source;
-	int status;
+	_cleanup_free_ struct registrations **results =
+	    xcalloc(state->server_count + 1, sizeof(struct registrations *));
+	const struct node_query query = { .results = results,
+		                          .count = state->server_count,
+		                          .wants_locks = !of_catalog };
 
-	for (size_t i = 0; i < count; i++)
-		owners[i] = &state->servers[i].registrations;
-	if (begin_reading(client, access, state, owners, count, deadline_ms, &source, err) < 0)
-		return -1;
-	if (!source)
-		return 0;
-	for (size_t i = 0; i < count * LISTS; i++)
-		calls[i] = call_for(&state->servers[i / LISTS], source, (enum list)(i % LISTS), of_catalog, &paths);
-	status = agent_call_all(client, access, calls, count * LISTS, deadline_ms, err);
-	for (size_t i = 0; status == 0 && i < count; i++)
-		if (!take_lists(&calls[i * LISTS], owners[i]) && !err_is_set(&owners[i]->err))
-			err_set(&owners[i]->err, ERR_UNAVAILABLE,
-			        "the server was not queried directly, and Consul's catalog has no node with the "
-			        "server's name");
-	agent_calls_release(calls, count * LISTS);
-	if (status < 0 || of_catalog)
-		return status;
-	return locks_read(client, access, source, owners, count, deadline_ms, err);
+	for (size_t i = 0; i < state->server_count; i++)
+		results[i] = &state->servers[i].registrations;
+	return read_registrations(client, access, state, &query, of_catalog, deadline_ms, err);
 }
 
 int applications_read_nodes(struct kube_client *client, const struct access *access, const struct cluster_state *state,
                             const struct node_query *query, int64_t deadline_ms, struct err *err)
 {
-	const size_t count = query->count;
-	_cleanup_free_ struct agent_call *calls = xcalloc(count * LISTS + 1, sizeof(*calls));
-	_cleanup_strv_ struct strv paths = STRV_INIT;
-	const struct server *source;
-	int status;
-
-	if (begin_reading(client, access, state, query->results, count, deadline_ms, &source, err) < 0)
-		return -1;
-	if (!source)
-		return 0;
-	for (size_t i = 0; i < count * LISTS; i++)
-		calls[i] = catalog_call(source, query->nodes[i / LISTS], (enum list)(i % LISTS), &paths);
-	status = agent_call_all(client, access, calls, count * LISTS, deadline_ms, err);
-	for (size_t i = 0; status == 0 && i < count; i++)
-		take_lists(&calls[i * LISTS], query->results[i]);
-	agent_calls_release(calls, count * LISTS);
-	if (status < 0 || !query->wants_locks)
-		return status;
-	return locks_read(client, access, source, query->results, count, deadline_ms, err);
+	return read_registrations(client, access, state, query, true, deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------------- proxies */
@@ -243,7 +233,8 @@ int applications_read_proxies(struct kube_client *client, const struct access *a
 
 	if (!source || !source->view.self.has_mesh)
 		return 0;
-	if (applications_check_rights(client, access, source, false, deadline_ms, &proxies->err, err) < 0 ||
+	if (applications_check_rights(client, access, source, WORDS("service", "node"), deadline_ms, &proxies->err,
+	                              err) < 0 ||
 	    agent_call_all(client, access, &call, 1, deadline_ms, err) < 0)
 		return -1;
 	services = answer_of(&call, lists[LIST_SERVICES].what, &proxies->err);

@@ -45,8 +45,8 @@ static int read_nodes(const struct catalog_request *request, const struct server
 	else if (version && strstr(version, "+ent"))
 		err_set(&catalog->hidden, ERR_REFUSED,
 		        "with Consul Enterprise, only the token's namespace and partition are read");
-	else if (applications_check_rights(request->client, request->access, leader, false, request->deadline_ms,
-	                                   &catalog->hidden, err) < 0)
+	else if (applications_check_rights(request->client, request->access, leader, WORDS("service", "node"),
+	                                   request->deadline_ms, &catalog->hidden, err) < 0)
 		return -1;
 	if (err_is_set(&catalog->hidden))
 		strv_addf(&catalog->unchecked, "other instances: %s", catalog->hidden.message);

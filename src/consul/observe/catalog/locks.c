@@ -1,6 +1,7 @@
 #include "consul/observe/catalog/locks.h"
 
 #include "consul/agent/acl_rights.h"
+#include "consul/observe/catalog/applications.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -254,24 +255,6 @@ static int read_keys(struct search *search, int64_t deadline_ms, struct err *err
 /* ------------------------------------------------------------------------------------------ the search */
 
 /*
- * Checks that the token has permission to read all keys. Before version 1.11, Consul omits the keys that ACLs deny
- * without reporting that the result is incomplete.
- */
-static int check_rights(struct search *search, int64_t deadline_ms, struct err *err)
-{
-	struct acl_right right = { "key", "", "read", false };
-	struct err *reason = &search->reason;
-
-	if (search->source->view.self.acls_enabled != 1)
-		return 0;
-	if (acl_rights_ask(search->client, search->source, search->access, NULL, &right, 1, deadline_ms, reason) < 0)
-		return reason->kind == ERR_INTERRUPTED ? err_move(err, reason) : 0;
-	if (!right.is_granted)
-		err_set(reason, ERR_FORBIDDEN, "the ACL token is not allowed to read all keys");
-	return 0;
-}
-
-/*
  * Lists the folders, and then reads the keys that were found. The listing stops after half of the time, so that time
  * remains for reading.
  */
@@ -334,7 +317,9 @@ int locks_read(struct kube_client *client, const struct access *access, const st
 		sessions += owners[i]->session_ids.count;
 	if (sessions == 0)
 		return 0;
-	if (check_rights(&search, deadline_ms, err) < 0 || visit_all(&search, deadline_ms, err) < 0)
+	/* Before version 1.11, Consul omits the keys that ACLs deny without reporting that the result is incomplete. */
+	if (applications_check_rights(client, access, source, WORDS("key"), deadline_ms, &search.reason, err) < 0 ||
+	    visit_all(&search, deadline_ms, err) < 0)
 		return -1;
 	gap = describe_gap(&search);
 	for (size_t i = 0; i < count; i++) {
