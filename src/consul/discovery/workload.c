@@ -24,48 +24,12 @@ static bool runs_server(const struct kube_pod *pod, const cJSON *config_maps)
 	return agent.kind == AGENT_SERVER;
 }
 
-/* ------------------------------------------------------------------------------------ several StatefulSets */
-
-struct sets {
-	struct strv servers; /* The names of the StatefulSets that run servers. */
-	char *service;       /* Their common headless Service, or NULL if they use different Services. */
-};
-
-static void sets_release(struct sets *sets)
-{
-	strv_release(&sets->servers);
-	free(sets->service);
-}
-
-static int list_sets(const struct workload_input *input, struct sets *ret, struct err *err)
-{
-	const cJSON *items;
-
-	if (kube_list_items(input->sets, &items, err) < 0)
-		return -1;
-	JSON_FOR_EACH (item, items) {
-		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
-
-		if (kube_statefulset_decode(item, &set, err) < 0)
-			return -1;
-		if (discover_runs_servers(&set, input->config_maps)) {
-			if (ret->servers.count == 0)
-				ret->service = xstrdup_null(set.service_name);
-			else if (!str_equal(ret->service, set.service_name))
-				replace_string(&ret->service, NULL);
-			strv_add(&ret->servers, set.name);
-		}
-	}
-	strv_sort(&ret->servers);
-	return 0;
-}
-
-/* ------------------------------------------------------------------------------------ Deployments and others */
-
+/* This struct holds the workloads of a namespace that run servers. */
 struct found {
-	struct workload *items;
+	struct strv sets;       /* The names of the StatefulSets. */
+	char *service;          /* Their common headless Service, or NULL if they use different Services. */
+	struct workload *items; /* The Deployments and DaemonSets. */
 	size_t count;
-	bool has_sets; /* True if at least one StatefulSet in the namespace runs servers. */
 	/*
 	 * The name of a server pod that deploy did not create and that belongs to no StatefulSet, Deployment or
 	 * DaemonSet, or NULL.
@@ -77,23 +41,48 @@ struct found {
 
 static void found_release(struct found *found)
 {
-	for (size_t i = 0; i < found->count; i++)
-		free(found->items[i].name);
+	strv_release(&found->sets);
+	free(found->service);
+	ARRAY_FOR_EACH (item, found->items, found->count)
+		free(item->name);
 	free(found->items);
 	free(found->unsupported);
 	free(found->orphaned);
 }
 
-/* Adds a workload to found unless it is already there. Takes ownership of name. */
-static void add_once(struct found *found, enum kube_workload kind, char *name)
+/* ------------------------------------------------------------------------------------ several StatefulSets */
+
+static int list_sets(const struct workload_input *input, struct found *ret, struct err *err)
 {
-	for (size_t i = 0; i < found->count; i++) {
-		if (found->items[i].kind == kind && str_equal(found->items[i].name, name)) {
-			free(name);
-			return;
+	const cJSON *items;
+
+	if (kube_list_items(input->sets, &items, err) < 0)
+		return -1;
+	JSON_FOR_EACH (item, items) {
+		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+
+		if (kube_statefulset_decode(item, &set, err) < 0)
+			return -1;
+		if (discover_runs_servers(&set, input->config_maps)) {
+			if (ret->sets.count == 0)
+				ret->service = xstrdup_null(set.service_name);
+			else if (!str_equal(ret->service, set.service_name))
+				replace_string(&ret->service, NULL);
+			strv_add(&ret->sets, set.name);
 		}
 	}
-	*ARRAY_PUSH(found->items, found->count) = (struct workload){ .kind = kind, .name = name };
+	strv_sort(&ret->sets);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------ Deployments and others */
+
+static void add_once(struct found *found, enum kube_workload kind, const char *name)
+{
+	ARRAY_FOR_EACH (item, found->items, found->count)
+		if (item->kind == kind && str_equal(item->name, name))
+			return;
+	*ARRAY_PUSH(found->items, found->count) = (struct workload){ .kind = kind, .name = xstrdup(name) };
 }
 
 static int find_in_pods(const struct workload_input *input, struct found *ret, struct err *err)
@@ -109,7 +98,7 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 		if (kube_pod_decode(item, &pod, err) < 0)
 			return -1;
 		if (runs_server(&pod, input->config_maps)) {
-			char *name = kube_pod_workload(item, &kind);
+			_cleanup_free_ char *name = kube_pod_workload(item, &kind);
 
 			if (!name && manifest_is_ours(item))
 				replace_string(
@@ -117,9 +106,7 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 				    xstrdup_null(json_string_at(item, "metadata.labels|app.kubernetes.io/instance")));
 			else if (!name)
 				replace_string(&ret->unsupported, xstrdup(pod.name));
-			else if (kind == KUBE_STATEFULSET)
-				free(name);
-			else
+			else if (kind != KUBE_STATEFULSET)
 				add_once(ret, kind, name);
 		}
 	}
@@ -181,7 +168,7 @@ static int choose_found(const struct workload_input *input, const struct found *
 			return 0;
 		}
 	}
-	if (found->has_sets)
+	if (found->sets.count > 0)
 		return 0;
 	if (found->count > 0) {
 		err_set(err, ERR_NOT_FOUND, "no workload named \"%s\" runs Consul servers in namespace \"%s\"",
@@ -212,15 +199,13 @@ static int choose_found(const struct workload_input *input, const struct found *
 
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
 {
-	_cleanup_(sets_release) struct sets sets = { .servers = STRV_INIT };
 	_cleanup_(found_release) struct found found = { 0 };
 
-	if (list_sets(input, &sets, err) < 0)
+	if (list_sets(input, &found, err) < 0)
 		return -1;
-	if (sets.servers.count > 1 && !input->is_explicit && !str_is_empty(sets.service))
-		*ret = (struct workload){ .name = xstrdup(sets.servers.items[0]), .sets = sets.servers.count };
-	found.has_sets = sets.servers.count > 0;
-	if (found.has_sets && !input->is_explicit)
+	if (found.sets.count > 1 && !input->is_explicit && !str_is_empty(found.service))
+		*ret = (struct workload){ .name = xstrdup(found.sets.items[0]), .sets = found.sets.count };
+	if (found.sets.count > 0 && !input->is_explicit)
 		return 0;
 	if (find_in_pods(input, &found, err) < 0)
 		return -1;

@@ -17,13 +17,7 @@ struct lookup {
 	enum kube_resource resource;
 	struct catalog *catalog;
 	struct pod_index *index;
-	struct strv keys; /* "NAMESPACE/NAME" for pods, or "NAME" for nodes. Sorted, without duplicates. */
 };
-
-static void lookup_release(struct lookup *lookup)
-{
-	strv_release(&lookup->keys);
-}
 
 /*
  * Records that the lists from the API server omit some objects, for example because a proxy filters them. `evidence` is
@@ -51,16 +45,6 @@ static bool is_refusal(const struct err *err)
 
 /* -------------------------------------------------------------------------------------- missing objects */
 
-/* Sets lookup->keys to the distinct strings in `all`, and releases `all`. */
-static void set_keys(struct lookup *lookup, struct strv *all)
-{
-	strv_sort(all);
-	for (size_t i = 0; i < all->count; i++)
-		if (i == 0 || !str_equal(all->items[i], all->items[i - 1]))
-			strv_add(&lookup->keys, all->items[i]);
-	strv_release(all);
-}
-
 /*
  * Returns the name of the agent's pod. Agents from the Helm chart record their pod. Other agents use their host name as
  * the node name by default, and the host name of a pod is the pod's name.
@@ -74,10 +58,9 @@ static const char *pod_of_agent(const struct catalog_node *node)
  * Collects the pods that catalog entries refer to but that are missing from the index. A client agent does not record
  * its namespace in Consul, so its pod is looked up in the namespace of the servers.
  */
-static void find_missing_pods(struct lookup *lookup, const char *servers_namespace)
+static void find_missing_pods(const struct lookup *lookup, const char *servers_namespace, struct strv *keys)
 {
 	const struct pod_index *index = lookup->index;
-	struct strv keys = STRV_INIT;
 
 	ARRAY_FOR_EACH (entry, lookup->catalog->entries, lookup->catalog->count) {
 		const bool is_agent = entry->kind == ENTRY_AGENT;
@@ -86,24 +69,20 @@ static void find_missing_pods(struct lookup *lookup, const char *servers_namespa
 
 		if (pod && (index->has_all_pods || strv_search(&index->namespaces, namespace_name)) &&
 		    !pod_index_find(index, namespace_name, pod) && !pod_index_is_gone(index, namespace_name, pod))
-			strv_addf(&keys, "%s/%s", namespace_name, pod);
+			strv_addf(keys, "%s/%s", namespace_name, pod);
 	}
-	set_keys(lookup, &keys);
 }
 
-static void find_missing_nodes(struct lookup *lookup)
+static void find_missing_nodes(const struct lookup *lookup, struct strv *keys)
 {
-	struct strv keys = STRV_INIT;
-
 	ARRAY_FOR_EACH (entry, lookup->catalog->entries, lookup->catalog->count) {
 		const bool is_node = entry->kind == ENTRY_NODE || entry->kind == ENTRY_AGENT;
 		_cleanup_free_ char *name =
 		    is_node ? catalog_kubernetes_name(entry->node) : xstrdup_null(entry->synced_node);
 
 		if (lookup->index->has_all_nodes && !str_is_empty(name) && !strv_search(&lookup->index->nodes, name))
-			strv_add(&keys, name);
+			strv_add(keys, name);
 	}
-	set_keys(lookup, &keys);
 }
 
 static const char *name_in(const struct lookup *lookup, const char *key)
@@ -128,7 +107,7 @@ static void take_object(void *context, struct kube_call *call)
 		pod_index_add_node(lookup->index, object);
 }
 
-static void take_results(const struct lookup *lookup, const struct kube_batch *batch)
+static void take_results(const struct lookup *lookup, const struct strv *keys, const struct kube_batch *batch)
 {
 	const bool is_pod = lookup->resource == KUBE_PODS;
 	const char *noun = is_pod ? "pod" : "node";
@@ -139,7 +118,7 @@ static void take_results(const struct lookup *lookup, const struct kube_batch *b
 
 	for (size_t i = 0; i < batch->count; i++) {
 		const struct err *failure = &batch->calls[i]->err;
-		const char *key = lookup->keys.items[i];
+		const char *key = keys->items[i];
 
 		if (!err_is_set(failure)) {
 			mark_filtered(lookup->catalog, index,
@@ -160,21 +139,27 @@ static void take_results(const struct lookup *lookup, const struct kube_batch *b
 		mark_filtered(lookup->catalog, index, xasprintf("the request for pod %s was refused", first_key));
 }
 
-static int look_up(const struct catalog_request *request, struct lookup *lookup, struct err *err)
+/* `missing` has the keys "NAMESPACE/NAME" for pods, or "NAME" for nodes. Each distinct key is requested once. */
+static int look_up(const struct catalog_request *request, struct lookup *lookup, struct strv *missing, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = {
 		.client = request->client, .deadline_ms = request->deadline_ms, .done = take_object, .context = lookup
 	};
+	_cleanup_strv_ struct strv keys = STRV_INIT;
 
-	for (size_t i = 0; i < lookup->keys.count; i++) {
-		const char *key = lookup->keys.items[i];
+	strv_sort(missing);
+	for (size_t i = 0; i < missing->count; i++) {
+		const char *key = missing->items[i];
 		_cleanup_free_ char *namespace_name = xstrndup(key, strcspn(key, "/"));
 
+		if (i > 0 && str_equal(key, missing->items[i - 1]))
+			continue;
+		strv_add(&keys, key);
 		kube_batch_get(&batch, kube_object_path(lookup->resource, namespace_name, name_in(lookup, key)));
 	}
 	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
 		return -1;
-	take_results(lookup, &batch);
+	take_results(lookup, &keys, &batch);
 	pod_index_sort(lookup->index);
 	return 0;
 }
@@ -182,21 +167,22 @@ static int look_up(const struct catalog_request *request, struct lookup *lookup,
 int catalog_confirm_missing(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
                             struct err *err)
 {
-	_cleanup_(lookup_release) struct lookup pods = { .resource = KUBE_PODS, .catalog = catalog, .index = index };
-	_cleanup_(lookup_release) struct lookup nodes = { .resource = KUBE_NODES, .catalog = catalog, .index = index };
+	_cleanup_strv_ struct strv missing_pods = STRV_INIT, missing_nodes = STRV_INIT;
+	struct lookup pods = { .resource = KUBE_PODS, .catalog = catalog, .index = index };
+	struct lookup nodes = { .resource = KUBE_NODES, .catalog = catalog, .index = index };
 
 	if (request->gone_pods)
 		strv_add_all(&index->gone_pods, request->gone_pods);
 	pod_index_sort(index);
-	find_missing_pods(&pods, request->state->namespace_name);
-	if (look_up(request, &pods, err) < 0)
+	find_missing_pods(&pods, request->state->namespace_name, &missing_pods);
+	if (look_up(request, &pods, &missing_pods, err) < 0)
 		return -1;
 	if (request->gone_pods) {
 		strv_release(request->gone_pods);
 		strv_add_all(request->gone_pods, &index->gone_pods);
 	}
-	find_missing_nodes(&nodes);
-	return look_up(request, &nodes, err);
+	find_missing_nodes(&nodes, &missing_nodes);
+	return look_up(request, &nodes, &missing_nodes, err);
 }
 
 /* ------------------------------------------------------------------------------------- counting pods */
