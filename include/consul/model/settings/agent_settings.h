@@ -27,17 +27,7 @@ enum agent_kind {
 	AGENT_SERVER,
 };
 
-/* This struct describes a pod or a pod template. All pointers are borrowed. */
-struct agent_source {
-	const struct kube_container *containers;
-	size_t container_count;
-	const struct kube_volume *volumes;
-	size_t volume_count;
-	const char *default_container; /* The annotation kubectl.kubernetes.io/default-container, or NULL. */
-	const cJSON *config_maps;      /* An array of ConfigMaps, or NULL if none were read. */
-};
-
-/* This struct holds the settings of one agent. It owns its strings, and borrows container from the source. */
+/* This struct holds the settings of one agent. It owns its strings, and borrows container from the pod or template. */
 struct agent_settings {
 	enum agent_kind kind;
 	const struct kube_container *container; /* The container in which the agent runs, or NULL if unknown. */
@@ -66,15 +56,10 @@ struct agent_settings {
 #define AGENT_SETTINGS_INIT { 0 }
 
 /*
- * Reads the agent's settings into ret, which must be AGENT_SETTINGS_INIT. If several containers run agents, the server
- * is chosen.
+ * These functions read the agent's settings from a pod template or a pod into ret, which must be AGENT_SETTINGS_INIT.
+ * If several containers run agents, the server is chosen. config_maps is an array of ConfigMaps, or NULL.
  */
-void agent_settings_read(const struct agent_source *source, struct agent_settings *ret);
-
-/* Calls agent_settings_read for the pod template of a StatefulSet. config_maps may be NULL. */
 void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *config_maps, struct agent_settings *ret);
-
-/* Calls agent_settings_read for a pod. config_maps may be NULL. */
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret);
 
 struct setting_list {

@@ -37,25 +37,22 @@ bool agent_command_is_open(const char *value)
 	return strpbrk(value, "$`") != NULL;
 }
 
-static const char *find_variable(const struct agent_command *command, const char *name, size_t length)
+static const char *find_variable(const struct agent_command *command, const char *name)
 {
-	for (size_t i = command->names.count; i > 0; i--) {
-		const char *found = command->names.items[i - 1];
-
-		if (strlen(found) == length && strncmp(found, name, length) == 0)
+	for (size_t i = command->names.count; i > 0; i--)
+		if (str_equal(command->names.items[i - 1], name))
 			return command->values.items[i - 1];
-	}
 	return NULL;
 }
 
 bool agent_command_has_variable(const struct agent_command *command, const char *name)
 {
-	return find_variable(command, name, strlen(name)) != NULL;
+	return find_variable(command, name) != NULL;
 }
 
 const char *agent_command_variable(const struct agent_command *command, const char *name)
 {
-	const char *value = find_variable(command, name, strlen(name));
+	const char *value = find_variable(command, name);
 	_cleanup_free_ char *unknown = xasprintf("$(%s)", name);
 
 	return str_equal(value, unknown) ? NULL : value;
@@ -251,9 +248,7 @@ static void read_bitnami(struct agent_command *command)
 
 static const char *variable_of_script(void *context, const char *name)
 {
-	const struct agent_command *command = context;
-
-	return find_variable(command, name, strlen(name));
+	return find_variable(context, name);
 }
 
 static void read_words(char *const *words, int depth, struct agent_command *command);

@@ -308,7 +308,11 @@ static const struct flag flags[] = {
 	{ "hcl", NULL, false },
 };
 
-typedef void take_flag_fn(void *context, const struct flag *flag, const char *value, const char *word);
+/* This is one use of a flag on the command line. */
+struct given_flag {
+	const struct flag *flag;
+	const char *word, *value;
+};
 
 static const struct flag *flag_of(const char *word, const char **ret_value)
 {
@@ -324,68 +328,39 @@ static const struct flag *flag_of(const char *word, const char **ret_value)
 	return NULL;
 }
 
-/* Calls the callback `take` for each known flag and its value. A flag can be written as "-x=VALUE" or "-x VALUE". */
-static void each_flag(const struct agent_command *command, take_flag_fn *take, void *context)
+/* Reads the next known flag at or after *index. A flag can be written as "-x=VALUE" or "-x VALUE". */
+static bool next_flag(const struct strv *words, size_t *index, struct given_flag *ret)
 {
-	for (size_t i = 0; i < command->flags.count; i++) {
-		const char *word = command->flags.items[i], *value = NULL;
-		const struct flag *flag = flag_of(word, &value);
-
-		if (!flag)
+	while (*index < words->count) {
+		ret->word = words->items[(*index)++];
+		ret->flag = flag_of(ret->word, &ret->value);
+		if (!ret->flag)
 			continue;
-		if (!value && flag->is_switch)
-			value = "true";
-		else if (!value && i + 1 < command->flags.count)
-			value = command->flags.items[++i];
-		if (value)
-			take(context, flag, value, word);
+		if (!ret->value && ret->flag->is_switch)
+			ret->value = "true";
+		else if (!ret->value && *index < words->count)
+			ret->value = words->items[(*index)++];
+		if (ret->value)
+			return true;
 	}
+	return false;
 }
 
-struct taking {
-	const struct agent_volumes *where;
-	const struct agent_command *command;
-	struct agent_config *config;
-};
-
-static void take_file_flag(void *context, const struct flag *flag, const char *value, const char *word)
+static void take_value_flag(const struct given_flag *given, struct agent_config *ret)
 {
-	struct taking *taking = context;
-
-	(void)word;
-	if (!str_starts_with(flag->name, "config-"))
-		return;
-	if (agent_command_is_open(value))
-		note_unread(taking->config);
-	else
-		take_files(taking->where, taking->command, value, taking->config);
-}
-
-static void take_value_flag(void *context, const struct flag *flag, const char *value, const char *word)
-{
-	struct taking *taking = context;
+	const struct flag *flag = given->flag;
 	_cleanup_json_ cJSON *config = NULL;
-	bool is_whole = flag->is_switch || strchr(word, '=');
-	_cleanup_free_ char *place = is_whole ? xstrdup(word) : xasprintf("%s %s", word, value);
+	bool is_whole = flag->is_switch || strchr(given->word, '=');
+	_cleanup_free_ char *place = is_whole ? xstrdup(given->word) : xasprintf("%s %s", given->word, given->value);
 
 	if (str_equal(flag->name, "dev"))
-		taking->config->dev = str_equal(value, "true");
+		ret->dev = str_equal(given->value, "true");
 	if (!flag->key)
 		return;
-	config = json_object(flag->key, json_string(value), NULL);
+	config = json_object(flag->key, json_string(given->value), NULL);
 	if (str_ends_with(flag->name, "-port"))
 		config = json_object("ports", config, NULL);
-	take_config(config, place, taking->config);
-}
-
-static void take_hcl_flag(void *context, const struct flag *flag, const char *value, const char *word)
-{
-	struct taking *taking = context;
-	_cleanup_json_ cJSON *source = json_object("flag", json_string("-hcl"), NULL);
-
-	(void)word;
-	if (str_equal(flag->name, "hcl"))
-		take_fragment(value, "-hcl", source, taking->config);
+	take_config(config, place, ret);
 }
 
 /* ------------------------------------------------------------------------------------------- all of it */
@@ -394,11 +369,22 @@ static void take_hcl_flag(void *context, const struct flag *flag, const char *va
 static void agent_config_read(const struct agent_volumes *where, const struct agent_command *command,
                               struct agent_config *ret)
 {
-	struct taking taking = { .where = where, .command = command, .config = ret };
+	_cleanup_json_ cJSON *hcl_source = json_object("flag", json_string("-hcl"), NULL);
+	struct given_flag given = { 0 };
 
-	each_flag(command, take_file_flag, &taking);
-	each_flag(command, take_value_flag, &taking);
-	each_flag(command, take_hcl_flag, &taking);
+	for (size_t i = 0; next_flag(&command->flags, &i, &given);) {
+		if (!str_starts_with(given.flag->name, "config-"))
+			continue;
+		if (agent_command_is_open(given.value))
+			note_unread(ret);
+		else
+			take_files(where, command, given.value, ret);
+	}
+	for (size_t i = 0; next_flag(&command->flags, &i, &given);)
+		take_value_flag(&given, ret);
+	for (size_t i = 0; next_flag(&command->flags, &i, &given);)
+		if (str_equal(given.flag->name, "hcl"))
+			take_fragment(given.value, "-hcl", hcl_source, ret);
 	if (command->has_others)
 		note_unread(ret);
 	if (command->has_others && ret->expect != 0)
@@ -597,22 +583,18 @@ static void take_settings(struct agent_config *config, struct agent_settings *re
 	config->missing = (struct strv)STRV_INIT;
 }
 
-static void read_container(const struct agent_source *source, const struct kube_container *container,
-                           struct agent_settings *ret)
+static void read_container(const struct agent_volumes *where, struct agent_settings *ret)
 {
-	const struct agent_volumes where = { .container = container,
-		                             .volumes = source->volumes,
-		                             .volume_count = source->volume_count,
-		                             .config_maps = source->config_maps };
+	const struct kube_container *container = where->container;
 	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
 	_cleanup_(agent_config_release) struct agent_config config = AGENT_CONFIG_INIT;
 	struct hint hint;
 	bool is_complete;
 
-	agent_command_read(container, source->config_maps, &command);
+	agent_command_read(container, where->config_maps, &command);
 	hint = hint_of(container, &command);
 	if (command.start == AGENT_START_KNOWN)
-		agent_config_read(&where, &command, &config);
+		agent_config_read(where, &command, &config);
 	for (size_t i = 0; i < command.missing.count; i++)
 		strv_add_once(&config.missing, command.missing.items[i]);
 	is_complete = command.start == AGENT_START_KNOWN && !config.hidden && config.missing.count == 0;
@@ -628,12 +610,12 @@ static void read_container(const struct agent_source *source, const struct kube_
 /* ------------------------------------------------------------------------------------- all containers */
 
 /* Returns a score for how likely this container is to run the server. */
-static int rank_of(const struct agent_source *source, const struct agent_settings *settings)
+static int rank_of(const struct agent_settings *settings, const char *default_container)
 {
 	static const int ranks[] = { [AGENT_NONE] = 0, [AGENT_CLIENT] = 1, [AGENT_UNKNOWN] = 2, [AGENT_SERVER] = 3 };
 	int rank = 4 * ranks[settings->kind];
 
-	if (source->default_container && str_equal(settings->container->name, source->default_container))
+	if (default_container && str_equal(settings->container->name, default_container))
 		rank += 2;
 	if (str_equal(settings->container->name, "consul"))
 		rank += 1;
@@ -642,19 +624,22 @@ static int rank_of(const struct agent_source *source, const struct agent_setting
 
 /*
  * Reads the settings of the container that most likely runs the agent, which is the container with the highest rank_of.
- * If several containers share the highest rank, ret->container is NULL.
+ * If several containers share the highest rank, ret->container is NULL. default_container is the pod's annotation
+ * kubectl.kubernetes.io/default-container, or NULL.
  */
-void agent_settings_read(const struct agent_source *source, struct agent_settings *ret)
+static void read_agent_container(struct agent_volumes where, const struct kube_container *containers, size_t count,
+                                 const char *default_container, struct agent_settings *ret)
 {
 	int highest = -1;
 	bool is_alone = false;
 
-	for (size_t i = 0; i < source->container_count; i++) {
+	ARRAY_FOR_EACH (container, containers, count) {
 		_cleanup_agent_settings_ struct agent_settings settings = AGENT_SETTINGS_INIT;
 		int rank;
 
-		read_container(source, &source->containers[i], &settings);
-		rank = rank_of(source, &settings);
+		where.container = container;
+		read_container(&where, &settings);
+		rank = rank_of(&settings, default_container);
 		is_alone = rank > highest || (is_alone && rank < highest);
 		if (rank <= highest)
 			continue;
@@ -669,25 +654,20 @@ void agent_settings_read(const struct agent_source *source, struct agent_setting
 
 void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *config_maps, struct agent_settings *ret)
 {
-	const struct agent_source source = { .containers = set->containers,
-		                             .container_count = set->container_count,
-		                             .volumes = set->volumes,
+	const struct agent_volumes where = { .volumes = set->volumes,
 		                             .volume_count = set->volume_count,
 		                             .config_maps = config_maps };
 
-	agent_settings_read(&source, ret);
+	read_agent_container(where, set->containers, set->container_count, NULL, ret);
 }
 
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret)
 {
-	const struct agent_source source = { .containers = pod->containers,
-		                             .container_count = pod->container_count,
-		                             .volumes = pod->volumes,
+	const struct agent_volumes where = { .volumes = pod->volumes,
 		                             .volume_count = pod->volume_count,
-		                             .default_container = pod->default_container,
 		                             .config_maps = config_maps };
 
-	agent_settings_read(&source, ret);
+	read_agent_container(where, pod->containers, pod->container_count, pod->default_container, ret);
 }
 
 /* Returns the name of the setting that a flag such as "-log-level=debug" overrides, as a new string. */

@@ -135,11 +135,11 @@ static struct agent_endpoint endpoint_with(const char *name, const char *value, 
 	struct kube_container container = {
 		.name = (char[]){ "consul" }, .env = &env, .env_count = 1, .ports = &ports, .port_count = port ? 1 : 0
 	};
-	struct agent_source source = { .containers = &container, .container_count = 1 };
+	const struct kube_pod pod = { .containers = &container, .container_count = 1 };
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
 	struct agent_endpoint endpoint;
 
-	agent_settings_read(&source, &agent);
+	agent_settings_of_pod(&pod, NULL, &agent);
 	endpoint = agent_endpoint_of(&agent);
 	free(env.name);
 	free(env.value);
