@@ -23,16 +23,9 @@ struct server_event {
 	char *server;
 	char *reason; /* "FailedMount" */
 	char *message;
+	int64_t first_at; /* Set only in former_events. */
 	int64_t last_at;
 	bool is_of_consul; /* The event is about the Consul container. */
-};
-
-/* This is a warning event about one of the server's previous pods. */
-struct former_event {
-	char *server;
-	char *reason;
-	char *message;
-	int64_t first_at, last_at;
 };
 
 /* This struct records when an object was changed, and by whom. */
@@ -83,7 +76,7 @@ struct connection_test {
 struct investigation {
 	struct server_event *events; /* Newest first. */
 	size_t event_count;
-	struct former_event *former_events;
+	struct server_event *former_events; /* The events about the servers' previous pods. */
 	size_t former_event_count;
 	struct err events_err;
 

@@ -247,20 +247,20 @@ void connection_test_release(struct connection_test *test)
 	free(test->failure);
 }
 
-void investigation_release(struct investigation *investigation)
+static void events_free(struct server_event *events, size_t count)
 {
-	for (size_t i = 0; i < investigation->event_count; i++) {
-		free(investigation->events[i].server);
-		free(investigation->events[i].reason);
-		free(investigation->events[i].message);
-	}
-	free(investigation->events);
-	ARRAY_FOR_EACH (event, investigation->former_events, investigation->former_event_count) {
+	ARRAY_FOR_EACH (event, events, count) {
 		free(event->server);
 		free(event->reason);
 		free(event->message);
 	}
-	free(investigation->former_events);
+	free(events);
+}
+
+void investigation_release(struct investigation *investigation)
+{
+	events_free(investigation->events, investigation->event_count);
+	events_free(investigation->former_events, investigation->former_event_count);
 	err_release(&investigation->events_err);
 	object_change_release(&investigation->template_change.made);
 	strv_release(&investigation->template_change.differences);

@@ -154,7 +154,7 @@ static char *when_and_who(const struct diagnosis *diagnosis, const struct object
 /* ----------------------------------------------------------------------- faults that are older than a change */
 
 /* Returns whether the event reports the same kind of fault as the finding. */
-static bool reports_fault(const struct former_event *event, const struct finding *finding)
+static bool reports_fault(const struct server_event *event, const struct finding *finding)
 {
 	/*
 	 * The event's message must match too, because every new cluster has FailedScheduling events while its pods wait

@@ -198,34 +198,6 @@ static bool is_routine(const cJSON *event, const char *reason, const char *messa
 	       now_s - (first_s != 0 ? first_s : event_time(event)) < ROUTINE_AGE_S;
 }
 
-/* Events with these reasons are ignored, because the pod status has the same information and is more recent. */
-static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
-
-static bool is_about_pull(const char *reason, const char *message)
-{
-	(void)reason;
-	return str_starts_with(message, "Failed to pull image");
-}
-
-static bool says_more(const char *reason, const char *message)
-{
-	(void)message;
-	return !str_is_one_of(reason, told_by_status);
-}
-
-/*
- * Returns true for events that explain why a pod is slow to stop. A terminating pod still has the events from its
- * start, which are irrelevant.
- */
-static bool is_about_stop(const char *reason, const char *message)
-{
-	static const char *const reasons[] = { "FailedKillPod", "FailedPreStopHook", "ExceededGracePeriod",
-		                               "NodeNotReady", NULL };
-
-	(void)message;
-	return str_is_one_of(reason, reasons);
-}
-
 /* containerd and CRI-O include this text from the low-level runtime in their errors. */
 #define EXEC_FAILED "exec failed: "
 
@@ -240,23 +212,28 @@ static bool is_about_probe(const char *reason, const char *message)
 	       (strstr(message, "executable file") || strstr(message, ": stat "));
 }
 
-typedef bool tells(const char *reason, const char *message);
-
-static tells *choose_events(const struct server *server, const struct not_ready *not_ready)
+/* Returns whether an event with this reason and message can explain why the server is not ready. */
+static bool is_relevant(const struct server *server, const struct not_ready *not_ready, const char *reason,
+                        const char *message)
 {
+	/* A terminating pod still has the events from its start. Only the events about a slow stop count. */
 	if (server->pod.deleting)
-		return is_about_stop;
+		return str_is_one_of(
+		    reason, WORDS("FailedKillPod", "FailedPreStopHook", "ExceededGracePeriod", "NodeNotReady"));
 	if (server_is_running(server))
-		return is_about_probe;
-	return not_ready->broken ? is_about_pull : says_more;
+		return is_about_probe(reason, message);
+	if (not_ready->broken)
+		return str_starts_with(message, "Failed to pull image");
+	/* For these reasons, the pod status has the same information and is more recent. */
+	return !str_is_one_of(reason, WORDS("Unhealthy", "Failed", "BackOff", "FailedScheduling"));
 }
 
-/*
- * Returns the newest event about the object with this UID, or NULL. Only recent events for which `fits` returns true
- * are considered.
- */
-static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
+/* Returns the newest relevant and recent event about the server's pod, or about its workload if it has no pod. */
+static const cJSON *newest_event(const cJSON *items, const struct cluster_state *state, const struct server *server,
+                                 const struct not_ready *not_ready)
 {
+	const char *uid = server->has_pod ? server->pod.uid : cluster_state_set_of(state, server)->uid;
+	const int64_t now_s = state->taken_at;
 	const cJSON *newest = NULL;
 
 	JSON_FOR_EACH (event, items) {
@@ -264,7 +241,7 @@ static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fit
 
 		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
 			continue;
-		if (fits(reason, message) && now_s - event_time(event) <= REASON_AGE_MAX_S &&
+		if (is_relevant(server, not_ready, reason, message) && now_s - event_time(event) <= REASON_AGE_MAX_S &&
 		    !is_routine(event, reason, message, now_s) && (!newest || event_time(event) > event_time(newest)))
 			newest = event;
 	}
@@ -287,10 +264,8 @@ static char *probe_cause(const char *message)
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
                          struct not_ready *not_ready)
 {
-	bool running = server_is_running(server) && !server->pod.deleting;
-	const char *uid = server->has_pod ? server->pod.uid : cluster_state_set_of(state, server)->uid;
-	const cJSON *event =
-	    newest_event(json_get(events, "items"), uid, choose_events(server, not_ready), state->taken_at);
+	const bool running = server_is_running(server);
+	const cJSON *event = newest_event(json_get(events, "items"), state, server, not_ready);
 	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 	_cleanup_free_ char *shown = NULL;
 

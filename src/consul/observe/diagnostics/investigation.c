@@ -113,7 +113,7 @@ static void take_former_events(const struct kube_call *call, struct cluster_stat
 		    clock_parse_rfc3339(json_string_at(event, "metadata.creationTimestamp"), &first_at) < 0)
 			continue;
 		*ARRAY_PUSH(investigation->former_events, investigation->former_event_count) =
-		    (struct former_event){ .server = xstrdup(server->name),
+		    (struct server_event){ .server = xstrdup(server->name),
 			                   .reason = redact_quote(reason),
 			                   .message = event_quote(message),
 			                   .first_at = first_at,

@@ -73,7 +73,8 @@ static void say(size_t server, const char *line)
 static void add_event(const char *server, const char *reason, const char *message)
 {
 	*ARRAY_PUSH(investigation->events, investigation->event_count) =
-	    (struct server_event){ xstrdup(server), xstrdup(reason), xstrdup(message), SAMPLE_NOW - 5, true };
+	    (struct server_event){ xstrdup(server), xstrdup(reason), xstrdup(message), .last_at = SAMPLE_NOW - 5,
+		                   .is_of_consul = true };
 }
 
 /* All connect to all on port 8300; those with this server at an end fail. */
@@ -256,11 +257,11 @@ Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_
 
 Test(evidence, a_template_is_not_blamed_for_a_crash_that_the_previous_pod_had)
 {
-	struct former_event *event = ARRAY_PUSH(investigation->former_events, investigation->former_event_count);
+	struct server_event *event = ARRAY_PUSH(investigation->former_events, investigation->former_event_count);
 
-	*event = (struct former_event){ xstrdup("consul-2"), xstrdup("BackOff"),
-		                        xstrdup("Back-off restarting failed container consul"), SAMPLE_NOW - 900,
-		                        SAMPLE_NOW - 60 };
+	*event = (struct server_event){ xstrdup("consul-2"), xstrdup("BackOff"),
+		                        xstrdup("Back-off restarting failed container consul"),
+		                        .first_at = SAMPLE_NOW - 900, .last_at = SAMPLE_NOW - 60 };
 	change_template(2);
 	crash(2, "permission denied");
 	cr_expect(has_seen(find("pod-crashing"), "but the fault is older: it was already present 15m ago"));
