@@ -33,6 +33,9 @@ typedef bool restart_test(const struct inventory_workload *workload, const void 
 struct restart_steps restart_steps_of(const struct inventory *inventory, restart_test *needs_restart, const void *context,
 				      struct command_target target) __attribute__((warn_unused_result));
 
+/* Returns the last step if it has this title, and otherwise appends a step with this title. */
+struct restart_step *restart_steps_titled(struct restart_steps *steps, const char *title);
+
 /* restart_steps_lines indents commands with this prefix. A line with this prefix must not be wrapped. */
 #define RESTART_COMMAND_INDENT "   "
 

@@ -1,7 +1,6 @@
 #include "consul/model/inventory/ca_steps.h"
 
 #include "consul/model/inventory/client_secrets.h"
-#include "consul/model/source_command.h"
 #include "util/format.h"
 
 /*
@@ -23,6 +22,16 @@ char *ca_steps_copy_text(const struct inventory_workload *workload)
 	return xasprintf("%s/%s in namespace %s", source->kind, source->name, workload->namespace_name);
 }
 
+/* Returns the command that prints one key of a Secret or ConfigMap in the target's namespace, as a new string. */
+static char *read_key_command(struct command_target target, const struct kube_source *source)
+{
+	_cleanup_free_ char *template = xasprintf("go-template={{index .data \"%s\"%s}}", source->key,
+	                                          str_equal(source->kind, "secret") ? " | base64decode" : "");
+	_cleanup_free_ char *name = shell_quote(source->name), *output = shell_quote(template);
+
+	return printed_text(target, "kubectl get %s %s {namespace} -o %s", source->kind, name, output);
+}
+
 /*
  * The returned command copies the cluster's CA into the workload's Secret or ConfigMap. It uses a patch, so that the
  * object's other keys are kept. It writes nothing if the CA cannot be read.
@@ -35,7 +44,7 @@ char *ca_steps_copy_command(const struct cluster_state *state, const struct inve
 
 	if (!state->inventory.ca.source.name)
 		return NULL;
-	read = source_read_command(target, &state->inventory.ca.source);
+	read = read_key_command(target, &state->inventory.ca.source);
 	target.namespace_name = workload->namespace_name;
 	return printed_text(
 	    target,
@@ -46,34 +55,17 @@ char *ca_steps_copy_command(const struct cluster_state *state, const struct inve
 
 /* ----------------------------------------------------------------------------------------------- steps */
 
-static struct restart_step *add_step(struct restart_steps *steps, const char *title)
-{
-	struct restart_step *step = ARRAY_PUSH(steps->items, steps->count);
-
-	step->title = xstrdup(title);
-	return step;
-}
-
 static void add_secrets(const struct ca_holders *holders, struct restart_steps *steps)
 {
-	struct restart_step *step;
-
-	if (holders->secret_count == 0)
-		return;
-	step = add_step(steps, "update the Secrets of applications");
 	for (size_t i = 0; i < holders->secret_count; i++)
-		strv_take(&step->commands,
+		strv_take(&restart_steps_titled(steps, "update the Secrets of applications")->commands,
 		          client_secret_command(cluster_state_target(holders->state), holders->secrets[i]));
 }
 
 static void add_copies(const struct ca_holders *holders, struct restart_steps *steps)
 {
-	struct restart_step *step;
-
-	if (holders->copy_count == 0)
-		return;
-	step = add_step(steps, "update your own copies of the CA");
 	for (size_t i = 0; i < holders->copy_count; i++) {
+		struct restart_step *step = restart_steps_titled(steps, "update your own copies of the CA");
 		char *command = ca_steps_copy_command(holders->state, holders->copies[i]);
 
 		if (command)
@@ -94,30 +86,22 @@ char *ca_steps_gateway_command(const struct inventory_workload *workload, struct
 static void add_gateways(const struct ca_holders *holders, struct restart_steps *steps)
 {
 	const struct inventory *inventory = &holders->state->inventory;
-	struct restart_step *step = NULL;
 
-	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
-		if (!workload->gateway || !ca_holder_of(holders, workload)->has_old_spec)
-			continue;
-		if (!step)
-			step = add_step(steps, CA_GATEWAY_STEP);
-		strv_take(&step->commands, ca_steps_gateway_command(workload, cluster_state_target(holders->state)));
-	}
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (workload->gateway && ca_holder_of(holders, workload)->has_old_spec)
+			strv_take(&restart_steps_titled(steps, CA_GATEWAY_STEP)->commands,
+			          ca_steps_gateway_command(workload, cluster_state_target(holders->state)));
 }
 
 static void add_literals(const struct ca_holders *holders, struct restart_steps *steps)
 {
+	const char *title = "replace the CA in the variable CONSUL_CACERT_PEM of these workloads";
 	const struct inventory *inventory = &holders->state->inventory;
-	struct restart_step *step = NULL;
 
-	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
-		if (!ca_holder_of(holders, workload)->has_old_spec || !ca_holder_has_literal(workload) ||
-		    workload->gateway)
-			continue;
-		if (!step)
-			step = add_step(steps, "replace the CA in the variable CONSUL_CACERT_PEM of these workloads");
-		strv_take(&step->notes, inventory_workload_text(workload, NULL));
-	}
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (ca_holder_of(holders, workload)->has_old_spec && ca_holder_has_literal(workload) &&
+		    !workload->gateway)
+			strv_take(&restart_steps_titled(steps, title)->notes, inventory_workload_text(workload, NULL));
 }
 
 static void add_own_agents(const struct ca_holders *holders, struct restart_steps *steps)
@@ -127,7 +111,7 @@ static void add_own_agents(const struct ca_holders *holders, struct restart_step
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
 		if (!workload->is_ours || !ca_holder_of(holders, workload)->old_certificate)
 			continue;
-		strv_take(&add_step(steps, "issue a new certificate for the client agents")->commands,
+		strv_take(&restart_steps_titled(steps, "issue a new certificate for the client agents")->commands,
 		          ca_steps_agents_command(holders->state));
 		return;
 	}
@@ -137,16 +121,14 @@ static void add_machines(const struct ca_holders *holders, struct restart_steps 
 {
 	const struct inventory *inventory = &holders->state->inventory;
 	const char *needed = holders->goal == CA_GOAL_NEXT ? inventory->ca.new_ca : inventory->ca.authorities;
-	struct restart_step *step = NULL;
+	const char *title =
+	    "regenerate each machine's configuration directory, copy the files to the machine, and send "
+	    "SIGHUP to its Consul agent";
 
-	ARRAY_FOR_EACH (machine, inventory->machines.items, inventory->machines.count) {
-		if (holders->goal != CA_GOAL_FUTURE && (!needed || machine_trusts(machine, needed)))
-			continue;
-		if (!step)
-			step = add_step(steps, "regenerate each machine's configuration directory, copy the files to "
-			                       "the machine, and send SIGHUP to its Consul agent");
-		strv_take(&step->commands, machine_renew_command(machine, cluster_state_target(holders->state)));
-	}
+	ARRAY_FOR_EACH (machine, inventory->machines.items, inventory->machines.count)
+		if (holders->goal == CA_GOAL_FUTURE || (needed && !machine_trusts(machine, needed)))
+			strv_take(&restart_steps_titled(steps, title)->commands,
+			          machine_renew_command(machine, cluster_state_target(holders->state)));
 }
 
 static char *agent_text(const struct inventory_workload *workload, const char *home)
@@ -175,8 +157,9 @@ static void add_other_agents(const struct ca_holders *holders, struct restart_st
 		ca_holders_machines(state, &machines);
 	if (names.count + machines.count == 0)
 		return;
-	step = add_step(steps, "the plugin cannot update these client agents, so give them the new CA yourself; agents "
-	                       "that do not use auto_encrypt also need a certificate signed by the new CA");
+	step = restart_steps_titled(
+	    steps, "the plugin cannot update these client agents, so give them the new CA yourself; agents "
+	           "that do not use auto_encrypt also need a certificate signed by the new CA");
 	strv_add_all(&step->notes, &names);
 	for (size_t i = 0; i < machines.count && i < NAMED_AGENTS_MAX; i++)
 		strv_addf(&step->notes, "%s (no pod found; restart or reload this agent yourself)", machines.items[i]);
@@ -234,7 +217,8 @@ static void add_unknown_copies(const struct ca_holders *holders, struct restart_
 		if (!restarts_last(workload, holders) || !inventory->ca.source.name)
 			continue;
 		strv_addf(
-		    &add_step(steps, "update any copies of the CA that the plugin cannot find, and restart their users")
+		    &restart_steps_titled(
+		         steps, "update any copies of the CA that the plugin cannot find, and restart their users")
 		         ->notes,
 		    "copy both CAs from %s/%s", inventory->ca.source.kind, inventory->ca.source.name);
 		return;

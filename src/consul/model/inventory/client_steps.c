@@ -106,18 +106,10 @@ void client_steps_lines(const struct client_modes *clients, const struct client_
 {
 	_cleanup_restart_steps_ struct restart_steps steps = { 0 };
 
-	for (enum client_kind kind = 0; kind < CLIENT_KINDS; kind++) {
-		struct restart_step *step = NULL;
-
-		ARRAY_FOR_EACH (client, clients->items, clients->count) {
-			if (client->kind != kind || client_mode_meets(client, required))
-				continue;
-			if (!step) {
-				step = ARRAY_PUSH(steps.items, steps.count);
-				step->title = xstrdup(title_of(kind, required));
-			}
-			add_client(client, has_tls, target, step);
-		}
-	}
+	for (enum client_kind kind = 0; kind < CLIENT_KINDS; kind++)
+		ARRAY_FOR_EACH (client, clients->items, clients->count)
+			if (client->kind == kind && !client_mode_meets(client, required))
+				add_client(client, has_tls, target,
+				           restart_steps_titled(&steps, title_of(kind, required)));
 	restart_steps_lines(&steps, lines);
 }

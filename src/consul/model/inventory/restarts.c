@@ -158,6 +158,13 @@ struct restart_steps restart_steps_of(const struct inventory *inventory, restart
 	return steps;
 }
 
+struct restart_step *restart_steps_titled(struct restart_steps *steps, const char *title)
+{
+	if (steps->count == 0 || !str_equal(steps->items[steps->count - 1].title, title))
+		ARRAY_PUSH(steps->items, steps->count)->title = xstrdup(title);
+	return &steps->items[steps->count - 1];
+}
+
 static void add_indented(struct strv *lines, const struct strv *texts)
 {
 	ARRAY_FOR_EACH (text, texts->items, texts->count) {
