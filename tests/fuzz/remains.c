@@ -29,8 +29,9 @@ static void decode(const char *text, size_t length)
 static void read_log(const char *text, size_t length)
 {
 	struct data_dir remains = DATA_DIR_INIT;
+	_cleanup_free_ char *log = xstrndup(text, length);
 
-	startup_log_read(text, length, &remains);
+	startup_log_read(log, &remains);
 	if ((remains.startup_error == STARTUP_FINE) != (remains.exit_message == NULL))
 		abort();
 	for (const char *c = remains.exit_message; c && *c; c++)

@@ -197,7 +197,7 @@ static void look_at_log(const struct server_truth *server, struct data_dir *rema
 	const char *text = log_of(server);
 
 	if (server->pod.phase != PHASE_NONE && !server->pod.running && server->pod.restarts > 0)
-		startup_log_read(text, strlen(text), remains);
+		startup_log_read(text, remains);
 }
 
 static void look_at_data(const struct server_truth *server, struct data_dir *remains)

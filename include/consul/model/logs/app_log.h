@@ -80,4 +80,7 @@ bool app_log_is_probe(const char *url);
 /* Returns whether the text has the word "consul", also in a name such as consulHost, but not as part of "consultant". */
 bool text_mentions_consul(const char *text);
 
+/* Returns yes for an address or the wording of Consul, and unknown for a line that only has the word "consul". */
+struct fact app_line_is_about_consul(const struct app_log_source *source, const char *text);
+
 #endif

@@ -14,6 +14,7 @@ struct merged_line {
 	int64_t second;     /* Unix time. */
 	int32_t nanosecond;
 	size_t server;      /* The caller's index for the server that logged the line. */
+	size_t position;    /* Private to merged_log_sort. */
 	char *text;         /* The line without its timestamp, with control characters replaced. */
 };
 

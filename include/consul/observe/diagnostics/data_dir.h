@@ -88,6 +88,6 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
  * Fills startup_error and exit_message from the last lines of a log. If the text has STARTUP_LOG_LINES lines or more,
  * the function assumes that the beginning of the log is missing.
  */
-void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs);
+void startup_log_read(const char *text, struct data_dir *ret_dirs);
 
 #endif

@@ -1,6 +1,5 @@
 #include "consul/model/logs/app_log.h"
 
-#include "app_subject.h"
 #include "consul/model/logs/container_log.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/model/logs/log_lines.h"

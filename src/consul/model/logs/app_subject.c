@@ -1,4 +1,5 @@
-#include "app_subject.h"
+/* This file determines whether a line of an application's log is about Consul. */
+#include "consul/model/logs/app_log.h"
 
 #include <ctype.h>
 

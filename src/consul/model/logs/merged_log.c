@@ -35,11 +35,10 @@ static int compare_times(const struct merged_line *a, const struct merged_line *
 	return (a->nanosecond > b->nanosecond) - (a->nanosecond < b->nanosecond);
 }
 
-static void add_line(struct merged_log *lines, const char *line, size_t length, size_t server,
-                     const struct merged_line *after)
+static void add_line(struct merged_log *lines, const char *line, size_t server, const struct merged_line *after)
 {
-	const char *space = memchr(line, ' ', length);
-	_cleanup_free_ char *time = space ? xstrndup(line, (size_t)(space - line)) : NULL, *text = NULL;
+	const char *space = strchr(line, ' ');
+	_cleanup_free_ char *time = space ? xstrndup(line, (size_t)(space - line)) : NULL;
 	struct merged_line added = { .server = server };
 
 	if (!time || clock_parse_rfc3339(time, &added.second) < 0)
@@ -47,45 +46,36 @@ static void add_line(struct merged_log *lines, const char *line, size_t length, 
 	added.nanosecond = read_fraction(time);
 	if (after && compare_times(&added, after) <= 0)
 		return;
-	text = xstrndup(space + 1, length - (size_t)(space + 1 - line));
-	added.text = str_visible(text, LINE_SHOWN);
+	added.text = str_visible(space + 1, LINE_SHOWN);
 	*ARRAY_PUSH(lines->items, lines->count) = added;
 }
 
 void merged_log_add(struct merged_log *lines, const char *text, size_t server, const struct merged_line *after)
 {
 	while (*text) {
-		size_t length = strcspn(text, "\n");
+		_cleanup_free_ char *line = str_next_line(&text);
 
-		add_line(lines, text, length, server, after);
-		text += length + (text[length] == '\n');
+		add_line(lines, line, server, after);
 	}
 }
 
 /* ---------------------------------------------------------------------------------------------- order */
 
-/* Sorts with merge sort, because lines with equal times must keep their order, and qsort is not stable. */
-static void sort(struct merged_line *items, struct merged_line *scratch, size_t count)
+/* Lines with equal times are compared by their position, because qsort is not stable. */
+static int compare_lines(const void *left, const void *right)
 {
-	size_t half = count / 2, left = 0, right = half;
+	const struct merged_line *a = left, *b = right;
+	const int order = compare_times(a, b);
 
-	if (count < 2)
-		return;
-	sort(items, scratch, half);
-	sort(items + half, scratch, count - half);
-	for (size_t i = 0; i < count; i++) {
-		bool takes_left = right == count || (left < half && compare_times(&items[left], &items[right]) <= 0);
-
-		scratch[i] = takes_left ? items[left++] : items[right++];
-	}
-	memcpy(items, scratch, count * sizeof(*items));
+	return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
 }
 
 void merged_log_sort(struct merged_log *lines)
 {
-	_cleanup_free_ struct merged_line *scratch = xcalloc(lines->count + 1, sizeof(*scratch));
-
-	sort(lines->items, scratch, lines->count);
+	for (size_t i = 0; i < lines->count; i++)
+		lines->items[i].position = i;
+	if (lines->count > 1)
+		qsort(lines->items, lines->count, sizeof(*lines->items), compare_lines);
 }
 
 struct merged_line merged_line_copy(const struct merged_line *line)

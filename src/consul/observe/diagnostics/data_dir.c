@@ -195,7 +195,7 @@ static void take_log(struct inspection *inspection, const char *text)
 {
 	struct data_dir *dir = inspection->dir;
 
-	startup_log_read(text, strlen(text), dir);
+	startup_log_read(text, dir);
 	if (!runs(inspection->server) || dir->startup_error != STARTUP_OTHER)
 		return;
 	dir->startup_error = STARTUP_FINE;

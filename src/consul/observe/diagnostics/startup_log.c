@@ -259,29 +259,18 @@ static void read_line(struct reading *reading, const char *line)
 	}
 }
 
-static size_t count_lines(const char *text, size_t length)
+void startup_log_read(const char *text, struct data_dir *dir)
 {
-	size_t count = 0;
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	struct reading reading = { .dir = dir };
 
-	for (size_t i = 0; i < length; i++)
-		count += text[i] == '\n' || i == length - 1;
-	return count;
-}
-
-void startup_log_read(const char *text, size_t length, struct data_dir *dir)
-{
-	struct reading reading = { .dir = dir, .is_partial = count_lines(text, length) >= STARTUP_LOG_LINES };
-	const char *end = text + length;
-
+	while (*text)
+		strv_take(&lines, str_next_line(&text));
+	reading.is_partial = lines.count >= STARTUP_LOG_LINES;
 	dir->startup_error = STARTUP_FINE;
 	replace_string(&dir->exit_message, NULL);
-	while (text < end) {
-		const char *line_end = memchr(text, '\n', (size_t)(end - text));
-		size_t line_length = (size_t)((line_end ? line_end : end) - text);
-		_cleanup_free_ char *line = xstrndup(text, line_length);
-
-		line[strcspn(line, "\r")] = '\0';
-		read_line(&reading, line);
-		text += line_length + (line_end ? 1 : 0);
+	ARRAY_FOR_EACH (line, lines.items, lines.count) {
+		(*line)[strcspn(*line, "\r")] = '\0';
+		read_line(&reading, *line);
 	}
 }

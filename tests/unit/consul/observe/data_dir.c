@@ -109,7 +109,7 @@ static void expect_log(const char *fixture, enum startup_error trouble, const ch
 	size_t length;
 	_cleanup_free_ char *text = fixture_read(fixture, &length);
 
-	startup_log_read(text, length, &remains);
+	startup_log_read(text, &remains);
 	cr_expect_eq(remains.startup_error, trouble, "%s: %d", fixture, remains.startup_error);
 	cr_expect(str_equal(remains.exit_message, words), "%s: %s", fixture, remains.exit_message);
 }
@@ -119,7 +119,7 @@ static void expect_text(const char *text, enum startup_error trouble, const char
 	_cleanup_(data_dir_release) struct data_dir remains = { .startup_error = STARTUP_CORRUPT,
 		                                                .exit_message = xstrdup("of another log") };
 
-	startup_log_read(text, strlen(text), &remains);
+	startup_log_read(text, &remains);
 	cr_expect_eq(remains.startup_error, trouble, "%s: %d", text, remains.startup_error);
 	cr_expect(str_equal(remains.exit_message, words), "%s: %s", text, remains.exit_message);
 }
@@ -306,7 +306,7 @@ Test(remains, logs_of_any_form_are_read)
 	            "panic: oh");
 	memset(long_line, 'x', 4999);
 	memcpy(long_line, "[ERROR] ", 8);
-	startup_log_read(long_line, 4999, &remains);
+	startup_log_read(long_line, &remains);
 	cr_expect_eq(remains.startup_error, STARTUP_OTHER);
 	cr_expect_lt(strlen(remains.exit_message), 320);
 }
