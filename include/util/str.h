@@ -101,8 +101,9 @@ void strv_take(struct strv *list, char *text) __attribute__((nonnull)); /* Takes
 bool strv_contains(const struct strv *list, const char *text);
 bool strv_intersect(const struct strv *a, const struct strv *b); /* True if a string is in both lists. */
 
-/* Adds the text, unless the list already contains it. */
+/* Adds the text, unless the list already contains it. strv_merge does this for each string in `from`. */
 void strv_add_once(struct strv *list, const char *text) __attribute__((nonnull));
+void strv_merge(struct strv *list, const struct strv *from);
 
 /* strv_add_all appends copies of all strings in `from`. strv_add_except skips the strings that are in `except`. */
 void strv_add_all(struct strv *list, const struct strv *from);

@@ -351,6 +351,11 @@ void strv_add_except(struct strv *list, const struct strv *from, const struct st
 			strv_add(list, from->items[i]);
 }
 
+void strv_merge(struct strv *list, const struct strv *from)
+{
+	strv_add_except(list, from, list);
+}
+
 void strv_add_all(struct strv *list, const struct strv *from)
 {
 	strv_add_except(list, from, &(struct strv)STRV_INIT);
