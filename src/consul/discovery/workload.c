@@ -122,8 +122,8 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 
 		if (kube_pod_decode(item, &pod, &ignored) == 0)
 			agent_settings_of_pod(&pod, NULL, &agent);
-		for (size_t i = 0; agent.is_agent && agent.kind == AGENT_UNKNOWN && i < agent.missing.count; i++)
-			strv_add_once(ret_names, agent.missing.items[i]);
+		if (agent.is_agent && agent.kind == AGENT_UNKNOWN)
+			strv_merge(ret_names, &agent.missing);
 	}
 }
 

@@ -436,9 +436,7 @@ void history_read_revision(struct history *history, const struct cluster_state *
 	if (!name || revision <= 1)
 		return;
 	/* A rollback reuses an old ControllerRevision, and only changes its number. */
-	JSON_FOR_EACH (write, json_at(object, "metadata.managedFields"))
-		if (json_at(write, "fieldsV1.f:revision"))
-			at = later(at, time_at(write, "time"));
+	at = later(at, time_at(owner_last_writer(object, "fieldsV1.f:revision"), "time"));
 	is_restart = llabs(time_at(object, RESTARTED_AT) - at) < SECONDS(10);
 	rollout = add_change(history, INCIDENT_ROLLOUT, at, name, "%s of %s, revision %" PRId64,
 	                     is_restart ? "rollout restart" : "rollout", name, revision);

@@ -184,7 +184,7 @@ static void reconcile(struct incident *saved, struct incident *found)
 		saved->to = found->to;
 		saved->is_open = found->is_open;
 		saved->is_ongoing = found->is_ongoing;
-		strv_add_except(&saved->subjects, &found->subjects, &saved->subjects);
+		strv_merge(&saved->subjects, &found->subjects);
 	}
 	ARRAY_FOR_EACH (quote, found->quotes, found->quote_count)
 		incident_quote(saved, quote->at, quote->source, quote->text);

@@ -1,12 +1,9 @@
 #include "consul/model/claim_age.h"
 
+#include "util/spans.h"
+
 /* This is the clock skew that is allowed between machines. */
 #define CLOCK_SLACK_S ((int64_t)30)
-
-static int64_t later(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
 
 static bool clock_is_behind(const struct cluster_state *state)
 {
@@ -27,7 +24,7 @@ static bool reports_data(const struct server *server)
 {
 	const struct agent_view *view = &server->view;
 
-	if (!server->has_pod || server->pod.deleting || !server->container || !server->container->running)
+	if (!server_is_running(server))
 		return false;
 	return (view->peers_known && view->peer_count > 0) || (view->self_known && view->self.last_log_index > 0);
 }

@@ -205,7 +205,6 @@ const struct member *server_member_in(const struct agent_view *view, const struc
 	return NULL;
 }
 
-/* With Raft protocol 2, the ID of a peer is its address, so such peers are matched by address. */
 /* `consul info` omits the node ID, but the server's own member list has it. */
 const char *server_node_id(const struct server *server)
 {
@@ -214,6 +213,7 @@ const char *server_node_id(const struct server *server)
 	return own ? own->id : server->view.self.id;
 }
 
+/* With Raft protocol 2, the ID of a peer is its address, so such peers are matched by address. */
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server)
 {
 	const char *id = node_id_of(server);

@@ -7,6 +7,7 @@
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
+#include "util/spans.h"
 
 #define NAME_LABEL "kubernetes.io/metadata.name"
 
@@ -213,15 +214,11 @@ bool traffic_lacks_own_policy(const struct cluster_state *state, const cJSON *po
  */
 static int64_t changed_at(const cJSON *policy)
 {
-	int64_t newest, at;
+	int64_t created_at;
 
-	if (clock_parse_rfc3339(json_string_at(policy, "metadata.creationTimestamp"), &newest) < 0)
+	if (clock_parse_rfc3339(json_string_at(policy, "metadata.creationTimestamp"), &created_at) < 0)
 		return INT64_MAX;
-	JSON_FOR_EACH (entry, json_at(policy, "metadata.managedFields"))
-		if (json_at(entry, "fieldsV1.f:spec") && clock_parse_rfc3339(json_string_at(entry, "time"), &at) == 0 &&
-		    at > newest)
-			newest = at;
-	return newest;
+	return later(created_at, json_time_at(owner_last_writer(policy, "fieldsV1.f:spec"), "time"));
 }
 
 static bool has_joined(const struct cluster_state *state, const struct server *server)
@@ -237,11 +234,8 @@ const struct server *traffic_find_witness(const struct cluster_state *state, con
 {
 	int64_t newest = 0;
 
-	for (size_t i = 0; i < denied->policies.count; i++) {
-		const int64_t at = changed_at(kube_find_named(policies, denied->policies.items[i]));
-
-		newest = at > newest ? at : newest;
-	}
+	for (size_t i = 0; i < denied->policies.count; i++)
+		newest = later(newest, changed_at(kube_find_named(policies, denied->policies.items[i])));
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (!server->other && server_is_running(server) && server->container->started_at > newest &&
 		    has_joined(state, server))

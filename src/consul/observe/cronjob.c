@@ -18,9 +18,7 @@
 /* Returns the object's condition with this type and status, or NULL if there is none. */
 static const cJSON *condition_of(const cJSON *object, const char *type, const char *status)
 {
-	const cJSON *conditions = json_at(object, "status.conditions");
-
-	JSON_FOR_EACH (item, conditions)
+	JSON_FOR_EACH (item, json_at(object, "status.conditions"))
 		if (str_equal(json_string_at(item, "type"), type) && str_equal(json_string_at(item, "status"), status))
 			return item;
 	return NULL;

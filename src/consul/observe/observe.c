@@ -204,8 +204,8 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 {
 	struct kube_call *call = run->set;
 
-	if (err_is_set(&call->err))
-		return err_move(err, &call->err);
+	if (err_move(err, &call->err) < 0)
+		return -1;
 	owner_read(call->json, &state->owner);
 	state->unfinished = unfinished_changes_of(call->json);
 	state->shares_injector_label = injector_shares_label(call->json);
@@ -247,23 +247,20 @@ static int take_pods(const cJSON *list, struct cluster_state *state, const struc
 	if (kube_list_items(list, &items, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, cJSON_GetObjectItemCaseSensitive(list, "items")) {
-		struct kube_pod pod = KUBE_POD_INIT;
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 		struct server *server;
 
-		if (kube_pod_decode(item, &pod, err) < 0) {
-			kube_pod_release(&pod);
+		if (kube_pod_decode(item, &pod, err) < 0)
 			return -1;
-		}
-		if (!belongs_to(&pod, set)) {
-			kube_pod_release(&pod);
+		if (!belongs_to(&pod, set))
 			continue;
-		}
 		server = add_server(state);
 		server->name = xstrdup(pod.name);
 		server->other = other;
 		server->ordinal = other || set->workload != KUBE_STATEFULSET ? -1 : kube_ordinal(set->name, pod.name);
 		server->has_pod = true;
 		server->pod = pod;
+		pod = (struct kube_pod)KUBE_POD_INIT;
 		/*
 		 * These fields are no longer needed. In a large cluster, they would use several MiB while the servers
 		 * are queried.
@@ -311,11 +308,8 @@ static int compare_servers(const void *a, const void *b)
 
 static void sort_servers(struct cluster_state *state, size_t first)
 {
-	struct server *servers = state->servers + first;
-	size_t count = state->server_count - first;
-
-	if (count > 0)
-		qsort(servers, count, sizeof(*servers), compare_servers);
+	if (state->server_count > first)
+		qsort(state->servers + first, state->server_count - first, sizeof(*state->servers), compare_servers);
 }
 
 /*
@@ -359,19 +353,15 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
  */
 static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
-	if (err_is_set(&call->err)) {
-		err_move(&state->claims_err, &call->err);
-		return;
-	}
-	if (kube_list_items(call->json, &items, &state->claims_err) < 0)
+	if (err_move(&state->claims_err, &call->err) < 0 || kube_list_items(call->json, &items, &state->claims_err) < 0)
 		return;
 	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
 		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " PVCs");
 		return;
 	}
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		struct kube_claim claim = KUBE_CLAIM_INIT;
 
 		if (kube_claim_decode(item, &claim, &state->claims_err) < 0) {
@@ -403,9 +393,7 @@ static void take_budget(struct observe_run *run, struct cluster_state *state)
 	};
 
 	state->budget.old_policy = run->old_policy;
-	if (err_is_set(&call->err))
-		err_move(&state->budget.err, &call->err);
-	else
+	if (err_move(&state->budget.err, &call->err) == 0)
 		pdb_find(&input, state);
 }
 
@@ -427,12 +415,6 @@ static void take_policies(struct observe_run *run, struct network_policies *poli
 
 /* ------------------------------------------------------------------------------ the agents' settings */
 
-static void add_missing_maps(const struct agent_settings *agent, struct strv *names)
-{
-	for (size_t i = 0; i < agent->missing.count; i++)
-		strv_add_once(names, agent->missing.items[i]);
-}
-
 /*
  * Parses the agent settings of the StatefulSet and its pods. If the settings refer to ConfigMaps that have not been
  * read yet, adds the names of those ConfigMaps to `names`.
@@ -441,16 +423,14 @@ static void read_settings(struct cluster_state *state, const cJSON *config_maps,
 {
 	agent_settings_release(&state->agent);
 	agent_settings_of_set(&state->set, config_maps, &state->agent);
-	add_missing_maps(&state->agent, names);
-	for (size_t i = 0; i < state->server_count; i++) {
-		struct server *server = &state->servers[i];
-
+	strv_merge(names, &state->agent.missing);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!server->has_pod)
 			continue;
 		agent_settings_release(&server->agent);
 		agent_settings_of_pod(&server->pod, config_maps, &server->agent);
 		server->container = server->agent.container;
-		add_missing_maps(&server->agent, names);
+		strv_merge(names, &server->agent.missing);
 	}
 }
 
@@ -492,8 +472,8 @@ static bool are_clients(const struct cluster_state *state)
 {
 	size_t clients = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		enum answer answer = answer_of(&state->servers[i]);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		enum answer answer = answer_of(server);
 
 		if (answer == ANSWER_SERVER)
 			return false;

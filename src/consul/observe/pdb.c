@@ -40,7 +40,6 @@ static int decode(const struct pdb_input *input, struct candidates *candidates, 
 		struct kube_budget *budget = &candidate->budget;
 
 		candidate->json = item;
-		*budget = (struct kube_budget)KUBE_BUDGET_INIT;
 		if (kube_budget_decode(item, budget, err) < 0)
 			return -1;
 		if (input->old_policy && budget->selector && !budget->selector->child)

@@ -132,8 +132,7 @@ void catalog_count(const struct catalog *catalog, struct instance_counts *ret_co
 			strv_add_once(&ret_counts->doubtful_services, entry->group);
 		}
 	}
-	for (size_t i = 0; i < failing.count; i++)
-		strv_add_once(&ret_counts->dead_services, failing.items[i]);
+	strv_merge(&ret_counts->dead_services, &failing);
 }
 
 void instance_counts_release(struct instance_counts *counts)

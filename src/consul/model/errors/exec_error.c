@@ -48,10 +48,8 @@ static int fail_as_missing(struct command_target target, const struct server *se
 /* Returns true if the error from the kubelet or the container runtime means that the container is not running. */
 static bool has_no_container(const struct err *err)
 {
-	static const char *const words[] = { "container not found", "CONTAINER_EXITED", "stopped container",
-		                             "container is not running", NULL };
-
-	return str_has_any(err->message, words);
+	return str_has_any(err->message, WORDS("container not found", "CONTAINER_EXITED", "stopped container",
+	                                       "container is not running"));
 }
 
 int exec_error_set(struct command_target target, const struct server *server, const char *what, struct err *cause,

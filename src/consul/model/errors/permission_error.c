@@ -8,10 +8,9 @@
 
 bool permission_error_is_acl(const struct err *err)
 {
-	static const char *const words[] = { "Permission denied", "ACL not found", NULL };
-
 	return err->kind == ERR_FORBIDDEN &&
-	       (err_with_cause(err, ERR_CAUSE_ACL) || str_has_any_nocase(err->message, words));
+	       (err_with_cause(err, ERR_CAUSE_ACL) ||
+	        str_has_any_nocase(err->message, WORDS("Permission denied", "ACL not found")));
 }
 
 bool permission_error_is_in_output(const char *text)

@@ -42,16 +42,11 @@ static void read_secret(const cJSON *secret, struct client_mode *client)
 /* Returns whether a pod may still use earlier contents of the Secret. */
 static bool started_before(const struct inventory_workload *workload, const cJSON *secret)
 {
-	JSON_FOR_EACH (entry, json_at(secret, "metadata.managedFields")) {
-		int64_t written_at;
+	const int64_t written_at = json_time_at(owner_last_writer(secret, "fieldsV1.f:data"), "time");
 
-		if (!json_at(entry, "fieldsV1.f:data") ||
-		    clock_parse_rfc3339(json_string_at(entry, "time"), &written_at) < 0)
-			continue;
-		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-			if (!pod->deleting && pod->started_at > 0 && pod->started_at < written_at)
-				return true;
-	}
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (!pod->deleting && pod->started_at > 0 && pod->started_at < written_at)
+			return true;
 	return false;
 }
 

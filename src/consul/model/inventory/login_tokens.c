@@ -66,8 +66,7 @@ void login_tokens_take(struct login_tokens *tokens, const cJSON *json)
 
 	if (!token)
 		return;
-	if (clock_parse_rfc3339(json_string_at(json, "CreateTime"), &token->created_at) < 0)
-		token->created_at = 0;
+	token->created_at = json_time_at(json, "CreateTime");
 	if (!str_is_empty(method))
 		strv_add_once(&tokens->methods, method);
 	JSON_FOR_EACH (role, json_get(json, "Roles"))

@@ -81,12 +81,9 @@ void machines_decode(const cJSON *config_map, struct machines *machines)
 
 char *machine_encode(const struct machine *machine)
 {
-	cJSON *fingerprints = cJSON_CreateArray();
 	cJSON *json = json_object("writtenAt", time_json(machine->written_at), "token", json_bool(machine->has_token),
-	                          "trustedCAs", fingerprints, NULL);
+	                          "trustedCAs", json_strings(&machine->trusted_cas), NULL);
 
-	ARRAY_FOR_EACH (fingerprint, machine->trusted_cas.items, machine->trusted_cas.count)
-		cJSON_AddItemToArray(fingerprints, json_string(*fingerprint));
 	if (machine->issuer)
 		json_set(json, "certificate",
 		         json_object("issuer", json_string(machine->issuer), "notBefore",

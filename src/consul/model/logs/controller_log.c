@@ -109,9 +109,8 @@ static bool is_error(const char *words)
 
 static bool is_removal(const char *words)
 {
-	static const char *const verbs[] = { "deregistering", "removing", "for delete", NULL };
-
-	return str_has_any_nocase(words, verbs) && !str_has_any_nocase(words, (const char *const[]){ "error", NULL });
+	return str_has_any_nocase(words, WORDS("deregistering", "removing", "for delete")) &&
+	       !str_has_any_nocase(words, WORDS("error"));
 }
 
 void controller_log_read(const char *text, int64_t now_s, struct controller_log *ret_log)

@@ -30,10 +30,8 @@ static const char *marking_tool(const cJSON *entries)
  */
 static bool writes_once(const char *manager)
 {
-	static const char *const others[] = { "curl", "helm", "velero-server", NULL };
-
 	return str_starts_with(manager, "kubectl") || str_starts_with(manager, "consul-k8s") ||
-	       str_is_one_of(manager, others);
+	       str_is_one_of(manager, WORDS("curl", "helm", "velero-server"));
 }
 
 static char *other_writer(const cJSON *secret, const char *key)

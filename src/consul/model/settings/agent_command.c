@@ -307,9 +307,7 @@ static char *const *script_of_shell(char *const *words)
 
 static bool has_server_flag(char *const *words)
 {
-	static const char *const flags[] = { "-server", "--server", "-server=true", "--server=true", NULL };
-
-	while (*words && !str_is_one_of(*words, flags))
+	while (*words && !str_is_one_of(*words, WORDS("-server", "--server", "-server=true", "--server=true")))
 		words++;
 	return *words != NULL;
 }

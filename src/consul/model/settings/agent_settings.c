@@ -275,10 +275,9 @@ static void take_files(const struct agent_volumes *where, const struct agent_com
 		                (struct agent_file){ xstrdup("local.json"), xstrdup(local), NULL, LOCAL_CONFIG });
 	for (size_t i = 0; i < files.count; i++)
 		take_file(&files.files[i], ret);
-	for (size_t i = 0; ret->all && i < files.missing_secrets.count; i++)
-		strv_add_once(&ret->all->unread_secrets, files.missing_secrets.items[i]);
-	for (size_t i = 0; i < files.missing.count; i++)
-		strv_add_once(&ret->missing, files.missing.items[i]);
+	if (ret->all)
+		strv_merge(&ret->all->unread_secrets, &files.missing_secrets);
+	strv_merge(&ret->missing, &files.missing);
 	if (files.hidden || files.missing.count > 0 ||
 	    (is_written && !local && agent_command_has_variable(command, LOCAL_CONFIG)) ||
 	    (files.in_image && !is_bitnami &&
@@ -416,9 +415,7 @@ struct hint {
 
 static bool is_loopback(const char *host)
 {
-	static const char *const names[] = { "localhost", "127.0.0.1", "[::1]", "", NULL };
-
-	return str_is_one_of(host, names);
+	return str_is_one_of(host, WORDS("localhost", "127.0.0.1", "[::1]", ""));
 }
 
 /* Returns true if host is a reference such as "$(POD_IP)" to a variable that Kubernetes sets to the pod's address. */
@@ -521,9 +518,8 @@ static void take_ports(const struct kube_container *container, const struct agen
  */
 static bool is_on_loopback(const char *address)
 {
-	static const char *const words[] = { "127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces", NULL };
-
-	return str_is_empty(address) || str_has_any(address, words);
+	return str_is_empty(address) ||
+	       str_has_any(address, WORDS("127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces"));
 }
 
 static void take_address(const struct agent_config *config, struct agent_settings *settings)
@@ -595,8 +591,7 @@ static void read_container(const struct agent_volumes *where, struct agent_setti
 	hint = hint_of(container, &command);
 	if (command.start == AGENT_START_KNOWN)
 		agent_config_read(where, &command, &config);
-	for (size_t i = 0; i < command.missing.count; i++)
-		strv_add_once(&config.missing, command.missing.items[i]);
+	strv_merge(&config.missing, &command.missing);
 	is_complete = command.start == AGENT_START_KNOWN && !config.hidden && config.missing.count == 0;
 	ret->container = container;
 	ret->kind = command.start == AGENT_START_NONE ? AGENT_NONE : kind_of(&config, is_complete);

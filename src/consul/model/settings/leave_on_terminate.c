@@ -7,10 +7,8 @@
 
 static bool has_token(const struct kube_container *container, const char *command)
 {
-	static const char *const names[] = { "CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", NULL };
-
-	for (size_t i = 0; i < container->env_count; i++)
-		if (str_is_one_of(container->env[i].name, names))
+	ARRAY_FOR_EACH (env, container->env, container->env_count)
+		if (str_is_one_of(env->name, WORDS("CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE")))
 			return true;
 	return strstr(command, "-token") || strstr(command, "CONSUL_HTTP_TOKEN");
 }

@@ -80,8 +80,7 @@ static const char *value_of(struct reader *reader, const char *name)
 static void add_text(struct reader *reader, const char *text, size_t length)
 {
 	reader->in_word = true;
-	while (length-- > 0)
-		buf_addc(&reader->word, *text++);
+	buf_addn(&reader->word, text, length);
 }
 
 static void end_word(struct reader *reader)

@@ -197,12 +197,9 @@ static int read_container(const struct app_observer *observer, const struct kube
 
 int app_read_log(const struct app_observer *observer, struct err *err)
 {
-	const struct kube_pod *pod = &observer->app->status;
+	const struct kube_container *container;
 
-	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
-		if (read_container(observer, container, err) < 0)
-			return -1;
-	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+	for (size_t i = 0; (container = kube_pod_container_at(&observer->app->status, i)); i++)
 		if (read_container(observer, container, err) < 0)
 			return -1;
 	return 0;

@@ -74,9 +74,8 @@ static int compare_events(const void *a, const void *b)
 static void take_events(const struct kube_call *call, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
-	const cJSON *items = call ? json_get(call->json, "items") : NULL, *event;
 
-	cJSON_ArrayForEach (event, items) {
+	JSON_FOR_EACH (event, call ? json_get(call->json, "items") : NULL) {
 		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 		const struct server *server = reason && message ? server_of_event(event, state) : NULL;
 

@@ -81,10 +81,9 @@ static int64_t settled_at(const struct cluster_state *state)
  */
 static void list_agents(const struct cluster_state *state, const cJSON *pods, struct strv *ret_addresses)
 {
-	const cJSON *items = json_get(pods, "items");
 	bool has_members = false;
 
-	JSON_FOR_EACH (pod, items)
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
 		if (json_string_at(pod, "status.podIP") && pod_agent_container(pod))
 			strv_add(ret_addresses, json_string_at(pod, "status.podIP"));
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {

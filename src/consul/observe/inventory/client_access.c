@@ -11,9 +11,7 @@
 
 static bool selects_any(const cJSON *selector, const cJSON *pods)
 {
-	const cJSON *items = json_get(pods, "items");
-
-	JSON_FOR_EACH (pod, items)
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
 		if (kube_labels_match(selector, json_at(pod, "metadata.labels")))
 			return true;
 	return false;

@@ -491,8 +491,8 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 		note_failed_requests(batch, state, set, pairs[i].leaf);
 		read_file(batch, state, set, pairs[i].authorities, &authorities);
 		read_file(batch, state, set, pairs[i].leaf, &leaf);
-		certificates_add(&state->diagnostics.certs, pairs[i].uses, leaf.place ? buf_text(&leaf.text) : NULL,
-		                 leaf.place, authorities.place ? buf_text(&authorities.text) : NULL, authorities.place);
+		certificates_add(&state->diagnostics.certs, pairs[i].uses, text_of(&leaf), leaf.place,
+		                 text_of(&authorities), authorities.place);
 		state->diagnostics.certs.is_leaf_shared |= leaf.place && all_present(state, pairs[i].leaf);
 		if (leaf.place && authorities.place)
 			tls_files_find_untrusted(state, &pairs[i], buf_text(&leaf.text), buf_text(&authorities.text));
