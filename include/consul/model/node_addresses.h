@@ -15,9 +15,8 @@
 #include "consul/model/cluster_state.h"
 
 struct server_ports {
-	int rpc;        /* TCP */
-	int gossip;     /* LAN gossip, TCP and UDP */
-	int wan_gossip; /* TCP and UDP */
+	int rpc;    /* TCP */
+	int gossip; /* LAN gossip, TCP and UDP */
 };
 
 /* Returns whether the agent in this container, which may be NULL, advertises the address of its node. */

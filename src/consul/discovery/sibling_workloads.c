@@ -5,7 +5,6 @@
 
 #include "consul/discovery/statefulset.h"
 #include "consul/model/settings/agent_settings.h"
-#include "consul/model/parse.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -6,7 +6,6 @@
 #include "kube/objects/exits.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
-#include "util/format.h"
 
 #define SERVERS_MAX 15
 #define MARGIN_MS                                                                                                      \

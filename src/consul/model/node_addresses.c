@@ -54,8 +54,7 @@ struct server_ports node_addresses_ports_of(const struct kube_container *contain
 {
 	/* The first name is used by deploy, and the second by HashiCorp's chart. */
 	static const char *const lan_names[] = { "serf-lan-tcp", "serflan-tcp", NULL };
-	static const char *const wan_names[] = { "serf-wan-tcp", "serfwan-tcp", NULL };
-	struct server_ports ports = { PORT_SERVER, PORT_SERF_LAN, PORT_SERF_WAN };
+	struct server_ports ports = { PORT_SERVER, PORT_SERF_LAN };
 
 	if (!container)
 		return ports;
@@ -66,8 +65,6 @@ struct server_ports node_addresses_ports_of(const struct kube_container *contain
 			ports.rpc = (int)port->number;
 		else if (str_is_one_of(port->name, lan_names))
 			ports.gossip = (int)port->number;
-		else if (str_is_one_of(port->name, wan_names))
-			ports.wan_gossip = (int)port->number;
 	}
 	return ports;
 }

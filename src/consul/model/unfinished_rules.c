@@ -2,7 +2,6 @@
 #include "consul/model/unfinished.h"
 
 #include "util/mem.h"
-#include "util/str.h"
 
 #define DENY " --acl-default-policy deny"
 

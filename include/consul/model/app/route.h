@@ -43,7 +43,7 @@ struct app_route {
 	struct err err;
 
 	/* route_choose sets the following fields. */
-	size_t selected, ready; /* The number of pods behind the address, and how many of them receive traffic. */
+	size_t ready;           /* The number of pods behind the address that receive traffic. */
 	const cJSON *pod;       /* one of the selected pods, if possible a ready one; borrowed */
 	int64_t target_port;    /* The port in that pod that receives the connection, or 0 if there is none. */
 };

@@ -12,7 +12,6 @@
 #include <cjson/cJSON.h>
 
 #include "kube/objects/pod_spec.h"
-#include "util/str.h"
 
 /* The injector copies the CA into this variable of an init container. */
 #define COPIED_CA_VARIABLE "CONSUL_CACERT_PEM"

@@ -38,7 +38,6 @@ struct chart_secrets {
 	bool lacks_tls, lacks_gossip_key; /* A server has reported that it does not use this kind of encryption. */
 };
 
-#define _cleanup_chart_secrets_ __attribute__((cleanup(chart_secrets_release)))
 void chart_secrets_release(struct chart_secrets *secrets);
 
 /* Returns true if the servers come from HashiCorp's chart, whichever tool has applied the chart. */

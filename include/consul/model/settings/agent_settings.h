@@ -12,7 +12,6 @@
 #define CONSUL_AGENT_SETTINGS_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include <cjson/cJSON.h>

@@ -257,7 +257,6 @@ void route_choose(struct app_route *route, const cJSON *from, const struct clust
 		if (!json_string_at(pod, "metadata.name") || !json_string_at(pod, "metadata.namespace") ||
 		    !selects(route, pod, json_string_at(from, "spec.nodeName")))
 			continue;
-		route->selected++;
 		route->ready += receives_traffic(route, pod);
 		if (!route->pod || merit_of(route, pod, state) > merit_of(route, route->pod, state))
 			route->pod = pod;

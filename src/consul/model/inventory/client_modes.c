@@ -4,7 +4,6 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
-#include "util/clock.h"
 #include "util/json.h"
 
 void client_modes_release(struct client_modes *clients)

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "util/clock.h"
 #include "util/json.h"
 
 #define LOGIN_DESCRIPTION "token created via login"

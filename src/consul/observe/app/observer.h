@@ -5,7 +5,6 @@
 #include "consul/observe/app.h"
 #include "consul/observe/sampler.h"
 #include "kube/rest/batch.h"
-#include "util/buf.h"
 
 
 #define APP_BATCH(cluster_) KUBE_BATCH((cluster_)->client, cluster_deadline(cluster_, REQUEST_VERDICT))

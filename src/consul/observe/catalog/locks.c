@@ -1,6 +1,5 @@
 #include "consul/observe/catalog/locks.h"
 
-#include "consul/agent/acl_rights.h"
 #include "consul/observe/catalog/applications.h"
 #include "util/clock.h"
 #include "util/format.h"

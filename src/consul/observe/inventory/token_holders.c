@@ -3,7 +3,6 @@
 #include "consul/agent/http.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
-#include "consul/model/tls/client_copy.h"
 #include "consul/model/tokens/record.h"
 #include "kube/objects/pod_sources.h"
 #include "kube/objects/secret.h"
