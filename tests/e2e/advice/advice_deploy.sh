@@ -45,7 +45,8 @@ scale_to_zero() { kube scale statefulset consul --replicas 0 && eventually has_n
 settings() {
 	given deploy_ours --replicas 1 --no-tls --set-config 'limits { http_max_conns_per_client = 20 }'
 	given write_key
-	given hold_connections
+	# A probe can occupy one of the allowed connections at first, which would leave that one free afterward.
+	given eventually eval 'hold_connections && reports CON212 --set-config'
 	check 'CON212: the higher limit admits the same connections' \
 		eval 'finding_cures CON212 --set-config && hold_connections && eventually is_healthy_without CON212'
 
