@@ -4,6 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON303
+also=CON326
 says=(2 'cause it has no retry_join.* so CON402' 'next kubectl exec' 'then that remedy is temporary')
 
 make_state() {
