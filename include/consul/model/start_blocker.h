@@ -15,6 +15,8 @@
 #include "consul/model/gaps.h"
 #include "util/str.h"
 
+struct kube_statefulset;
+
 enum start_blocker_kind {
 	BLOCKER_CONTAINER,  /* No container can start, not even in an existing pod. */
 	BLOCKER_POD,        /* No new pod can start. */
@@ -58,6 +60,12 @@ struct start_blockers {
  */
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind, const char *format,
 					 ...) __attribute__((format(printf, 3, 4)));
+
+/*
+ * Returns whether `deploy` can recreate the missing object. Secrets are excluded, because `deploy` cannot know their
+ * previous contents.
+ */
+bool start_blocker_is_fixed_by_deploy(const struct start_blocker *blocker, const struct kube_statefulset *set);
 
 /*
  * Adds lines that tell the user which checks could not be made. `more` is the result of another check of the same pods,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "consul/model/tls/encryption.h"
 #include "util/mem.h"
 
 #define NOT_CHECKED "could not fully check whether new pods can start: "
@@ -14,6 +15,14 @@ struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum s
 	*ARRAY_PUSH(blockers->items, blockers->count) =
 	    (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
 	return &blockers->items[blockers->count - 1];
+}
+
+bool start_blocker_is_fixed_by_deploy(const struct start_blocker *blocker, const struct kube_statefulset *set)
+{
+	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
+	_cleanup_free_ char *config = xasprintf("configmap/%s-server", set->name);
+
+	return statefulset_is_ours(set) && (str_equal(blocker->object, account) || str_equal(blocker->object, config));
 }
 
 void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more,

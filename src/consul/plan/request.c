@@ -3,7 +3,16 @@
 #include "consul/model/settings/data_volume.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/plan.h"
+#include "consul/plan/start_guard.h"
 #include "util/mem.h"
+
+static bool deploy_fixes_blockers(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count)
+		if (!start_blocker_is_fixed_by_deploy(blocker, &state->set))
+			return false;
+	return state->blockers.count > 0;
+}
 
 /* Returns the goal that the command would have. `claims` receives the UIDs that the goal borrows. */
 static struct goal goal_of(const struct cluster_state *state, const struct advice *advice, struct strv *claims)
@@ -15,6 +24,7 @@ static struct goal goal_of(const struct cluster_state *state, const struct advic
 	if (advice->kind == ADVICE_REAP)
 		return (struct goal){ .kind = GOAL_REAP, .servers = goal.servers };
 	goal.created_before = state->taken_at + 1;
+	goal.unchecked = advice->kind == ADVICE_DEPLOY && deploy_fixes_blockers(state);
 	if (advice->kind != ADVICE_REPLACE)
 		return goal;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
@@ -24,6 +34,25 @@ static struct goal goal_of(const struct cluster_state *state, const struct advic
 			strv_add(claims, claim->uid);
 	}
 	return (struct goal){ .kind = GOAL_ROLLOUT, .servers = goal.servers, .old_claims = claims };
+}
+
+/* The first step may only replace a pod that is already down. The running servers must be able to start again too. */
+static int check_running_servers(const struct cluster_state *state, const struct goal *goal, struct err *err)
+{
+	const struct err *unusable = &state->diagnostics.certs.unusable;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct step step = { .kind = STEP_RESTART, .subject = server->name };
+
+		if (!goal_replaces(goal, state, server) || !start_guard_concerns_step(state, goal, &step))
+			continue;
+		if (err_is_set(unusable))
+			return err_set(err, ERR_REFUSED, "%s would not start again: %s", server->name,
+			               unusable->message);
+		if (start_guard_guard_step(state, goal, &step, err) < 0)
+			return -1;
+	}
+	return 0;
 }
 
 static int check_goal(const struct cluster_state *state, const struct advice *advice, struct err *err)
@@ -37,7 +66,7 @@ static int check_goal(const struct cluster_state *state, const struct advice *ad
 	if (decision.kind == DECISION_WAIT)
 		return err_set(err, ERR_UNAVAILABLE, "it would only wait (%s)", decision.text);
 	if (decision.kind != DECISION_REFUSE)
-		return 0;
+		return goal.kind == GOAL_ROLLOUT ? check_running_servers(state, &goal, err) : 0;
 	err_set(err, decision.is_transient ? ERR_UNAVAILABLE : ERR_REFUSED, "%s", decision.text);
 	return decision.hint ? err_hint(err, "%s", decision.precondition ? decision.precondition : decision.hint) : -1;
 }

@@ -3,18 +3,6 @@
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/tls/encryption.h"
 
-/*
- * Returns whether `deploy` can recreate the object. Secrets are excluded, because `deploy` cannot know their previous
- * contents.
- */
-static bool is_made_by_deploy(const struct kube_statefulset *set, const char *object)
-{
-	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
-	_cleanup_free_ char *config = xasprintf("configmap/%s-server", set->name);
-
-	return str_equal(object, account) || str_equal(object, config);
-}
-
 static void check_objects(struct diagnosis *diagnosis)
 {
 	const struct start_blockers *blockers = &diagnosis->state->blockers;
@@ -28,8 +16,7 @@ static void check_objects(struct diagnosis *diagnosis)
 		                        blocker->text);
 		finding_set_cause(finding, "the pod template refers to this missing object; running pods keep any copy "
 		                           "that they have already read");
-		if (statefulset_is_ours(&diagnosis->state->set) &&
-		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
+		if (start_blocker_is_fixed_by_deploy(blocker, &diagnosis->state->set))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
 			remedy_explain(finding); /* A running pod may hold the only copy of the object's contents. */

@@ -128,6 +128,37 @@ Test(advice, new_settings_wait_until_the_servers_can_be_restarted)
 	cr_expect_null(advise("acls-off")->obstacle);
 }
 
+Test(advice, new_settings_wait_for_a_missing_secret_although_the_first_pod_is_already_down)
+{
+	struct start_blocker *blocker;
+
+	run_without_acls();
+	sample_stop(state, 2, "ContainerCreating");
+	cr_expect_null(advise("acls-off")->obstacle, "%s", advise("acls-off")->obstacle);
+	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, "it does not exist");
+	blocker->object = xstrdup("secret/consul-gossip");
+	blocker->hint = xstrdup("recreate it first");
+	expect_obstacle(advise("acls-off"), "consul-0 would not start again: it does not exist");
+}
+
+Test(advice, new_settings_do_not_wait_for_an_object_that_deploy_recreates)
+{
+	struct start_blocker *blocker;
+
+	run_without_acls();
+	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, "it does not exist");
+	blocker->object = xstrdup("configmap/consul-server");
+	blocker->hint = xstrdup("recreate it first");
+	cr_expect_null(advise("acls-off")->obstacle, "%s", advise("acls-off")->obstacle);
+}
+
+Test(advice, new_settings_wait_for_a_usable_certificate)
+{
+	run_without_acls();
+	err_set(&state->diagnostics.certs.unusable, ERR_REFUSED, "the certificate has another name");
+	expect_obstacle(advise("acls-off"), "would not start again: the certificate has another name");
+}
+
 Test(advice, new_settings_wait_for_a_paused_change_of_tls)
 {
 	run_without_acls();
