@@ -186,6 +186,19 @@ bool server_has_lost(const struct server_info *info, const struct server *other)
 	return member && member->status == MEMBER_FAILED;
 }
 
+static bool has_left(const struct member *member)
+{
+	return member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT;
+}
+
+static bool lists_member_as_left(const struct agent_view *view)
+{
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (has_left(member))
+			return true;
+	return false;
+}
+
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct member *own = server_member_in(&info->server->view, info->server);
@@ -193,10 +206,12 @@ const struct server *server_seen_left_by(const struct diagnosis *diagnosis, cons
 	if (!info->running || info->server->pod.deleting || !own || own->status != MEMBER_ALIVE)
 		return NULL;
 	FOR_EACH_SERVER (other, diagnosis) {
-		const struct member *member = server_member_in(&other->server->view, info->server);
+		const struct agent_view *view = &other->server->view;
+		/* The first test is cheap, and spares a large cluster a search for every pair of servers. */
+		const struct member *member = lists_member_as_left(view) ? server_member_in(view, info->server) : NULL;
 
-		if (member && str_equal(member->name, own->name) && !server_has_lost(info, other->server) &&
-		    (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT))
+		if (member && has_left(member) && str_equal(member->name, own->name) &&
+		    !server_has_lost(info, other->server))
 			return other->server;
 	}
 	return NULL;

@@ -8,14 +8,19 @@
 #define CONFLICT "memberlist.lan: memberlist: Conflicting address for "
 #define THEIRS   " Theirs: "
 
-static void add_if_foreign(const struct cluster_state *state, const char *name, const char *ip, struct strv *addresses)
+static bool is_foreign(const struct cluster_state *state, const char *ip)
 {
-	if (kube_ordinal(state->set.name, name) < 0 || !parse_is_ip(ip))
-		return;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server_has_address(server, ip) || parse_address_is(server->view.self.network.gossip_address, ip))
-			return;
-	strv_add_once(addresses, ip);
+			return false;
+	return true;
+}
+
+static void add_if_named_like_server(const struct cluster_state *state, const char *name, const char *ip,
+                                     struct strv *addresses)
+{
+	if (kube_ordinal(state->set.name, name) >= 0 && parse_is_ip(ip))
+		strv_add_once(addresses, ip);
 }
 
 static void add_logged(const struct cluster_state *state, const char *line, struct strv *addresses)
@@ -31,19 +36,25 @@ static void add_logged(const struct cluster_state *state, const char *line, stru
 	name = xstrndup(conflict, strcspn(conflict, "."));
 	address = xstrndup(theirs, strcspn(theirs, " "));
 	ip = parse_split_address(address, &port);
-	add_if_foreign(state, name, ip, addresses);
+	add_if_named_like_server(state, name, ip, addresses);
 }
 
 void namesakes_list_addresses(const struct cluster_state *state, bool only_recurring, struct strv *addresses)
 {
+	/* Every server lists the same members, so each address is collected once before it is examined. */
+	_cleanup_strv_ struct strv candidates = STRV_INIT;
+
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		ARRAY_FOR_EACH (group, server->diagnostics.log.groups, server->diagnostics.log.group_count)
 			if (!only_recurring || log_group_goes_on(group, state->taken_at))
-				add_logged(state, group->words, addresses);
+				add_logged(state, group->words, &candidates);
 		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
 			if (!only_recurring && member->is_server && member->status == MEMBER_ALIVE)
-				add_if_foreign(state, member->name, member->address, addresses);
+				add_if_named_like_server(state, member->name, member->address, &candidates);
 	}
+	ARRAY_FOR_EACH (ip, candidates.items, candidates.count)
+		if (is_foreign(state, *ip))
+			strv_add_once(addresses, *ip);
 }
 
 static void check_namesakes(struct diagnosis *diagnosis)
