@@ -67,7 +67,7 @@ in_cluster() { use "${!#}" && "${@:1:$#-1}"; }               # COMMAND… CLUSTE
 in_all_clusters() { for_each "${clusters[*]}" in_cluster "$@"; } # COMMAND…
 
 # The last list of pods, so that a fault starts without waiting for kubectl.
-pod_field() { jq -r --arg pod "$1" ".items[] | select(.metadata.name == \$pod) | $2" "$scratch/$cluster.pods"; } # POD FILTER
+listed_field() { jq -r --arg pod "$1" ".items[] | select(.metadata.name == \$pod) | $2" "$scratch/$cluster.pods"; } # POD FILTER
 request() { curl -fsS --noproxy '*' -m 3 "${@:3}" "http://$1:8500/v1/$2"; } # ADDRESS PATH [OPTION…]
 
 # True if three ready servers vote and agree on the term. Records the term, and sets $leading.
@@ -87,8 +87,8 @@ settle() { until_true 300 is_settled || { echo "$cluster did not recover" && kub
 
 # ------------------------------------------------------------------------------------------------------ faults
 
-on_its_node() { lab_node "$(pod_field "$1" .spec.nodeName)" exec "${@:2}"; } # POD COMMAND…
-container_of() { pod_field "$1" '.status.containerStatuses[0].containerID | ltrimstr("containerd://")'; }
+on_its_node() { lab_node "$(listed_field "$1" .spec.nodeName)" exec "${@:2}"; } # POD COMMAND…
+container_of() { listed_field "$1" '.status.containerStatuses[0].containerID | ltrimstr("containerd://")'; }
 send_signal() { on_its_node "$2" ctr -n k8s.io task kill --all --signal "$1" "$(container_of "$2")"; } # SIGNAL POD
 
 # The reason is not checked, because a kill by the kernel does not always reach Kubernetes as OOMKilled.
@@ -102,7 +102,7 @@ fault_freeze() { send_signal STOP "$1" && sleep "$fault_seconds" && send_signal 
 
 # The server reads a value that is larger than its memory limit.
 fault_oom() {
-	request "$(pod_field "$1" .status.podIP)" kv/large -m 60 -T "$scratch/large-value" 2>/dev/null
+	request "$(listed_field "$1" .status.podIP)" kv/large -m 60 -T "$scratch/large-value" 2>/dev/null
 	until_true 60 was_killed "$1"
 }
 
@@ -200,7 +200,7 @@ is_not_ready() { kubectl get node "$1" -o json | jq -e 'any(.status.conditions[]
 # The node with the most leaders loses its power until Kubernetes notices.
 fail_node() {
 	local name node
-	node=$(for name in "${clusters[@]}"; do use "$name" && settle && node_of "$leading" && echo; done |
+	node=$(for name in "${clusters[@]}"; do use "$name" && settle && listed_field "$leading" .spec.nodeName; done |
 		sort | uniq -c | sort -rn | awk 'NR == 1 { print $2 }')
 	in_all_clusters begin_record 10 node "$node" &&
 		lab_node "$node" stop && until_true 180 is_not_ready "$node" && lab_node "$node" start &&
