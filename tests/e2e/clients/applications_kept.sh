@@ -60,12 +60,12 @@ ours client app revoked --to-namespace "$users" --remove
 	-X PUT -d "$0" "$CONSUL_HTTP_ADDR/v1/catalog/register"' '{"Node": "vm", "Address": "192.0.2.1", "Service": {"Service": "billing"}}' >/dev/null
 ours snapshot restore "$scratch/early.snap" --yes
 expect 'a restore names what is lost' 0 'will be missing after the restore: former\.' 'will be lost: billing\.' 'missing temporarily: [^.]*near' \
-	'revoked after the snapshot will work again' \
+	'revoked after the snapshot will work again' 'revoked again:[^.]* revoked' \
 	'does not recognize the ACL token for secret/forged'
 check 'both work after it, without a restart' both_work
 check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1
 is_known() { token=$1 consul_in consul-0 acl token read -self; }
-check 'the revoked token works, as was said' is_known "$revoked"
+check 'the revoked token stays revoked' fails_with 'ACL not found' is_known "$revoked"
 check 'a Secret alone gets no token' fails_with 'ACL not found' is_known "$forged"
 has_only_near() { is_listed near && lacks '^(former|billing)$' consul_in consul-0 catalog services; }
 check 'the named services are gone' until_true 300 has_only_near
