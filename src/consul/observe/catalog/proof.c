@@ -116,7 +116,7 @@ static void take_results(const struct lookup *lookup, const struct strv *keys, c
 	const char *first_key = NULL;
 	size_t failed = 0;
 
-	for (size_t i = 0; i < batch->count; i++) {
+	for (size_t i = 0; i < keys->count; i++) {
 		const struct err *failure = &batch->calls[i]->err;
 		const char *key = keys->items[i];
 
