@@ -28,6 +28,8 @@ run_block() { # HEADING NUMBER
 
 block_prints() { run_block "$1" "$2" && grep -qE -- "$3" <<<"$out"; } # HEADING NUMBER PATTERN
 has_no_connection() { run_block 4. 3 && [ -z "$out" ]; }
+has_checksums() { run_block 5. 2 && [ "$(uniq <<<"$out" | wc -l)" = "$1" ]; } # NUMBER: of different checksums
+copy_data() { run_block "$1" 1 && has_checksums 1; }                          # HEADING
 
 # ------------------------------------------------------------------------------------------------ applications
 
@@ -116,7 +118,10 @@ stop_and_disconnect() {
 
 switch_over() { # LAYOUT
 	check "$1: no connection is left" eventually has_no_connection
-	check "$1: the data is copied" run_block 5. 1
+	check "$1: the data is copied" eventually copy_data 5.
+	on=$OLD given new_exec kv put late "$1"
+	check "$1: the page notices a write after the snapshot" has_checksums 2
+	check "$1: a second copy includes that write" eval 'copy_data 5. && new_exec kv get late'
 	check "$1: the Service selects the agents" run_block 6. 3
 	# The last command judges the application, which may not have registered yet.
 	run_block 7. 1 >"$scratch/started" 2>&1
@@ -174,7 +179,7 @@ END
 	kube logs -f deployment/web >>"$scratch/old-web" 2>&1 &
 	at_exit "kill $!"
 	stop_and_disconnect
-	check 'Deployment: the way back restores the Service' eval 'run_block "Go back" 1 && run_block "Go back" 2'
+	check 'Deployment: the way back restores the Service' eval 'eventually copy_data "Go back" && run_block "Go back" 2'
 	given kube scale deployment/web --replicas 1
 	check 'Deployment: the application works with the old server again' eventually has_logged web heartbeat
 	on=$OLD check 'Deployment: the way back loses no write' has_all_writes
