@@ -21,6 +21,8 @@ struct deploy_progress {
 	 * read, a ready pod that deploy created counts as a voter, and the leader is not checked.
 	 */
 	bool done;
+	/* How long deploy waits for the verdict HEALTHY after the rollout is done. */
+	int64_t settle_ms;
 	bool stuck; /* At least one server is stuck. */
 	int64_t wanted;
 	int64_t voters;  /* The number of servers that are ready voters. */

@@ -11,6 +11,11 @@
 #include "consul/health/diagnosis.h"
 
 #define USAGE_WARN_PERCENT 80
+/*
+ * A "disk full" error in the log counts as current for this long. If the disk is still full, the error is logged again
+ * within this time, because the leader retries a failed write every ten seconds.
+ */
+#define FULL_SAID_S ((int64_t)25)
 
 /*
  * Returns whether the server's data volume is full, according to df or to a recent error in the server's log. The

@@ -3,11 +3,15 @@
 #include <stdlib.h>
 
 #include "consul/deploy/progress.h"
+#include "consul/health/conditions.h"
 #include "consul/model/labels.h"
 #include "consul/observe/diagnostics/not_ready_reason.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
+
+/* The verdict HEALTHY can follow a rollout by this long, because the member list may contain a server that has left. */
+#define SETTLE_MS 10000
 
 /*
  * Returns whether the server is a voter. A server that Consul Enterprise deliberately keeps as a non-voter also counts.
@@ -86,6 +90,15 @@ static char *make_summary(const struct deploy_progress *progress)
 	return buf_detach(&out);
 }
 
+/* A volume that has just been expanded still counts as full, until the last error in its server's log is old enough. */
+static int64_t time_to_settle(const struct findings *findings)
+{
+	ARRAY_FOR_EACH (finding, findings->items, findings->count)
+		if (finding_is(finding, FINDING_VOLUME_FULL))
+			return FULL_SAID_S * 1000 + SETTLE_MS;
+	return SETTLE_MS;
+}
+
 void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
                      struct deploy_progress *ret_progress)
 {
@@ -112,6 +125,7 @@ void deploy_progress(const struct cluster_state *state, const struct assessment 
 	judge_stuck(ret_progress);
 	ret_progress->done = ret_progress->voters == ret_progress->wanted &&
 	                     ret_progress->updated == ret_progress->wanted && has_leader && is_rolled_out(&state->set);
+	ret_progress->settle_ms = time_to_settle(&assessment->findings);
 	ret_progress->summary = make_summary(ret_progress);
 }
 

@@ -23,11 +23,6 @@
 #define ACL_TIMEOUT_MS 30000
 /* deploy fails if a server is stuck for this long, for example because its image cannot be pulled. */
 #define STUCK_MS 60000
-/*
- * Once all servers are voters, deploy waits up to this long for the verdict HEALTHY. The verdict can be delayed,
- * because the member list may still contain a server that has left.
- */
-#define SETTLE_MS 10000
 
 struct set_wait {
 	const struct deploy_wait_output *output;
@@ -305,7 +300,7 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 	note_progress(wait, observation);
 	wait->stuck_since_ms = since(wait->stuck_since_ms, progress->stuck);
 	/*
-	 * When the rollout is done, deploy waits up to SETTLE_MS for the verdict HEALTHY. That period starts again if
+	 * When the rollout is done, deploy waits up to settle_ms for the verdict HEALTHY. That period starts again if
 	 * no server responds (the verdict UNKNOWN) although an earlier observation showed a leader.
 	 */
 	wait->answered |= observation->assessment.leader_name != NULL;
@@ -315,7 +310,7 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 		return -1;
 	/* If the ACL setup has just changed something, the observation is out of date and is not printed. */
 	if (progress->done && !wait->acls && !wait->acls_changed &&
-	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(wait->done_since_ms, SETTLE_MS))) {
+	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(wait->done_since_ms, progress->settle_ms))) {
 		wait->output->finished(wait->output->context, &observation->state, &observation->assessment);
 		*ret_over = true;
 		return 0;

@@ -11,11 +11,6 @@
 
 /* A volume with less free space than this is treated as full, because one large write would not fit. */
 #define FULL_BYTES ((uint64_t)256 * 1024)
-/*
- * A "disk full" error in the log counts as current for this long. If the disk is still full, the error is logged again
- * within this time, because the leader retries a failed write every ten seconds.
- */
-#define FULL_SAID_S ((int64_t)25)
 
 /*
  * An error is "repeated" if it was logged at least REPEATS times over at least REPEATS_OVER_S, and most recently no

@@ -4,6 +4,7 @@
 #include "keeping_server.h"
 #include "unit/consul/sample.h"
 #include "consul/deploy/progress.h"
+#include "consul/health/conditions.h"
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "unit/kube/connected.h"
@@ -54,6 +55,27 @@ Test(deploy_progress, all_ready_voters_of_the_newest_revision_are_done)
 
 	rolled_out(&snapshot);
 	expect(&snapshot, true, false, "3/3 servers are ready");
+}
+
+Test(deploy_progress, waits_until_the_error_of_a_formerly_full_volume_has_expired)
+{
+	struct cluster_state snapshot;
+	struct deploy_progress progress;
+	struct log_error_count *full;
+
+	rolled_out(&snapshot);
+	progress = judge(&snapshot);
+	cr_expect_lt(progress.settle_ms, FULL_SAID_S * 1000);
+	deploy_progress_release(&progress);
+
+	full = &snapshot.servers[1].diagnostics.log.of[LOG_ERROR_FULL];
+	full->count = 1;
+	full->last_at = snapshot.taken_at;
+	progress = judge(&snapshot);
+	cr_expect(progress.done);
+	cr_expect_gt(progress.settle_ms, FULL_SAID_S * 1000);
+	deploy_progress_release(&progress);
+	cluster_state_release(&snapshot);
 }
 
 Test(deploy_progress, not_before_the_controller_has_seen_the_change)
