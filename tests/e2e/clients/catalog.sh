@@ -119,7 +119,7 @@ counts_five() { plugin health -n "$namespace" --deep && [[ $out == *'5 of 5 dead
 until_true 1200 counts_five
 expect 'health --deep warns' 0 'CON603 lookups still return 5 of 5 dead' 'reap --services'
 reap --yes
-expect 'plain reap names the options' 0 'add --services, --agents or --tokens'
+expect 'plain reap looks only for servers' 0 'nothing to reap'
 reap --services --tokens --agents --only-cluster --dry-run
 check 'neither it nor a dry run removes any' left_are "$gone"
 
