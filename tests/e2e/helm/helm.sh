@@ -40,6 +40,7 @@ check 'Helm 4 fails with a conflict, as the note says' fails_with conflict set_v
 major=3
 check 'Helm 3 goes back to three, and holds an update' set_values server.updatePartition=3,server.logLevel=debug
 check 'health warns of min_quorum' until_true 300 now_says 'CON544 .*min_quorum is 3' health
+until_true 300 now_says 'next +kubectl consul restart' health >/dev/null # restart must wait while the fourth server stops
 expect 'and advises restart for the update' 0 'CON523' 'next +kubectl consul restart'
 check 'and no edit of the StatefulSet' does_not_say 'kubectl (patch|edit)'
 kc_until 0 restart --dry-run
