@@ -72,7 +72,7 @@ expect_soon 'an intention ends that' front 0 '^OK'
 for each in injector edge; do
 	expect_soon "$each: a pod with a login token is OK" "$each" 0 '^OK'
 	kube exec "deployment/$each" -- consul logout -token-file /tmp/token >/dev/null
-	expect_soon "$each: a lost token fails an idle pod, although other login tokens exist" "$each" 3 "CON645.* deployment/$each\."
+	expect_soon "$each: a lost token fails an idle pod, although other login tokens exist" "$each" 3 '^token +failed +Consul has no login token'
 	check "$each: the advice for the lost token runs" eval 'run_printed "$(advice "$each" token)" && settle "deployment/$each"'
 	check "$each: the new token works" kube exec "deployment/$each" -- consul acl token read -self -token-file /tmp/token
 done
@@ -83,7 +83,7 @@ kube create job mesh-server-acl-init --image "$E2E_IMAGE" --dry-run=client -o js
 	jq '.spec.backoffLimit = 0 | .spec.template.metadata.labels = {chart: "consul-helm", component: "server-acl-init", release: "mesh"}' |
 	kube create -f - >/dev/null
 check 'health reports the job without a token' until_true 300 finding CON615 message
-check 'the job is the cause of the denied access' grep job/mesh-server-acl-init <(finding CON204 cause)
+check 'the denied access names the job' grep job/mesh-server-acl-init <(finding CON204 'evidence[].text')
 drop_namespace
 
 # ----------------------------------------------------------------------------------- the CA of an API gateway
