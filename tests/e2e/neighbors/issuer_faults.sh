@@ -53,7 +53,8 @@ deploy_with intermediate
 wait $!
 expect 'deploy prints the reason while it waits, and continues when the Issuer is ready' 0 \
 	'Still waiting; CertificateRequest "consul-1" is pending' 'HEALTHY'
-expect 'deploy warns that the CA expires first' 0 'Warning: the CA "CN=Intermediate" expires on .* will not be renewed until' \
+# cert-manager writes the Secret before the renewal time, which deploy estimates in between.
+expect 'deploy warns that the CA expires first' 0 'Warning: the CA "CN=Intermediate" expires on .* will (probably )?not be renewed until' \
 	'renewal reissue the certificate'
 
 # --------------------------------------------------------------------------------- agents under the intermediate
