@@ -470,6 +470,9 @@ void diagnostics_take_leaders_mesh(struct cluster_state *state)
 		diagnostics_take_mesh(mesh->roots, strlen(mesh->roots), state->taken_at, certs);
 	else if (mesh && err_is_set(&mesh->err))
 		err_copy(&certs->mesh_err, &mesh->err);
+	else if (mesh && leader->view.via != VIA_TUNNEL)
+		err_set(&certs->mesh_err, ERR_FORBIDDEN,
+		        "reading it requires port forwarding, but %s responded only through exec", leader->name);
 	else if (mesh)
 		err_set(&certs->mesh_err, ERR_TIMEOUT, "%s did not respond in time", leader->name);
 }

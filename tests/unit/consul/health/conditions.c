@@ -429,6 +429,25 @@ Test(conditions, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was
 	}
 }
 
+static void expect_without_mesh_roots(bool has_tunnel, const char *judgement)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	ARRAY_FOR_EACH (server, snapshot.servers, snapshot.server_count) {
+		server->view.via = has_tunnel ? VIA_TUNNEL : VIA_EXEC;
+		server->view.self.has_mesh = true;
+	}
+	diagnostics_take_leaders_mesh(&snapshot);
+	sample_expect(&snapshot, judgement);
+}
+
+Test(conditions, the_mesh_ca_is_late_only_if_it_was_requested)
+{
+	expect_without_mesh_roots(true, "UNKNOWN result-incomplete");
+	expect_without_mesh_roots(false, "HEALTHY not-checked");
+}
+
 /* --------------------------------------------------------------------------------------------- others */
 
 #define WAN(name_, datacenter_, status_)                                                                               \
