@@ -21,7 +21,7 @@ joins() { in_pod consul-0 consul join "$(kube get pod "$1" -o 'jsonpath={.status
 until_true 300 joins consul-1 && until_true 300 joins consul-2
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'the servers start' 0 HEALTHY
-# An agent does not answer /v1/agent/self while its own registration waits for a commit, so health could not see the stall.
+# An agent does not respond to /v1/agent/self until its own registration is committed, so health could not detect the stall.
 all_are_registered() { [ "$(in_pod consul-0 consul catalog nodes -detailed | grep -c 'lan=')" = 3 ]; }
 check 'the servers have registered their nodes' until_true 300 all_are_registered
 
