@@ -550,19 +550,6 @@ static uint16_t plain_port_of(const struct cluster_state *state, const struct se
 }
 
 /*
- * Returns whether the server probably has the service mesh enabled. Servers created by `deploy` declare a gRPC port
- * only if the mesh is enabled.
- */
-static bool expects_mesh(const struct cluster_state *state, const struct server *server)
-{
-	for (size_t i = 0; plain_port_of(state, server) && i < server->container->port_count; i++)
-		if (server->container->ports[i].number == PORT_GRPC ||
-		    server->container->ports[i].number == PORT_GRPC_TLS)
-			return true;
-	return server->agent.has_mesh;
-}
-
-/*
  * Returns a target for each server that can be queried, starting at index `first`. For the other servers, the reason is
  * stored in their views. The caller frees the array.
  */
@@ -586,7 +573,7 @@ static struct query_target *targets_of(const struct observe_run *run, size_t fir
 			                   .agent = &server->agent,
 			                   .plain_port = plain_port_of(state, server),
 			                   .wants_mesh = run->options->wants & OBSERVE_DIAGNOSTICS,
-			                   .expects_mesh = expects_mesh(state, server),
+			                   .expects_mesh = diagnostics_expects_mesh(state, server),
 			                   .view = &server->view };
 	}
 	return targets;

@@ -93,6 +93,9 @@ void diagnostics_take_wan(const struct agent_view *view, const char *text, size_
 void diagnostics_take_replication(const char *text, size_t length, struct federation *federation);
 void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs);
 
+/* Returns whether the server probably has the service mesh enabled, according to its pod spec. */
+bool diagnostics_expects_mesh(const struct cluster_state *state, const struct server *server);
+
 /* Passes the leader's view.mesh to diagnostics_take_mesh if the service mesh is enabled. */
 void diagnostics_take_leaders_mesh(struct cluster_state *state);
 

@@ -5,6 +5,7 @@
 
 #include "consul/agent/http.h"
 #include "consul/agent/query_transport.h"
+#include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "consul/model/errors/permission_error.h"
 #include "consul/model/ports.h"
@@ -460,10 +461,28 @@ void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struc
 	}
 }
 
+bool diagnostics_expects_mesh(const struct cluster_state *state, const struct server *server)
+{
+	const bool is_managed = str_equal(cluster_state_set_of(state, server)->managed_by, MANIFEST_MANAGED_BY);
+
+	/* Servers created by `deploy` declare a gRPC port only if the mesh is enabled. */
+	for (size_t i = 0; is_managed && server->container && i < server->container->port_count; i++)
+		if (server->container->ports[i].number == PORT_GRPC ||
+		    server->container->ports[i].number == PORT_GRPC_TLS)
+			return true;
+	return server->agent.has_mesh;
+}
+
+/* `consul info` reports neither the node name nor whether the mesh is enabled. In that case, the pod spec decides. */
+static bool has_mesh_ca(const struct cluster_state *state, const struct server *leader)
+{
+	return leader->view.self.name ? query_has_mesh(&leader->view) : diagnostics_expects_mesh(state, leader);
+}
+
 void diagnostics_take_leaders_mesh(struct cluster_state *state)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
-	const struct mesh_view *mesh = leader && query_has_mesh(&leader->view) ? &leader->view.mesh : NULL;
+	const struct mesh_view *mesh = leader && has_mesh_ca(state, leader) ? &leader->view.mesh : NULL;
 	struct certificates *certs = &state->diagnostics.certs;
 
 	if (mesh && mesh->known)

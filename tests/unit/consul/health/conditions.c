@@ -448,6 +448,26 @@ Test(conditions, the_mesh_ca_is_late_only_if_it_was_requested)
 	expect_without_mesh_roots(false, "HEALTHY not-checked");
 }
 
+static void expect_from_consul_info(bool declares_mesh, const char *judgement)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	ARRAY_FOR_EACH (server, snapshot.servers, snapshot.server_count) {
+		server->view.via = VIA_EXEC;
+		replace_string(&server->view.self.name, NULL);
+		server->agent.has_mesh = declares_mesh;
+	}
+	diagnostics_take_leaders_mesh(&snapshot);
+	sample_expect(&snapshot, judgement);
+}
+
+Test(conditions, a_mesh_that_only_the_pod_spec_shows_is_listed_as_not_checked)
+{
+	expect_from_consul_info(true, "HEALTHY not-checked");
+	expect_from_consul_info(false, "HEALTHY");
+}
+
 /* --------------------------------------------------------------------------------------------- others */
 
 #define WAN(name_, datacenter_, status_)                                                                               \
