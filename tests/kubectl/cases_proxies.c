@@ -100,7 +100,7 @@ const struct kubectl_case kubectl_cases_proxies[] = {
 	{ .rule = "a proxy that hangs",
 	  .config = BY("http://me:s3cret@$HANGPROXY"),
 	  .words = { "--request-timeout=1" },
-	  .outcome = "error: *no response within 1.0 s*",
+	  .outcome = "error: *no response within SECONDS*",
 	  .kubectls = UNABLE "*",
 	  .why = "words: kubectl has several for it" },
 	{ .rule = "proxy-url is an API server with TLS",

@@ -130,7 +130,7 @@ const struct kubectl_case kubectl_cases_servers[] = {
 	{ .rule = "a server that does not answer, and --request-timeout",
 	  .config = AT("https://$A/slow", CA),
 	  .words = { "--request-timeout=1" },
-	  .outcome = "error: *no response within 1.0 s",
+	  .outcome = "error: *no response within SECONDS",
 	  .kubectls = "Unable to connect to the server: *",
 	  .why = "words: kubectl has several for it" },
 	{ .rule = "401",

@@ -229,6 +229,8 @@ char *world_normalize(const struct world *world, const char *text)
 	out = replace_matches(out, "[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+Z", "TIME");
 	out = replace_matches(out, "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "UUID");
 	out = replace_matches(out, "/v?[0-9]+\\.[0-9]+\\.[0-9]+[^ ]*", "/VERSION");
+	/* The error has the measured time, which load increases. An ignored --request-timeout=1 would give 60 s. */
+	out = replace_matches(out, "within [1-9]\\.[0-9] s", "within SECONDS");
 	return replace_matches(out, " on [^ ]+:53:", ":");
 }
 
