@@ -42,11 +42,18 @@ scale_to_zero() { kube scale statefulset consul --replicas 0 && eventually has_n
 
 # -------------------------------------------------------------------------------------------------- settings
 
+# A probe can occupy one of the allowed connections for a moment. Refused clients therefore retry, and take each one that is freed.
+fill_connections() {
+	# shellcheck disable=SC2016 # the pod's shell expands it
+	in_pod consul-0 sh -c 'for i in $(seq 25); do
+		while :; do wget -qO- "http://127.0.0.1:8500/v1/kv/none?index=999999&wait=10m"; sleep 2; done >/dev/null 2>&1 &
+	done'
+}
+
 settings() {
 	given deploy_ours --replicas 1 --no-tls --set-config 'limits { http_max_conns_per_client = 20 }'
 	given write_key
-	# A probe can occupy one of the allowed connections at first, which would leave that one free afterward.
-	given eventually eval 'hold_connections && reports CON212 --set-config'
+	given fill_connections
 	check 'CON212: the higher limit admits the same connections' \
 		eval 'finding_cures CON212 --set-config && hold_connections && eventually is_healthy_without CON212'
 
