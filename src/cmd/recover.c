@@ -5,11 +5,13 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
+#include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
 #include "cmd/screen/recover.h"
 #include "consul/recover/apply.h"
+#include "consul/recover/catalog.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
@@ -219,12 +221,13 @@ static struct goal all_vote(const struct recover_run *run)
 }
 
 /*
- * Makes the remaining servers join the cluster after it has elected a leader. The plan does not show these steps in
- * advance, because they depend on the state of servers that may still be restarting.
+ * Makes the remaining servers join the cluster after it has elected a leader, and then the catalog. The plan does not
+ * show the steps of joining in advance, because they depend on the state of servers that may still be restarting.
  */
 static int complete(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
+	const struct progress progress = plain_progress(base->context, base->cluster);
 	const struct change *recovery = base->change;
 	struct change change = *recovery;
 	_cleanup_free_ char *again = NULL;
@@ -237,8 +240,8 @@ static int complete(struct recover_run *run, struct err *err)
 	base->change = recovery;
 	again = xasprintf("scale %lld --force --yes", (long long)change.goal.replicas);
 	if (status < 0)
-		printed_hint_command(err, cluster_target(run->base.cluster), "to resume", again);
-	return status;
+		return printed_hint_command(err, cluster_target(run->base.cluster), "to resume", again);
+	return recovery_repair_catalog(base->cluster, &progress, err);
 }
 
 /*

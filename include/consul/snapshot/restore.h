@@ -9,10 +9,7 @@
  *   - ACLs: The restored data may not contain the tokens in the Kubernetes Secrets.
  *     acl_restore (consul/security/acl.h) recreates them, and keeps all tokens and policies
  *     from the snapshot.
- *   - The catalog: A redeployed server has a new node ID. Consul refuses to register it while
- *     the catalog has a healthy node with the same name ("Node name consul-0 is reserved by
- *     node ...", observed with 1.14.11). A session needs its node with a passing check "serfHealth", which the
- *     leader adds only once a minute, so the repair adds it at once (Consul's agent/consul/leader.go).
+ *   - The catalog: A redeployed server has a new node ID. See consul/snapshot/catalog_repair.h.
  *
  * This requires the RBAC permissions listed in consul/agent/http.h, and an ACL management token.
  */
@@ -63,20 +60,6 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
 	__attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- pure */
-
-/*
- * Adds to ret_names the catalog nodes that conflict with a live gossip member, which means that they have the member's
- * name but a different node ID. `nodes` is a response from /v1/catalog/nodes.
- */
-int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
-		       struct err *err) __attribute__((warn_unused_result));
-
-/*
- * Returns a new array with one request for /v1/catalog/register for each live member that has no passing check
- * "serfHealth" in `checks`, which is a response from /v1/health/state/passing.
- */
-cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
-	__attribute__((warn_unused_result));
 
 /*
  * Returns a warning if the snapshot comes from a cluster with ACLs and this server allows access without a token.

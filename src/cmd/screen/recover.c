@@ -153,6 +153,7 @@ static void add_steps(const struct recovery_observation *observation, const char
 		add_step(out, term, &number,
 		         "wait until the others have joined, and all %" PRId64 " servers are voters",
 		         observation->state.set.replicas);
+	add_step(out, term, &number, "remove each catalog node whose agent now has a new node ID");
 }
 
 static void add_tidying(const struct recovery *recovery, const struct term *term, struct buf *out)

@@ -1,21 +1,14 @@
 #include "consul/snapshot/restore.h"
 
 #include "consul/agent/http.h"
-#include "consul/model/node_addresses.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
 #include "consul/security/acl_token.h"
-#include "util/format.h"
-#include "util/json.h"
+#include "consul/snapshot/catalog_repair.h"
 #include "util/mem.h"
 
-#define SNAPSHOT_PATH   "/v1/snapshot"
-#define NODES_PATH      "/v1/catalog/nodes"
-#define DEREGISTER_PATH "/v1/catalog/deregister"
-#define REGISTER_PATH   "/v1/catalog/register"
-#define SERF_CHECK      "serfHealth"
-#define CHECKS_PATH     "/v1/health/state/passing?filter=CheckID%3D%3D" SERF_CHECK
-#define MANAGEMENT      "acl = \"write\""
+#define SNAPSHOT_PATH "/v1/snapshot"
+#define MANAGEMENT    "acl = \"write\""
 
 /* This is the interval between attempts to repair the ACLs while there is no leader. */
 #define AGAIN_MS ((int64_t)500)
@@ -39,104 +32,6 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	 */
 	*ret_in_doubt = call.http_status >= 500 && !strstr(buf_text(&call.answer), "failed to read snapshot");
 	return call.http_status == 200 ? 0 : agent_refused(&call, leader, "restore the snapshot", MANAGEMENT, err);
-}
-
-/* ------------------------------------------------------------------------------------------ the catalog */
-
-static bool is_taken(const cJSON *node, const struct agent_view *view)
-{
-	const char *name = json_string_at(node, "Node"), *id = json_string_at(node, "ID");
-	const struct member *member = name ? agent_view_member_by_name(view, name) : NULL;
-
-	return member && member->status == MEMBER_ALIVE && !str_is_empty(member->id) && !str_is_empty(id) &&
-	       !str_equal_nocase(member->id, id);
-}
-
-int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
-                       struct err *err)
-{
-	_cleanup_json_ cJSON *list = NULL;
-
-	if (json_parse(nodes, length, &list, err) < 0)
-		return err_wrap(err, "cannot parse the list of nodes in Consul's catalog");
-	JSON_FOR_EACH (node, list)
-		if (is_taken(node, view))
-			strv_add(ret_names, json_string_at(node, "Node"));
-	return 0;
-}
-
-static int write_catalog(const struct acl_caller *caller, const char *path, const cJSON *request, const char *what,
-                         struct err *err)
-{
-	_cleanup_free_ char *body = json_text(request);
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
-
-	if (lease_check(&caller->lease, err) < 0 ||
-	    agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
-		return -1;
-	return call.http_status == 200 ? 0 : agent_refused(&call, caller->server, what, "node:write", err);
-}
-
-/* Removes outdated catalog nodes whose names are needed by live members. */
-static int free_names(const struct acl_caller *caller, struct strv *ret_names, struct err *err)
-{
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = NODES_PATH);
-
-	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
-		return -1;
-	if (call.http_status != 200)
-		return agent_refused(&call, caller->server, "list the nodes of the catalog", "node:read", err);
-	if (restore_find_taken(buf_text(&call.answer), call.answer.len, &caller->server->view, ret_names, err) < 0)
-		return -1;
-	for (size_t i = 0; i < ret_names->count; i++) {
-		_cleanup_json_ cJSON *request = json_object("Node", json_string(ret_names->items[i]), NULL);
-
-		if (write_catalog(caller, DEREGISTER_PATH, request, "remove a node from the catalog", err) < 0)
-			return -1;
-	}
-	return 0;
-}
-
-cJSON *restore_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
-{
-	_cleanup_strv_ struct strv passing = STRV_INIT;
-	cJSON *requests = cJSON_CreateArray();
-
-	JSON_FOR_EACH (check, checks)
-		if (str_equal(json_string_at(check, "CheckID"), SERF_CHECK) && json_string_at(check, "Node"))
-			strv_add(&passing, json_string_at(check, "Node"));
-	strv_sort(&passing);
-	ARRAY_FOR_EACH (member, view->members, view->member_count) {
-		if (member->status != MEMBER_ALIVE || str_is_empty(member->id) || strv_search(&passing, member->name))
-			continue;
-		/* clang-format off */
-		cJSON_AddItemToArray(requests, json_object(
-			"Node", json_string(member->name),
-			"ID", json_string(member->id),
-			"Address", json_string(member->address),
-			"SkipNodeUpdate", cJSON_CreateTrue(),
-			"Service", member->is_server ? json_object("Service", json_string("consul"), "Port", json_int(rpc_port), NULL) : NULL,
-			"Check", json_object("CheckID", json_string(SERF_CHECK), "Name", json_string("Serf Health Status"),
-					     "Status", json_string("passing"), NULL),
-			NULL));
-		/* clang-format on */
-	}
-	return requests;
-}
-
-static int register_members(const struct acl_caller *caller, int64_t rpc_port, struct err *err)
-{
-	_cleanup_agent_call_ struct agent_call list = AGENT_CALL(.method = KUBE_GET, .path = CHECKS_PATH);
-	_cleanup_json_ cJSON *checks = NULL, *requests = NULL;
-
-	if (agent_call(caller->client, caller->server, caller->access, &list, caller->deadline_ms, err) < 0 ||
-	    agent_json(&list, "list the health checks", "node:read", &checks, err) < 0)
-		return -1;
-	requests = restore_registrations(checks, &caller->server->view, rpc_port);
-	JSON_FOR_EACH (request, requests)
-		if (write_catalog(caller, REGISTER_PATH, request, "add a node to the catalog", err) < 0)
-			return -1;
-	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- repairs */
@@ -174,28 +69,12 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
                    struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	const struct acl_caller caller = { client, leader, access, deadline_ms, progress->lease };
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
 
 	if (access_is_secured(&state->set) &&
 	    (restore_repair_acls(client, state, access, progress, deadline_ms, err) < 0 ||
 	     snapshot_token_add(client, state, leader, access, &progress->lease, deadline_ms, err) < 0))
 		return -1;
-	if (free_names(&caller, &names, err) < 0)
-		return -1;
-	list = list_names(&names);
-	if (names.count > 0)
-		progress_notify(progress,
-		                "removed outdated catalog entries for %s, so that the current members can register",
-		                list);
-	if (register_members(&caller, node_addresses_ports_of(state->agent.container).rpc, err) == 0)
-		return 0;
-	if (err->kind == ERR_INTERRUPTED)
-		return -1;
-	progress_notify(progress, "Warning: creating a session or a lock may fail for up to a minute: %s",
-	                err->message);
-	err_release(err);
-	return lease_check(&progress->lease, err);
+	return catalog_repair(&caller, state, progress, err);
 }
 
 /*

@@ -23,6 +23,10 @@ saved_whole() { # FILE: has the node id, and raft's log in either store
 	local names
 	names=$(tar -tf "$1") && grep -E '(^|/)node-id$' <<<"$names" && grep -E '(^|/)raft/(raft|wal/wal-meta)\.db$' <<<"$names"
 }
+# An application that registers with the server must appear in the catalog.
+registers() { # POD
+	consul_in "$1" services register -name "on-$1" && consul_in consul-1 catalog services -node "$1" | grep -x "on-$1"
+}
 show_output() { sed 's/^/#   /' "$scratch/out"; }
 
 recovered() { # FOLDER NUMBER SERVERS
@@ -46,6 +50,7 @@ two_of_three() {
 	show_output
 	check 'the copy of the survivor is whole' saved_whole "$scratch/saved/consul-1.tar"
 	recovered first 20 3
+	check 'the replaced servers can register services' until_true 120 eval 'registers consul-0 && registers consul-2'
 	check 'a recovery is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
 	plugin recover --yes -n "$namespace"
 	expect 'refused on a cluster that has a leader' 4 'lead'
@@ -88,6 +93,30 @@ three_of_five() {
 	check 'and the keys from before' until_true 60 has_keys first 20
 }
 
+catalog_write() { # OPERATION JSON
+	# shellcheck disable=SC2016 # the program's variables
+	"$KUBECTL_CONSUL" exec -n "$namespace" --local -- sh -c 'echo "X-Consul-Token: $CONSUL_HTTP_TOKEN" |
+		curl -fsS --noproxy "*" -H @- -X PUT -d "$2" "$CONSUL_HTTP_ADDR/v1/catalog/$1"' sh "$@"
+}
+reserve_name() { # POD
+	catalog_write deregister "{\"Node\": \"$1\"}" &&
+		catalog_write register "{\"Node\": \"$1\", \"ID\": \"00000000-0000-4000-8000-000000000001\", \"Address\": \"192.0.2.1\",
+			\"Check\": {\"CheckID\": \"serfHealth\", \"Name\": \"Serf Health Status\", \"Status\": \"passing\"}}"
+}
+reports_reserved_name() { # POD
+	! registers "$1" && plugin health -n "$namespace" -o json &&
+		jq -e 'any(.findings[]; .code == "CON136" and (.cause // "" | contains("another node ID")))' <<<"$out"
+}
+
+# An interrupted recovery can leave this state, depending on when gossip notices the lost servers. The test creates it directly.
+outdated_node() {
+	check 'the catalog has consul-3 with another node ID' until_true 120 reserve_name consul-3
+	check 'health explains why that server cannot register' until_lasting 420 reports_reserved_name consul-3
+	plugin restart consul-3 --yes -n "$namespace" --timeout 6m
+	expect 'the restart that CON136 advises' 0 'HEALTHY'
+	check 'the restarted server can register services' until_true 120 registers consul-3
+}
+
 new_namespace recover
 must_deploy --acls
 read_token
@@ -95,3 +124,4 @@ check '20 keys' write_keys first 20
 two_of_three
 the_rest_is_long 'five servers'
 three_of_five
+outdated_node

@@ -1,13 +1,13 @@
-/* After a restore: which nodes of the catalog keep servers from registering. include/consul/snapshot/restore.h. */
+/* Which nodes of the catalog keep agents from registering: include/consul/snapshot/catalog_repair.h. */
 #include <criterion/criterion.h>
 
 #include <string.h>
 
-#include "consul/snapshot/restore.h"
+#include "consul/snapshot/catalog_repair.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-TestSuite(restore, .timeout = 300);
+TestSuite(catalog_repair, .timeout = 300);
 
 static struct member members[] = {
 	{ .name = (char[]){ "consul-0" }, .id = (char[]){ "aaaa" }, .status = MEMBER_ALIVE, .is_server = true },
@@ -26,12 +26,12 @@ static char *taken(const char *nodes)
 	view.members_known = true;
 	view.members = members;
 	view.member_count = ARRAY_SIZE(members);
-	if (restore_find_taken(nodes, strlen(nodes), &view, &names, &err) < 0)
+	if (catalog_repair_find_taken(nodes, strlen(nodes), &view, &names, &err) < 0)
 		return xstrdup(err.message);
 	return strv_join(&names, " ", " ");
 }
 
-Test(restore, finds_names_that_other_nodes_have)
+Test(catalog_repair, finds_names_that_other_nodes_have)
 {
 	static const struct {
 		const char *nodes, *names;
@@ -52,19 +52,19 @@ Test(restore, finds_names_that_other_nodes_have)
 	}
 }
 
-Test(restore, refuses_what_is_no_list)
+Test(catalog_repair, refuses_what_is_no_list)
 {
 	_cleanup_free_ char *message = taken("<html>");
 
 	cr_expect(strstr(message, "the list of nodes in Consul's catalog"), "%s", message);
 }
 
-Test(restore, registers_the_live_members_without_a_passing_serf_check)
+Test(catalog_repair, registers_the_live_members_without_a_passing_serf_check)
 {
 	struct agent_view view = { .members = members, .member_count = ARRAY_SIZE(members) };
 	_cleanup_json_ cJSON *checks = cJSON_Parse("[{\"Node\":\"consul-0\",\"CheckID\":\"serfHealth\"},"
 	                                           "{\"Node\":\"client\",\"CheckID\":\"disk\"},{}]");
-	_cleanup_json_ cJSON *requests = restore_registrations(checks, &view, 8300);
+	_cleanup_json_ cJSON *requests = catalog_repair_registrations(checks, &view, 8300);
 	const cJSON *server = cJSON_GetArrayItem(requests, 0), *client = cJSON_GetArrayItem(requests, 1);
 
 	cr_assert_eq(cJSON_GetArraySize(requests), 2);
