@@ -34,11 +34,12 @@ data: {tls.key: {{ b64enc $ca.Key }}}
 ---
 apiVersion: v1
 kind: Secret
-type: kubernetes.io/tls
 metadata:
   name: {{ $prefix }}-server-cert
   annotations: {helm.sh/hook: "pre-install,pre-upgrade"}
 data: {tls.crt: {{ b64enc $server.Cert }}, tls.key: {{ b64enc $server.Key }}}
+{{- /* Helm 3 drops the last line of a hook if it has exactly 4,096 bytes, which the line above can have. */}}
+type: kubernetes.io/tls
 {{- end }}
 {{- $gossip := print $prefix "-gossip-encryption-key" }}
 {{- if and .Values.global.gossipEncryption.autoGenerate (not (lookup "v1" "Secret" $namespace $gossip)) }}
