@@ -103,18 +103,19 @@ reserve_name() { # POD
 		catalog_write register "{\"Node\": \"$1\", \"ID\": \"00000000-0000-4000-8000-000000000001\", \"Address\": \"192.0.2.1\",
 			\"Check\": {\"CheckID\": \"serfHealth\", \"Name\": \"Serf Health Status\", \"Status\": \"passing\"}}"
 }
-reports_reserved_name() { # POD
-	! registers "$1" && plugin health -n "$namespace" -o json &&
+has_own_node() { consul_in consul-1 catalog nodes -detailed | grep -E "^$1 +$(in_pod "$1" cat /consul/data/node-id) "; } # POD
+reports_reserved_name() {
+	plugin health -n "$namespace" -o json &&
 		jq -e 'any(.findings[]; .code == "CON136" and (.cause // "" | contains("another node ID")))' <<<"$out"
 }
 
-# An interrupted recovery can leave this state, depending on when gossip notices the lost servers. The test creates it directly.
+# An interrupted recovery usually leaves this state. That depends on when gossip notices the lost servers, so the test ensures it.
 outdated_node() {
-	check 'the catalog has consul-3 with another node ID' until_true 120 reserve_name consul-3
-	check 'health explains why that server cannot register' until_lasting 420 reports_reserved_name consul-3
-	plugin restart consul-3 --yes -n "$namespace" --timeout 6m
+	check 'the catalog has consul-0 with another node ID' until_true 120 reserve_name consul-0
+	check 'health explains why that server cannot register' until_lasting 420 reports_reserved_name
+	plugin restart consul-0 --yes -n "$namespace" --timeout 6m
 	expect 'the restart that CON136 advises' 0 'HEALTHY'
-	check 'the restarted server can register services' until_true 120 registers consul-3
+	check 'the restarted server can register services' until_true 120 eval 'has_own_node consul-0 && registers consul-0'
 }
 
 new_namespace recover

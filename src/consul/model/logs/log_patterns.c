@@ -153,7 +153,7 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
 	           .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "Node name", "is reserved by node",
-	           "the catalog has this name with another node ID, so the named agent cannot register services",
+	           "the catalog has this name with another node ID, so the named agent cannot update its node",
 	           .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "failed to validate login", "Unauthorized", VOID_REVIEWER,
 	           .credential_fault = LOG_FAULT_REVIEWER),
