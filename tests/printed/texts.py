@@ -101,7 +101,7 @@ ARGUMENTS = {
     "kubectl set env %s {namespace}": [("deployment/" + NAME, NAME, "A=b")],
     '"podAntiAffinity":null': [(NAME, "")],
     "--resource=pods/%s": [("new", NAME, stream, NAME, "new", NAME, "new", NAME) for stream in ("exec", "portforward")],
-    "kubectl delete pod%s {namespace}%s": [(" " + NAME, ""), (" " + NAME, " --ignore-not-found --wait=false")],
+    "kubectl delete pod%s {namespace} --ignore-not-found%s": [(" " + NAME, ""), (" " + NAME, " --wait=false")],
     "kubectl delete pod%s {namespace}": [(" " + NAME,)],
     "kubectl consul client %s%s%s --to-namespace": [("app", " ", "web", NAME), ("prometheus", "", "", NAME)],
     "kubectl consul explain %s": [("acl-denied",)],

@@ -56,15 +56,16 @@ void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *gr
 		finding_set_command(finding, "kubectl delete pod%s {namespace}", pods);
 }
 
+/* After a change of the template, the StatefulSet controller can delete a pod first. That must not end the command. */
 static void add_deletion(const struct diagnosis *diagnosis, const struct group *group, bool waits,
                          struct strv *commands)
 {
 	_cleanup_free_ char *pods = deletable_pods(diagnosis, group);
 
 	if (*pods)
-		strv_take(commands,
-		          printed_text(cluster_state_target(diagnosis->state), "kubectl delete pod%s {namespace}%s",
-		                       pods, waits ? "" : " --ignore-not-found --wait=false"));
+		strv_take(commands, printed_text(cluster_state_target(diagnosis->state),
+		                                 "kubectl delete pod%s {namespace} --ignore-not-found%s", pods,
+		                                 waits ? "" : " --wait=false"));
 }
 
 /*
