@@ -5,8 +5,6 @@
 
 #define REPORTERS_MAX 8
 #define GROUP_MAX     2000
-/* Gossip can report a member as failed this long after a new process has taken its place. */
-#define GOSSIP_LAG_MS SECONDS(40)
 
 /* Each clue is the first of its kind, or NULL. */
 struct absence {

@@ -7,6 +7,8 @@
 #define INCIDENTS_MAX 1000 /* Limits the time and the memory. */
 #define LOOKBACK_MAX  256  /* How many earlier clues are searched for a repetition of a clue. */
 #define FIRST_TERM    2    /* Raft's term after the first election of a cluster. */
+/* Gossip can report an event this late, such as the failure of a member that a new process has already replaced. */
+#define GOSSIP_LAG_MS SECONDS(40)
 
 /* Corrects the witnesses' clocks, sorts the clues by time, and replaces the addresses of leaders with their names. */
 void clues_prepare(struct history *history);

@@ -10,6 +10,7 @@ struct view {
 	int64_t started_at, led_at, announced_at, joined_at;
 	int64_t term; /* The term of its last campaign. Older versions do not log the term of a victory. */
 	bool is_stopping, is_candidate;
+	const struct clue *follows; /* The line that ended its last wait with a new leader, until the announcement. */
 };
 
 static bool shows_leader(const struct clue *clue)
@@ -50,6 +51,7 @@ static void continue_wait(struct elections *all, struct view *view, const struct
 		    (struct wait){ .first = clue, .start = is_new ? view->start : NULL };
 	}
 	wait = &all->waits[view->wait];
+	view->follows = NULL;
 	wait->end = NULL;
 	wait->to = later(wait->to, clue->last_at);
 	wait->has_campaigned |= clue->event != LOG_EVENT_NO_LEADER;
@@ -58,8 +60,12 @@ static void continue_wait(struct elections *all, struct view *view, const struct
 static void end_wait(struct elections *all, struct view *view, const struct clue *clue)
 {
 	if (view->wait != NO_WAIT) {
-		all->waits[view->wait].end = clue;
-		all->waits[view->wait].to = clue->at;
+		struct wait *wait = &all->waits[view->wait];
+
+		wait->end = clue;
+		wait->to = clue->at;
+		if (clue->event == LOG_EVENT_FOLLOWS && !str_equal(clue->subject, wait->first->subject))
+			view->follows = clue;
 	}
 	/* A candidate with a higher term hears of the leader through gossip, but does not follow it. */
 	if (!view->is_candidate)
@@ -83,6 +89,16 @@ static bool is_old_news(const struct history *history, const struct elections *a
 		    (all->items[i].at > view->started_at || clue->at < view->started_at + SECONDS(10)))
 			return true;
 	return false;
+}
+
+/* After a network cut, Raft can reach a server half a minute before gossip does. Returns the line that came first. */
+static const struct clue *first_news(const struct elections *all, const struct view *view, const struct clue *clue)
+{
+	const struct clue *follows = view->follows;
+
+	if (!follows || !str_equal(follows->subject, clue->subject) || clue->at > follows->at + GOSSIP_LAG_MS)
+		return clue;
+	return all->count == 0 || all->items[all->count - 1].at < follows->at ? follows : clue;
 }
 
 /* The winner logs one election in three lines, and only the last has its node name. */
@@ -125,7 +141,8 @@ static void read_clue(const struct history *history, struct elections *all, stru
 		begin_serving(&all->items[all->count - 1], clue);
 	if (clue->event == LOG_EVENT_ANNOUNCED && clue->subject) {
 		if (!is_old_news(history, all, view, clue))
-			add_election(all, clue, 0);
+			add_election(all, first_news(all, view, clue), 0);
+		view->follows = NULL;
 		view->announced_at = clue->at;
 	}
 	if (shows_leader(clue))

@@ -155,6 +155,18 @@ static bool has_responded(const struct history *history, const struct witness *w
 	return true;
 }
 
+/* Returns true if the witness was unreachable at that time, and another server whose log was read was not. */
+static bool was_lost(const struct history *history, const struct witness *witness, int64_t at)
+{
+	if (!was_unreachable(history, witness->name, at))
+		return false;
+	ARRAY_FOR_EACH (other, history->witnesses, history->witness_count)
+		if ((*other)->is_server && spans_cover(&(*other)->covered, at, at) &&
+		    !was_unreachable(history, (*other)->name, at))
+			return true;
+	return false;
+}
+
 /* Returns true if another server kept its leader during the wait. Its silence proves that only if it was not frozen. */
 static bool was_cut_off(const struct outage *outage, const struct wait *wait)
 {
@@ -182,7 +194,8 @@ static bool shows_outage(const struct outage *outage, const struct wait *wait, i
 
 	if (from <= outage->after || from > at || (wait->end && wait->to < at - SECONDS(2)))
 		return false;
-	return wait->to + WAIT_PAUSE_MS >= reach && from >= outage->led_at && !was_cut_off(outage, wait);
+	return wait->to + WAIT_PAUSE_MS >= reach && from >= outage->led_at && !was_cut_off(outage, wait) &&
+	       !was_lost(outage->history, wait->first->witness, from);
 }
 
 static void bound_by_wait(struct outage *outage, const struct wait *wait)
@@ -326,7 +339,10 @@ static void bound_by_old_leader(struct outage *outage)
 		outage->earliest = 0;
 }
 
-/* Narrows the range with the first sign that the previous leader was stopped or did not respond. */
+/*
+ * Narrows the range with the first sign that the previous leader was stopped or did not respond. A server that is cut
+ * off also gets no response, and can log that a moment before the others notice its absence.
+ */
 static const struct clue *bound_by_first_sign(struct outage *outage)
 {
 	if (!outage->old || !outage->wait || outage->earliest == 0)
@@ -336,7 +352,8 @@ static const struct clue *bound_by_first_sign(struct outage *outage)
 			continue;
 		if (clue->pod_event == POD_STOPPED)
 			outage->earliest = later(outage->earliest, clue->at);
-		if (clue->event == LOG_EVENT_SILENT && clue->at > later(outage->earliest, outage->led_at)) {
+		if (clue->event == LOG_EVENT_SILENT && clue->at > later(outage->earliest, outage->led_at) &&
+		    !was_lost(outage->history, clue->witness, clue->at + SECONDS(2))) {
 			outage->latest = clue->at;
 			return clue;
 		}

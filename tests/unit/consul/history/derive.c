@@ -86,6 +86,38 @@ Test(history, the_log_of_one_isolated_server_proves_no_outage)
 	             "missing)\nunknown 88 to 155\n");
 }
 
+Test(history, a_late_announcement_does_not_lengthen_the_wait_of_a_leader_that_was_cut_off)
+{
+	LOG(2, { 0, QUIET }, { 102.5, NO_CONTACT }, { 102.5, NO_QUORUM }, { 106, SERF("Failed", 0) },
+	    { 108, SERF("Failed", 1) }, { 111, NEVER_LED }, { 111, CAMPAIGNS(6) }, { 120, FOLLOWS(0) },
+	    { 135, ANNOUNCED(0) }, { 136, SERF("Join", 0) }, { 136, SERF("Join", 1) });
+	story_expect("100 consul-2 saw no leader for 20s (it could not reach the other servers, whose logs are "
+	             "missing)\nunknown 85 to 120\n");
+}
+
+/* consul-2 is cut off from 100 to 120. Its return deposes consul-0, whose log is missing. */
+Test(history, a_follower_that_was_cut_off_does_not_date_the_outage_without_the_leaders_log)
+{
+	LOG(2, { 0, QUIET }, { 101, SILENT(0) }, { 106, SERF("Failed", 0) }, { 108, SERF("Failed", 1) },
+	    { 113, TIMED_OUT(0) }, { 121, RETRIES }, { 121, SERF("Join", 0) }, { 121, SERF("Join", 1) },
+	    { 127, ANNOUNCED(1) });
+	LOG(1, { 0, QUIET }, { 102, SILENT(2) }, { 106, SERF("Failed", 2) }, { 121, SERF("Join", 2) },
+	    { 127, TIMED_OUT(0) }, { 127, WON(9) });
+	story_expect("122 no leader for 5s to 15s, until consul-1 was elected\n"
+	             "  102 consul-2 was unreachable for at least 19s\n");
+}
+
+Test(history, a_follower_that_was_cut_off_does_not_show_that_the_leader_was_silent)
+{
+	LOG(2, { 0, QUIET }, { 101, SILENT(0) }, { 106, SERF("Failed", 0) }, { 108, TIMED_OUT(0) },
+	    { 108, SERF("Failed", 1) }, { 114, SILENT(0) }, { 121, SERF("Join", 0) }, { 121, SERF("Join", 1) },
+	    { 127, ANNOUNCED(1) });
+	LOG(1, { 0, QUIET }, { 102, SILENT(2) }, { 106, SERF("Failed", 2) }, { 121, SERF("Join", 2) },
+	    { 127, TIMED_OUT(0) }, { 127, WON(9) });
+	story_expect("122 no leader for 5s to 15s, until consul-1 was elected\n"
+	             "  102 consul-2 was unreachable for at least 19s\n");
+}
+
 Test(history, a_frozen_leader_that_resumes_causes_no_second_election)
 {
 	LOG(0, { 0, QUIET }, { 106, SERF("Failed", 1) }, { 112, TIMED_OUT(1) }, { 113, WON(3) },

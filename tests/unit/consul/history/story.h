@@ -26,6 +26,7 @@
 #define NO_CONTACT        RAFT("WARN", "failed to contact: server-id=a time=2.5s")
 #define NO_QUORUM         RAFT("WARN", "failed to contact quorum of nodes, stepping down")
 #define STEPPED_DOWN      "[INFO] agent.server: cluster leadership lost"
+#define SILENT(n)         "[INFO] agent.server.memberlist.lan: memberlist: Suspect consul-" #n " has failed, no acks received"
 #define ANNOUNCED(n)      "[INFO] agent.server: New leader elected: payload=consul-" #n
 
 struct story_line {
