@@ -235,6 +235,7 @@ static int complete(struct recover_run *run, struct err *err)
 
 	change.goal = all_vote(run);
 	change.continues = true;
+	change.follows_step = true;
 	base->change = &change;
 	status = change_reconcile(base, err);
 	base->change = recovery;

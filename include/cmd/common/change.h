@@ -55,6 +55,7 @@ struct change {
 	 * changed" instead of "nothing was changed".
 	 */
 	bool continues;
+	bool follows_step;              /* See struct reconcile_options. */
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
 	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */

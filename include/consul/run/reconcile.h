@@ -53,6 +53,7 @@ struct reconcile_options {
 	int64_t deadline_ms;      /* The deadline for all steps, on the clock of ops->now_ms. */
 	int64_t step_ms;          /* The timeout of one step, or 0 for the default (at least RECONCILE_STEP_MS). */
 	bool watches;             /* Reset the step's timeout while a server catches up. Needs ops->inspect. */
+	bool follows_step;        /* The caller has just made a step itself, so refusals have a step's timeout. */
 	int64_t idle_ms;          /* If not 0, any progress extends the deadline to idle_ms from that moment. */
 	/*
 	 * The servers whose registrations the plan promised to copy, or NULL. If one of these copies fails, the run

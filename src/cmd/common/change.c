@@ -285,6 +285,7 @@ static struct reconcile_options options_of(struct change_output *output)
 	return (struct reconcile_options){
 		.goal = &output->run->change->goal,
 		.deadline_ms = output->run->deadline_ms,
+		.follows_step = output->run->change->follows_step,
 		.copied = &output->run->copied,
 		.notify = change_notify,
 		.notify_context = output,

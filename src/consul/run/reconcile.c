@@ -686,8 +686,10 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 static int wait_to_pass(struct run *run, struct decision *decision, struct err *err)
 {
 	bool begun = run->result->pending || run->result->steps > 0;
-	int64_t grace_ms = !begun ? RECONCILE_GRACE_MS : decision->broken ? broken_limit_ms(run) : step_limit_ms(run);
+	int64_t grace_ms = RECONCILE_GRACE_MS;
 
+	if (begun || run->options->follows_step)
+		grace_ms = decision->broken ? broken_limit_ms(run) : step_limit_ms(run);
 	if (decision->subject)
 		note_subject(run, decision);
 	if (run->refused_since_ms == CLOCK_NEVER)

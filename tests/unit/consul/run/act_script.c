@@ -433,9 +433,11 @@ static void tell_event(void *context, const struct reconcile_event *event)
 
 int script_run(struct script *script, const struct goal *goal, struct reconcile_result *ret_result, struct err *err)
 {
-	struct reconcile_options options = {
-		.goal = goal, .deadline_ms = HOUR_MS, .notify = tell_event, .notify_context = script
-	};
+	struct reconcile_options options = { .goal = goal,
+		                             .deadline_ms = HOUR_MS,
+		                             .follows_step = script->follows_step,
+		                             .notify = tell_event,
+		                             .notify_context = script };
 	struct cluster_ops world;
 
 	script_world(script, &world);

@@ -46,6 +46,7 @@ struct script {
 	size_t keep_slow_at;          /* the n-th keep takes 11 s; 0: none */
 	const char *event;            /* what explain adds; NULL: there is no explain */
 	bool event_breaks;            /* and that it is hopeless */
+	bool follows_step;            /* the option of reconcile */
 
 	int64_t now_ms;
 	size_t scene;

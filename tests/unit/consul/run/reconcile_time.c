@@ -23,6 +23,20 @@ Test(act_time, a_refusal_that_may_pass_is_looked_at_again)
 	buf_release(&longer.log);
 }
 
+/* recover restarts the servers itself, and then lets reconcile wait for them. */
+Test(act_time, a_refusal_after_the_callers_step_has_the_timeout_of_a_step)
+{
+	struct script script =
+	    SCRIPT(SCENES(SCENE(three_without_a_leader, 90000), SCENE(three, FOREVER)), .follows_step = true);
+	struct script longer = SCRIPT(SCENES(SCENE(three_without_a_leader, FOREVER)), .follows_step = true);
+
+	script_expect(&script, SCALE(3), "done", 0, NULL);
+	buf_release(&script.log);
+	script_expect(&longer, SCALE(3), "refused: there is no leader that all servers agree on *", 0, NULL);
+	cr_expect_eq(longer.now_ms, RECONCILE_STEP_MS);
+	buf_release(&longer.log);
+}
+
 /* Observed at 0 s, and the Lease was renewed only at 11 s: it is observed again before any change. */
 Test(act_time, an_old_snapshot_changes_nothing)
 {
