@@ -12,6 +12,8 @@
 
 /* A voter that has run for this long has failed its readiness probe several times. */
 #define UNREADY_S ((int64_t)30)
+/* A leader needs this long after its start to be elected and to promote the others, which may have run for longer. */
+#define LEADER_START_S ((int64_t)60)
 
 static const char *annotation_of(const cJSON *set, const char *key)
 {
@@ -137,6 +139,8 @@ static bool are_followers_stuck(const struct cluster_state *state, const struct 
 {
 	bool is_stuck = false;
 
+	if (server_is_running(leader) && state->taken_at - leader->container->started_at < LEADER_START_S)
+		return false;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct peer *peer = server_peer_in(&leader->view, server);
 

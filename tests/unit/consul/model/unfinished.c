@@ -3,6 +3,7 @@
 
 #include <criterion/criterion.h>
 
+#include "../sample.h"
 #include "consul/model/labels.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -121,4 +122,21 @@ Test(unfinished, no_server_is_restarted_while_the_followers_lack_their_tokens)
 	expect_resumed_by(change, "deploy");
 	change.blocks_servers = false;
 	expect_resumed_by(change, "deploy --reset-acls");
+}
+
+/* After a recovery, the empty servers have run for a long time, but have only just become voters. */
+Test(unfinished, followers_are_not_stuck_while_the_leader_has_only_just_started)
+{
+	struct cluster_state state = CLUSTER_STATE_INIT;
+
+	sample_init(&state, 3);
+	replace_string(&state.set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
+	strv_addf(&state.set.secrets, "%s-acl", state.set.name);
+	state.servers[1].pod.ready = state.servers[2].pod.ready = false;
+	unfinished_observe_tokens(&state);
+	cr_expect(state.unfinished.of[UNFINISHED_TOKENS].blocks_servers);
+	state.servers[0].pod.containers->started_at = state.taken_at - 40;
+	unfinished_observe_tokens(&state);
+	cr_expect(!unfinished_has(&state.unfinished, UNFINISHED_TOKENS));
+	cluster_state_release(&state);
 }
