@@ -187,6 +187,20 @@ static bool was_cut_off(const struct outage *outage, const struct wait *wait)
 	return false;
 }
 
+/*
+ * Returns true if the previous leader may never have reached the server, for example because it had the server's
+ * former address. Such a server has missed writes, so it cannot win the next election.
+ */
+static bool was_never_reached(const struct outage *outage, const struct wait *wait)
+{
+	const struct clue *first = wait->first;
+	const bool names_no_leader =
+	    first->event == LOG_EVENT_NO_LEADER || (first->event == LOG_EVENT_TIMED_OUT && first->number == 0);
+
+	return names_no_leader && !wait->start && first->at <= outage->after + longest_detection(outage->history) &&
+	       outage->election->winner && !str_equal(first->witness->name, outage->election->winner);
+}
+
 /* Returns true if the wait lasted until `reach`, which is a moment of the outage, and nothing contradicts it. */
 static bool shows_outage(const struct outage *outage, const struct wait *wait, int64_t reach)
 {
@@ -195,7 +209,7 @@ static bool shows_outage(const struct outage *outage, const struct wait *wait, i
 	if (from <= outage->after || from > at || (wait->end && wait->to < at - SECONDS(2)))
 		return false;
 	return wait->to + WAIT_PAUSE_MS >= reach && from >= outage->led_at && !was_cut_off(outage, wait) &&
-	       !was_lost(outage->history, wait->first->witness, from);
+	       !was_lost(outage->history, wait->first->witness, from) && !was_never_reached(outage, wait);
 }
 
 static void bound_by_wait(struct outage *outage, const struct wait *wait)
@@ -339,6 +353,17 @@ static void bound_by_old_leader(struct outage *outage)
 		outage->earliest = 0;
 }
 
+/* Returns true if the witness also got no response from the previous leader while that server still led. */
+static bool was_silent_before(const struct outage *outage, const struct witness *witness)
+{
+	CLUES_BETWEEN (clue, outage->history, outage->after, outage->earliest)
+		if (clue->event == LOG_EVENT_SILENT && clue->witness == witness &&
+		    str_equal(clue->subject, outage->old) &&
+		    clue->last_at > outage->earliest - longest_detection(outage->history))
+			return true;
+	return false;
+}
+
 /*
  * Narrows the range with the first sign that the previous leader was stopped or did not respond. A server that is cut
  * off also gets no response, and can log that a moment before the others notice its absence.
@@ -353,7 +378,8 @@ static const struct clue *bound_by_first_sign(struct outage *outage)
 		if (clue->pod_event == POD_STOPPED)
 			outage->earliest = later(outage->earliest, clue->at);
 		if (clue->event == LOG_EVENT_SILENT && clue->at > later(outage->earliest, outage->led_at) &&
-		    !was_lost(outage->history, clue->witness, clue->at + SECONDS(2))) {
+		    !was_lost(outage->history, clue->witness, clue->at + SECONDS(2)) &&
+		    !was_silent_before(outage, clue->witness)) {
 			outage->latest = clue->at;
 			return clue;
 		}

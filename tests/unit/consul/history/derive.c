@@ -107,6 +107,27 @@ Test(history, a_follower_that_was_cut_off_does_not_date_the_outage_without_the_l
 	             "  102 consul-2 was unreachable for at least 19s\n");
 }
 
+/* consul-1 leads from 103, but does not know the new address of consul-0. At 137 it does, and is deposed. */
+Test(history, a_new_server_that_the_leader_never_reached_does_not_date_the_outage)
+{
+	LOG(0, { 80, STARTED(50) }, { 103, ANNOUNCED(1) }, { 107, NEVER_LED }, { 107, CAMPAIGNS(6) }, { 115, RETRIES },
+	    { 123, RETRIES }, { 131, RETRIES }, { 139, RETRIES }, { 145, ANNOUNCED(2) });
+	story_expect("80 consul-0 restarted\n103 consul-1 was elected, after at most 15s without a leader\n"
+	             "107 consul-0 saw no leader for at least 38s\n"
+	             "145 consul-2 was elected, after an unknown time without a leader\n"
+	             "unknown 0 to 80\nunknown 103 to 145\n");
+}
+
+/* consul-2 follows consul-0 in Raft, but gossip still has the former address of consul-0. */
+Test(history, a_leader_that_was_already_silent_while_it_led_does_not_date_the_outage)
+{
+	LOG(2, { 0, QUIET }, { 80, ANNOUNCED(0) }, { 105, SILENT(0) }, { 106, SERF("Failed", 1) }, { 113, SILENT(0) },
+	    { 119, SERF("Join", 1) }, { 127, TIMED_OUT(0) }, { 129, ANNOUNCED(0) });
+	story_expect("80 consul-0 was elected, after at most 15s without a leader\n"
+	             "122 no leader for 7s to 17s, until consul-0 was elected\n"
+	             "  106 consul-1 was unreachable for at least 13s\n");
+}
+
 Test(history, a_follower_that_was_cut_off_does_not_show_that_the_leader_was_silent)
 {
 	LOG(2, { 0, QUIET }, { 101, SILENT(0) }, { 106, SERF("Failed", 0) }, { 108, TIMED_OUT(0) },
