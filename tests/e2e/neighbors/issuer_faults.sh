@@ -35,6 +35,11 @@ kube wait --for condition=Ready=False issuer/intermediate --timeout 5m >/dev/nul
 deploy_with intermediate --preflight
 expect 'the preflight quotes why the Issuer is not ready' 4 'is not ready: .*secrets? "intermediate" not found'
 deploy_with intermediate --skip-preflight --timeout 20s
+# cert-manager can write the self-signed Secret once more after deploy has deleted it. The hint covers that case.
+if [[ $out =~ left\ over.*:\ (kubectl\ delete\ .*\ -n\ $namespace) ]]; then
+	check 'the hint deletes a Secret that cert-manager has written again' sh -c "${BASH_REMATCH[1]}"
+	deploy_with intermediate --skip-preflight --timeout 20s
+fi
 expect 'the error of deploy quotes it too' 124 'not issued in time: Issuer "intermediate" is not ready: .*"intermediate" not found'
 check 'deploy has created no server' prints_nothing kube get statefulsets -o name
 
