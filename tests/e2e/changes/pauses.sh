@@ -60,11 +60,6 @@ pipeline_fails() {
 	[ $? = 1 ]
 }
 
-# After each start of a container that crashes, Kubernetes reports it as running for a moment. The plugin then refuses,
-# because the server might be alive.
-is_not_refused_for_silence() { ours "$@"; [[ $code != 4 || $err != *'are running but do not respond'* ]]; }
-rolls_back() { eventually is_not_refused_for_silence upgrade --rollback --yes && [ "$code" = 0 ] || { show_last && false; }; }
-
 edits() {
 	local crash='log_file = "/var/log/consul/consul.log"'
 	memory 200Mi
@@ -92,7 +87,7 @@ edits() {
 	check 'the journal does not contain settings' lacks log_file kube get lease consul-kubectl-consul -o json
 	given kube set env statefulset/consul COLLEAGUE=yes
 	check 'an edit after the failure also needs --yes' eventually fails_with 'the edits since' succeeds upgrade --rollback
-	check 'the run is undone although Kubernetes has reused the revision' eval 'rolls_back && has_key && has_memory 400Mi'
+	check 'the run is undone although Kubernetes has reused the revision' eval 'succeeds upgrade --rollback --yes && has_key && has_memory 400Mi'
 }
 
 [ $# -gt 0 ] || set -- tls policy edits

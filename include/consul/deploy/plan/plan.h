@@ -237,7 +237,7 @@ int deploy_judge_image(const struct deploy_request *request, const struct cluste
  * Decides whether the plugin or Kubernetes replaces the server pods. If the cluster has a leader or had one earlier,
  * sets *ret_can to true, and the plugin replaces the pods one at a time. Otherwise, sets *ret_can to false: there is no
  * quorum to protect, so Kubernetes can replace the pods. In that second case, fails with ERR_REFUSED if a running
- * server does not respond, or if replacing a pod would erase its data.
+ * server that is not in a crash loop does not respond, or if replacing a pod would erase its data.
  */
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err) __attribute__((warn_unused_result));
 

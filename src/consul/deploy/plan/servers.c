@@ -89,6 +89,19 @@ static int refuse_silence(const struct cluster_state *state, const struct err *r
 	return printed_hint_command(err, cluster_state_target(state), "for details", "health");
 }
 
+/*
+ * Returns false if the container is not running, or has only just started again after a failed start. Kubernetes
+ * reports a container in a crash loop as running for a moment after each start.
+ */
+static bool may_serve(const struct kube_container *container, int64_t now_s)
+{
+	enum { BRIEF_S = 10 };
+	const bool failed_to_start = container->was_terminated && container->last_exit_code != 0 &&
+	                             container->last_finished_at - container->last_started_at <= BRIEF_S;
+
+	return container->running && (container->ready || !failed_to_start || now_s - container->started_at > BRIEF_S);
+}
+
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
@@ -98,7 +111,7 @@ int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err
 	if (*ret_can)
 		return 0;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (server->container && server->container->running && !server->view.self_known)
+		if (server->container && may_serve(server->container, state->taken_at) && !server->view.self_known)
 			return refuse_silence(state, &server->view.self_err, err);
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (data_guard_pod(state, server, err) < 0)
