@@ -148,6 +148,10 @@ class Truth:
             return disturbed
         if entry.kind in ("isolated", "not-forwarding"):
             return disturbed or any(fault.victims.issuperset(entry.subjects) for fault in faults)
+        if entry.kind == "crash-loop":  # Kubernetes reports a back-off from the second crash on
+            crashes = [fault for fault in self.faults if fault.kind in ("kill", "oom")
+                       and fault.victims.issuperset(entry.subjects) and fault.span.start <= entry.span.end + TOLERANCE]
+            return len(crashes) >= 2 and any(fault in faults for fault in crashes)
         if entry.kind in ("founded", "created", "run", "node") and entry.span.start < self.terms[0][0]:
             return True
         faults = [fault for fault in faults if any(entry.kind in kinds for kinds in KINDS[fault.kind])]

@@ -5,7 +5,7 @@ import unittest
 from datetime import datetime, timezone
 from typing import Any
 
-from history_oracle import Fault, Score, Span, Truth, parse_history
+from history_oracle import Fault, Score, Span, Truth, parse_entry, parse_history
 
 Json = dict[str, Any]
 
@@ -54,6 +54,13 @@ class Scorer(unittest.TestCase):
         self.assertEqual(failed(OUTAGE, entry("crashed", 405, 420, "consul-2")), {"real"})
         self.assertEqual(failed(OUTAGE, entry("unreachable", 405, 420, "consul-1")), {"real"})
         self.assertEqual(failed({**OUTAGE, "ongoing": True}), {"real"})
+
+    def test_accepts_a_crash_loop_only_at_a_second_crash(self) -> None:
+        second = Fault("4", "oom", "follower", {"consul-0"}, Span(500, 530))
+        truth = Truth([*TRUTH.faults, second], TRUTH.outages, TRUTH.terms)
+        for start, subject, is_real in ((505, "consul-0", True), (105, "consul-0", False), (505, "consul-1", False),
+                                        (600, "consul-0", False)):
+            self.assertEqual(truth.confirms(parse_entry(entry("crash-loop", start, start, subject))), is_real)
 
     def test_rejects_wrong_durations(self) -> None:
         self.assertEqual(failed({**OUTAGE, "maxSeconds": 5.9}), {"duration"})
