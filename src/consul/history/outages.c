@@ -294,6 +294,9 @@ static int64_t find_calm_period(const struct outage *outage)
 		if (restarted && clue->at > from + detection_ms &&
 		    spans_cover(&restarted->covered, from, from + detection_ms))
 			return from;
+		/* If the previous leader has lost a leader itself, it had a successor. */
+		if (clue->event == LOG_EVENT_TIMED_OUT && clue->number != 0 && is_of_old_leader(outage, clue))
+			return later(outage->down->at, clue->at - detection_ms);
 		if (clue->event == LOG_EVENT_STARTED && clue->is_restart) {
 			restarted = clue->witness;
 			from = later(from, clue->at);

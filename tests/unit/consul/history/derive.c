@@ -199,6 +199,23 @@ Test(history, a_restarted_server_that_stops_campaigning_has_a_leader)
 	story_expect(two_outages);
 }
 
+/* No log maps the successor's address to a name. */
+Test(history, a_former_leader_that_loses_a_leader_has_missed_an_election)
+{
+	story_replace_pod(1, 118, 120);
+	story_replace_pod(2, 118, 120);
+	LOG(0, { 0, QUIET }, { 50, WON(3) }, { 99, QUIET }, { 102, STARTED(50) }, { 110, NEVER_LED },
+	    { 124, TIMED_OUT(9) }, { 131, WON(6) });
+	LOG(1, { 121, STARTED(60) });
+	LOG(2, { 121, STARTED(60) });
+	story_expect("50 up to 1 election that no log shows (Raft term 3 to 6)\n"
+	             "50 consul-0 was elected, after at most 15s without a leader\n"
+	             "102 no leader for an unknown time; no log shows the end\n  102 consul-0 restarted\n"
+	             "119 no leader for 12s to 22s, until consul-0 was elected\n"
+	             "  118 consul-1 and consul-2 were replaced, both on node-9\n"
+	             "unknown 50 to 109\nunknown 131 to 142\n");
+}
+
 Test(history, a_restarted_server_that_keeps_campaigning_shows_one_outage)
 {
 	lose_the_successors_log();
