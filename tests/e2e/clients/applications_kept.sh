@@ -120,6 +120,12 @@ check 'no agent has restarted' test "$(agent_ids)" = "${agents:?}"
 
 consul_in consul-0 acl policy create -name blind -rules 'operator = "write" agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }' >/dev/null
 consul_in consul-0 acl token create -policy-name blind -format json | jq -r .SecretID >"$scratch/blind"
+# A follower rejects a new token until it has applied the Raft entry.
+is_known_to_all_servers() { # TOKEN
+	local pod token=$1
+	for pod in $(first_servers 3); do consul_in "$pod" info || return 1; done
+}
+check 'all servers know a new token' until_true 60 is_known_to_all_servers "$(<"$scratch/blind")"
 ours restart --dry-run --token-file "$scratch/blind"
 expect 'a token that cannot see them' 0 'could not check which services .* is not allowed to read all'
 
