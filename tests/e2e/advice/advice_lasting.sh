@@ -10,15 +10,19 @@ joins_by_hand() {
 	[ "$code" = 0 ]
 }
 
+# Without the partition, Kubernetes replaces all three servers within ten seconds, and one of them can remain outside the cluster.
 join_address() {
 	local flag
 	given apply_bare "$http_probe" -bootstrap-expect=3
 	given eventually joins_by_hand
 	check 'CON326: the finding remains after a manual join' reports CON326 'kubectl edit statefulset'
 	flag=$(grep -oE -- '-retry-join=[a-z0-9.-]+' <<<"$out")
+	check 'CON326: the finding advises a partition' grep -q 'set a partition first (see CON523)' <<<"$out"
+	given follow_page CON523 'patch statefulset' N=3
 	given kube patch statefulset consul --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "'"$flag"'"}]'
-	given kube rollout status statefulset/consul --timeout 10m
+	check 'CON326: the partition holds the change back for restart' eval 'eventually reports CON523 "consul restart" && follow'
 	check 'CON326: the printed argument ends the finding' eventually is_healthy_without CON326
+	check 'CON326: the partition is reset' finding_cures CON523 patch
 }
 
 # ----------------------------------------------------------------------------------------------- another chart

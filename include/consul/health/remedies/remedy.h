@@ -132,7 +132,8 @@ void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, s
 
 /*
  * Suggests `kubectl edit` for the servers' workload. If a tool such as Helm manages the workload, advises setting
- * `field` through that tool instead. If `deploy` created the workload, suggests describing it.
+ * `field` through that tool instead. In both cases, warns if the resulting rollout can interrupt a working cluster. If
+ * `deploy` created the workload, suggests describing it.
  */
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
 

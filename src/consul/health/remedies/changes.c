@@ -201,14 +201,31 @@ void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, s
 		                     diagnosis->state->owner.title, object);
 }
 
+/* Returns whether a change of the pod template makes Kubernetes replace all servers of a working cluster. */
+static bool edit_endangers_quorum(const struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+
+	return set->workload == KUBE_STATEFULSET && set->replicas > 1 && set->partition == 0 &&
+	       str_equal(set->update_strategy, "RollingUpdate") && diagnosis_works(diagnosis);
+}
+
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding)
 {
-	if (statefulset_is_ours(&diagnosis->state->set))
+	bool is_ours = statefulset_is_ours(&diagnosis->state->set);
+
+	if (is_ours)
 		remedy_describe_set(diagnosis, finding);
 	else if (!remedy_owner(diagnosis, NULL, field, finding))
 		finding_set_command(finding, "kubectl edit %s %s {namespace}",
 		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 	finding->is_lookup = true;
+	/* A partition would also hold back the repair of a failing pod. */
+	if (!is_ours && !finding_has_class(finding, CLASS_OF_POD) && edit_endangers_quorum(diagnosis))
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE,
+		    "the StatefulSet has no partition, so a change of its pod template starts a rollout "
+		    "that can cause an outage; set a partition first (see CON523)");
 }
 
 void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding)

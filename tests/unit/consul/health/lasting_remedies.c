@@ -114,6 +114,30 @@ Test(lasting, a_missing_join_address_is_reported_although_the_servers_have_joine
 	cr_expect_null(find("CON326"));
 }
 
+static bool advises_partition(void)
+{
+	const struct finding *finding = require("CON326");
+
+	ARRAY_FOR_EACH (evidence, finding->evidence, finding->evidence_count)
+		if (strstr(evidence->text, "set a partition first"))
+			return true;
+	return false;
+}
+
+Test(lasting, an_edit_that_kubernetes_would_roll_out_needs_a_partition)
+{
+	sample_init(&state, 3);
+	state.servers[1].view.self.loaded = parsed_yaml("{RetryJoinLAN: [], StartJoinAddrsLAN: []}");
+	replace_string(&state.set.update_strategy, xstrdup("RollingUpdate"));
+	cr_expect(advises_partition());
+	cr_expect(require("CON326")->is_lookup, "opening an editor does not end the finding");
+	state.set.partition = 3;
+	cr_expect_not(advises_partition());
+	state.set.partition = 0;
+	replace_string(&state.set.update_strategy, xstrdup("OnDelete"));
+	cr_expect_not(advises_partition());
+}
+
 /* ------------------------------------------------------------------------------------------- pod names */
 
 /* Judges one failing instance of "orders", while the pod shop/orders-x runs at 10.1.0.9. */
