@@ -29,7 +29,7 @@ HELP = re.compile(r"\.help =\s*$")
 
 # Words in capitals that stand for the reader's own.
 PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|RELEASE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")
-NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b")
+NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b|(?<=\"partition\":)N\b")
 EXAMPLES = {
     "restore FILE": "restore consul.snap", "CA-KEY-FILE": "ca-key.pem", "CA-FILE": "ca.pem",
     f"client machine {NAME}": "client machine vm1", f"client app {NAME}": "client app web",
@@ -200,8 +200,8 @@ def commands_of(text):
 def entries(path):
     """Texts of a file of the manual's reference with their lines: paragraphs, joined as entries.awk does it, and code."""
     text = path.read_text()
-    for match in re.finditer(r"^[# ].*|^\S.*(?:(?<!\\)\n[^#\s].*)*", text, re.M):
-        yield text.count("\n", 0, match.start()) + 1, match.group().replace("\n", " ").strip(" \\"), True
+    for match in re.finditer(r"^ (?:.*\\\n)*.*|^#.*|^\S.*(?:(?<!\\)\n[^#\s].*)*", text, re.M):
+        yield text.count("\n", 0, match.start()) + 1, re.sub(r" *\\\n +|\n", " ", match.group()).strip(" \\"), True
 
 
 def printed(sources):
