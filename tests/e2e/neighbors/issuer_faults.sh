@@ -94,7 +94,7 @@ check 'the agents get a certificate from the renewed intermediate' reissued_by c
 check 'an agent still writes' until_true 120 agent_writes second
 measured 'the renewal of the intermediate'
 measure_stop
-kube delete daemonset/consul-agent secret/consul-agent >/dev/null
+kube delete daemonset/consul-agent secret/consul-agent --cascade=foreground >/dev/null # refresh_volumes annotates every pod
 
 # ----------------------------------------------------------------------- a cluster that already uses SelfSigned
 
