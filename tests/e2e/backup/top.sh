@@ -58,6 +58,10 @@ screen() { # PAGE COMMAND
 	PATH=$scratch/bin:$PATH NAMESPACES="consul=$namespace" SCREEN_DIRECTORY=$scratch \
 		check "$1.md: $2" tests/tools/python tests/e2e/support/screens/screen.py "src/manual/$1.md" 0 "$2"
 }
+
+# The kinds come from Consul's last complete interval of metrics, which can still include the transactions that loaded the data.
+has_only_the_writer() { ours top --sample 1s -o json && json_has '.writes.kinds | .keys > 0 and .transactions == null'; }
+check 'the load is no longer in the metrics' until_true 120 has_only_the_writer
 screen top 'top -n consul'
 
 ours top -o json
