@@ -46,10 +46,10 @@ keep_writing >"$scratch/writes" 2>&1 &
 client_pid=$!
 until_true 300 test -s "$scratch/writes"
 
-remember() { old_key=$(ring) old_certificate=$(stored_certificate); }
+remember() { old_key=$(answer_of ring) old_certificate=$(stored_certificate); }
 both_are_new() { # WHEN
-	check "$1: the keyring has only the Secret's key" test "$(ring)" = "$(secret_of "$gossip_secret" key)"
-	check "$1: the key is new" test "$(ring)" != "${old_key:?}"
+	check "$1: the keyring has only the Secret's key" test "$(answer_of ring)" = "$(secret_of "$gossip_secret" key)"
+	check "$1: the key is new" test "$(answer_of ring)" != "${old_key:?}"
 	check "$1: the certificate is new" test "$(stored_certificate)" != "${old_certificate:?}"
 	check "$1: all servers present it" all_present_the_stored_certificate
 	check "$1: it has the same names" diff <(echo "${names:?}") <(stored_names)
@@ -63,7 +63,7 @@ both_are_new 'after one run'
 remember
 check 'rotate gossip-key is interrupted' until_true 300 interrupt 'new key is installed' certs gossip-key
 check 'its hint omits the finished part' grep 'kubectl consul rotate gossip-key' "$scratch/interrupted"
-check 'the keyring has two keys' test "$(ring | wc -l)" = 2
+check 'the keyring has two keys' test "$(answer_of ring | wc -l)" = 2
 kc health
 check 'the command that health prints resumes it' paste "$(grep -o 'kubectl consul rotate gossip-key.*' <<<"$out")"
 check 'rotate certs is interrupted' until_true 300 interrupt 'has a new certificate' certs
@@ -84,7 +84,7 @@ check 'the StatefulSet is as Helm left it' diff <(echo "${owned:?}") <(as_owned)
 # ---------------------------------------------------------------------------------- a new CA, and new pods
 
 replace_ca
-check 'the upgrade keeps the new gossip key' test "$(ring)" = "$(secret_of "$gossip_secret" key)"
+check 'the upgrade keeps the new gossip key' test "$(answer_of ring)" = "$(secret_of "$gossip_secret" key)"
 # Without its data, the server has only the Secret's gossip key.
 kc replace "$servers-1" --yes --timeout 10m
 expect 'a server is replaced' 0

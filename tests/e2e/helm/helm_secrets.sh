@@ -18,22 +18,22 @@ install_release --set server.replicas=1,global.domain=example,global.tls.enabled
 	--set global.tls.caKey.secretName=signer,global.tls.caKey.secretKey=pem \
 	--set global.gossipEncryption.secretName=shared,global.gossipEncryption.secretKey=serf
 
-old_key=$(ring)
+old_key=$(answer_of ring)
 kc rotate certs gossip-key
 expect "the rotations find the user's Secrets" 0 'secret/shared now contains' 'has a new certificate'
-check 'the Secret has the key in use' test "$(ring)" = "$(secret_of shared serf)"
-check 'the key is new' test "$(ring)" != "${old_key:?}"
+check 'the Secret has the key in use' test "$(answer_of ring)" = "$(secret_of shared serf)"
+check 'the key is new' test "$(answer_of ring)" != "${old_key:?}"
 check "the Secret's other entry is kept" test "$(secret_of shared next)" = unrelated
 
 # ------------------------------------------------------------------------------------------- other owners
 
 refuses() { # PATTERN ARGUMENT… of rotate
 	local before
-	before=$(secret_versions && ring)
+	before=$(secret_versions && answer_of ring)
 	kc rotate "${@:2}"
 	way=$err
 	expect "rotate ${*:2} is refused: $1" 4 "$1" '1\. '
-	check 'no Secret and no key has changed' test "${before:?}" = "$(secret_versions && ring)"
+	check 'no Secret and no key has changed' test "${before:?}" = "$(secret_versions && answer_of ring)"
 }
 annotate() { kube annotate secret "$@" >/dev/null; }
 
@@ -52,11 +52,11 @@ annotate shared sealedsecrets.bitnami.com/managed=true
 refuses 'manages secret/shared' certs gossip-key
 new_key=$(paste "$(step_of 1)" | grep -oE '[A-Za-z0-9+/]{43}=')
 way=${way//NEW-KEY/$new_key}
-way=${way//OLD-KEY/$(ring)}
+way=${way//OLD-KEY/$(answer_of ring)}
 for step in 2 3; do check "rotate gossip-key, step $step" paste "$(step_of "$step")"; done
 kube patch secret shared -p "{\"stringData\":{\"serf\":\"$new_key\"}}" >/dev/null
 check 'rotate gossip-key, step 5' paste "$(step_of 5)"
-check 'the keyring has only the new key' test "$(ring)" = "${new_key:?}"
+check 'the keyring has only the new key' test "$(answer_of ring)" = "${new_key:?}"
 annotate shared sealedsecrets.bitnami.com/managed-
 
 # Stores a certificate that expires in ten days, as another issuer would.

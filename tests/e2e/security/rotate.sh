@@ -42,7 +42,7 @@ measured 'another certificate' "$no_election"
 key=$(gossip_key)
 plugin deploy -n "$namespace" --rotate-gossip-key --timeout 6m
 expect 'deploy --rotate-gossip-key' 0
-only_new() { local now && now=$(gossip_key) && [ "$now" != "$key" ] && [ "$(ring)" = "$now" ]; }
+only_new() { local now && now=$(gossip_key) && [ "$now" != "$key" ] && [ "$(answer_of ring)" = "$now" ]; }
 check 'the ring has the new key of the Secret, and no other' only_new
 check 'nobody was restarted for that' nobody_restarted
 measured 'another gossip key' "$no_election"
