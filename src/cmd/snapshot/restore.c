@@ -23,6 +23,9 @@
 #define INTERVAL_MS ((int64_t)1000)
 
 static const struct option restore_option_table[] = {
+	OPTION(struct restore_options, keys, OPTION_LIST, "key", .value_name = "KEY",
+	       .help = "Restore only this KV key, if it is missing or differs from the snapshot. Other data is not "
+	               "changed. Can be repeated."),
 	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
 	       .help = "Restore only the KV keys that have this prefix and are missing or differ from the snapshot. "
 	               "Use / for all keys. Other data is not changed. Can be repeated."),
@@ -223,7 +226,9 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 
 	if (save_check_undo(&options->undo, err) < 0)
 		return -1;
-	return options->key_prefixes.count > 0 ? restore_keys(context, err) : restore_all(context, ret_exit_code, err);
+	if (options->keys.count > 0 || options->key_prefixes.count > 0)
+		return restore_keys(context, err);
+	return restore_all(context, ret_exit_code, err);
 }
 
 const struct command cmd_snapshot_restore = {

@@ -12,7 +12,7 @@
 struct restore_options {
 	bool yes;
 	struct undo_options undo;
-	struct strv key_prefixes;
+	struct strv keys, key_prefixes;
 	enum change_dry_run dry_run;
 };
 
@@ -21,7 +21,7 @@ void restore_print_plan(const struct cmd_context *context, const struct restore_
 void restore_print_steps(const struct cmd_context *context, const struct restore_run *run);
 void restore_print_undo(const struct cmd_context *context, const struct restore_run *run);
 
-/* Runs `snapshot restore --key-prefix`. Defined in restore_keys.c. */
+/* Runs `snapshot restore` with --key or --key-prefix. Defined in restore_keys.c. */
 int restore_keys(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
 
 #endif

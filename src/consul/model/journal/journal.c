@@ -111,11 +111,11 @@ static void decode_lineage(const cJSON *data, struct lineage *ret)
 	decode_voters(json_at(data, "loss.voters"), &ret->loss.voters);
 }
 
-/* Earlier releases recorded only the command line. A line that was cut may have lost its --key-prefix. */
+/* Earlier releases recorded only the command line. A line that was cut may have lost its --key or --key-prefix. */
 static bool is_untyped_restore(const struct journal_run *run)
 {
 	return !run->restore.snapshot && str_equal(run->result, "done") && !str_ends_with(run->command, "...") &&
-	       str_starts_with(run->command, "snapshot restore ") && !strstr(run->command, " --key-prefix");
+	       str_starts_with(run->command, "snapshot restore ") && !strstr(run->command, " --key");
 }
 
 void journal_read_lineage(const cJSON *lease, struct lineage *ret)

@@ -351,6 +351,7 @@ Test(journal, restores_of_earlier_releases_are_recognized_unless_their_command_w
 {
 	static const char *const commands[] = { "snapshot restore latest --yes",
 		                                "snapshot restore latest --key-prefix a",
+		                                "snapshot restore latest --key ... --yes",
 		                                "snapshot restore a-very-long-name..." };
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
