@@ -61,7 +61,7 @@ int places_copy(struct places *places, const struct stored_snapshot *item, const
  */
 int places_use_own_series(struct places *places, struct err *err) __attribute__((warn_unused_result));
 
-/* These functions add an undo copy to one location and to places->list, and remove a copy from the location. */
+/* These functions add an undo copy to one location, and remove one. Both update places->list. */
 int places_store_copy(struct places *places, bool is_remote, const char *name, const struct snapshot_file *file,
                       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 int places_remove_copy(struct places *places, bool is_remote, const char *name, struct err *err)

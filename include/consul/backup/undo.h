@@ -41,7 +41,35 @@ struct undo_request {
 int undo_find_storage(const struct consul_cluster *cluster, struct undo_storage *ret, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Saves a new copy, and then removes the surplus copies. A failed removal is only reported to `progress`. */
+/* Holds the location of one run's copies open. Zero-initialize the struct. It must not be moved in memory. */
+struct undo_store {
+	struct places places;
+	bool is_remote;         /* The location that receives the next copy. */
+	char *newest;           /* The name of the copy that this run has stored last, or NULL. */
+	struct strv superseded; /* The names of this run's earlier copies. */
+};
+
+/* Starts a pod for the PVC, or else for the remote, and lists that location. Blocks for up to two minutes for each. */
+int undo_store_open(struct undo_store *store, struct consul_cluster *cluster, const struct undo_request *request,
+                    const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Stores a result of undo_download, in the remote if the PVC fails, and replaces *ret. After another call, the newer copy
+ * supersedes the earlier one, so the data must not be changed by the plugin between two calls.
+ */
+int undo_store_add(struct undo_store *store, const struct undo_request *request, const struct snapshot_file *copy,
+                   const struct progress *progress, struct undo_copy *ret, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Removes the superseded and the surplus copies, if a copy was added. A failure is only reported to `progress`. */
+void undo_store_prune(struct undo_store *store, const struct undo_request *request, const struct progress *progress);
+void undo_store_release(struct undo_store *store); /* Also deletes the pod. */
+
+/* Downloads a snapshot from request->leader to a file without a name. *ret must be new or released. */
+int undo_download(struct consul_cluster *cluster, const struct undo_request *request, struct snapshot_file *ret,
+                  struct err *err) __attribute__((warn_unused_result));
+
+/* Opens a store, adds a new copy, and prunes the store. */
 int undo_save(struct consul_cluster *cluster, const struct undo_request *request, const struct progress *progress,
               struct undo_copy *ret, struct err *err) __attribute__((warn_unused_result));
 void undo_copy_release(struct undo_copy *copy);

@@ -232,7 +232,13 @@ int places_remove_copy(struct places *places, bool is_remote, const char *name, 
 	_cleanup_free_ char *line = xasprintf("remove_%s_copy %s", is_remote ? "remote" : "claim", name);
 	_cleanup_free_ char *output = NULL;
 
-	return open_pod(places, is_remote, err) < 0 ? -1 : temporary_pod_run(&places->pod, line, &output, err);
+	if (open_pod(places, is_remote, err) < 0)
+		return -1;
+	places->pod.deadline_ms = clock_monotonic_ms() + places->timeout_ms;
+	if (temporary_pod_run(&places->pod, line, &output, err) < 0)
+		return -1;
+	stored_list_remove_copy(&places->list, name, is_remote);
+	return 0;
 }
 
 bool places_is_own(const struct places *places, const struct stored_snapshot *item)

@@ -107,33 +107,70 @@ void undo_list_surplus(const struct places *places, bool is_remote, const struct
 
 /* ----------------------------------------------------------------------------------------------- saving */
 
-static int download(struct consul_cluster *cluster, const struct undo_request *request, struct snapshot_file *file,
-                    struct err *err)
+int undo_download(struct consul_cluster *cluster, const struct undo_request *request, struct snapshot_file *ret,
+                  struct err *err)
 {
 	struct snapshot_target target;
 
-	file->shown = xstrdup("the copy");
-	if (snapshot_file_receive(file, &target, err) < 0)
+	ret->shown = xstrdup("the copy");
+	if (snapshot_file_receive(ret, &target, err) < 0)
 		return -1;
 	target.idle_ms = cluster->idle_ms;
 	return snapshot_download(cluster->client, request->leader, &cluster->access, &target,
-	                         clock_later(request->deadline_ms, cluster->idle_ms), &file->info, err);
+	                         clock_later(request->deadline_ms, cluster->idle_ms), &ret->info, err);
 }
 
-static void remove_surplus(struct places *places, bool is_remote, const struct undo_request *request, const char *copy,
-                           const struct progress *progress)
+static int open_location(struct undo_store *store, bool is_remote, struct err *err)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *listing = NULL;
 
-	undo_list_surplus(places, is_remote, request, copy, &names);
-	ARRAY_FOR_EACH (name, names.items, names.count) {
-		_cleanup_err_ struct err err = ERR_INIT;
+	store->is_remote = is_remote;
+	if (places_list(&store->places, is_remote, &listing, err) < 0)
+		return -1;
+	return places_use_own_series(&store->places, err);
+}
 
-		if (places_remove_copy(places, is_remote, *name, &err) < 0)
-			progress_notify(progress, "cannot remove the old undo copy %s: %s", *name, err.message);
-		else
-			progress_notify(progress, "removed the old undo copy %s", *name);
-	}
+/* Opens the remote after the failure `err`. Keeps that failure if there is no other location to try. */
+static int fall_back_to_remote(struct undo_store *store, const struct progress *progress, struct err *err)
+{
+	if (store->is_remote || err->kind == ERR_INTERRUPTED || !store->places.settings.remote.path)
+		return -1;
+	progress_notify(progress, "saving the undo copy in the remote instead of the PVC: %s", err->message);
+	err_release(err);
+	return open_location(store, true, err);
+}
+
+int undo_store_open(struct undo_store *store, struct consul_cluster *cluster, const struct undo_request *request,
+                    const struct progress *progress, struct err *err)
+{
+	_cleanup_json_ cJSON *schedule = NULL;
+
+	store->places.cluster = cluster;
+	store->places.timeout_ms = POD_MS;
+	if (schedule_read_last(cluster, request->deadline_ms, &schedule, err) < 0)
+		return -1;
+	if (places_find(&store->places, &(struct snapshot_remote){ 0 }, schedule, err) < 0)
+		return -1;
+	if (open_location(store, !store->places.settings.has_claim, err) < 0)
+		return fall_back_to_remote(store, progress, err);
+	return 0;
+}
+
+/* A name contains the Raft index, so a copy with the name of the previous copy has the same data. */
+static int store_copy(struct undo_store *store, const struct undo_request *request, const struct snapshot_file *copy,
+                      struct err *err)
+{
+	const int64_t deadline_ms = clock_later(request->deadline_ms, store->places.cluster->idle_ms);
+	_cleanup_free_ char *name = undo_copy_name(&store->places, request, &copy->info);
+
+	if (str_equal(name, store->newest))
+		return 0;
+	if (places_store_copy(&store->places, store->is_remote, name, copy, deadline_ms, err) < 0)
+		return -1;
+	if (store->newest)
+		strv_take(&store->superseded, store->newest);
+	store->newest = TAKE(name);
+	return 0;
 }
 
 static char *label_of(const struct places *places, const char *name)
@@ -144,46 +181,75 @@ static char *label_of(const struct places *places, const char *name)
 	return copy ? choice_label(places, copy) : NULL;
 }
 
-/* The snapshot is taken after the pod has started, so that the copy misses as few writes as possible. */
-static int save_in(struct places *places, bool is_remote, const struct undo_request *request,
+int undo_store_add(struct undo_store *store, const struct undo_request *request, const struct snapshot_file *copy,
                    const struct progress *progress, struct undo_copy *ret, struct err *err)
 {
-	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
-	_cleanup_free_ char *listing = NULL, *name = NULL;
-
-	if (places_list(places, is_remote, &listing, err) < 0 || places_use_own_series(places, err) < 0 ||
-	    download(places->cluster, request, &file, err) < 0)
-		return -1;
-	name = undo_copy_name(places, request, &file.info);
-	if (places_store_copy(places, is_remote, name, &file,
-	                      clock_later(request->deadline_ms, places->cluster->idle_ms), err) < 0)
-		return -1;
-	remove_surplus(places, is_remote, request, name, progress);
-	ret->label = label_of(places, name);
-	ret->first_label = label_of(places, request->first_copy);
-	ret->name = TAKE(name);
+	while (store_copy(store, request, copy, err) < 0)
+		if (fall_back_to_remote(store, progress, err) < 0)
+			return -1;
+	undo_copy_release(ret);
+	ret->name = xstrdup(store->newest);
+	ret->label = label_of(&store->places, store->newest);
+	ret->first_label = label_of(&store->places, request->first_copy);
 	return 0;
 }
 
+/* ---------------------------------------------------------------------------------------------- pruning */
+
+static void remove_superseded(struct undo_store *store, const struct progress *progress)
+{
+	ARRAY_FOR_EACH (name, store->superseded.items, store->superseded.count) {
+		const struct stored_snapshot *copy =
+		    choice_newest(&store->places, (struct choice_filter){ .name = *name });
+		_cleanup_err_ struct err err = ERR_INIT;
+
+		if (copy && places_remove_copy(&store->places, copy->is_remote, *name, &err) < 0)
+			progress_notify(progress, "cannot remove the superseded undo copy %s: %s", *name, err.message);
+	}
+	strv_release(&store->superseded);
+}
+
+void undo_store_prune(struct undo_store *store, const struct undo_request *request, const struct progress *progress)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (!store->newest)
+		return;
+	remove_superseded(store, progress);
+	undo_list_surplus(&store->places, store->is_remote, request, store->newest, &names);
+	ARRAY_FOR_EACH (name, names.items, names.count) {
+		_cleanup_err_ struct err err = ERR_INIT;
+
+		if (places_remove_copy(&store->places, store->is_remote, *name, &err) < 0)
+			progress_notify(progress, "cannot remove the old undo copy %s: %s", *name, err.message);
+		else
+			progress_notify(progress, "removed the old undo copy %s", *name);
+	}
+}
+
+void undo_store_release(struct undo_store *store)
+{
+	places_release(&store->places);
+	free(store->newest);
+	strv_release(&store->superseded);
+	*store = (struct undo_store){ 0 };
+}
+
+/* The snapshot is taken after the pod has started, so that the copy misses as few writes as possible. */
 int undo_save(struct consul_cluster *cluster, const struct undo_request *request, const struct progress *progress,
               struct undo_copy *ret, struct err *err)
 {
-	_cleanup_(places_release) struct places places = { .cluster = cluster, .timeout_ms = POD_MS };
-	_cleanup_json_ cJSON *schedule = NULL;
+	_cleanup_(undo_store_release) struct undo_store store = { 0 };
+	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
 
-	undo_copy_release(ret);
-	if (schedule_read_last(cluster, request->deadline_ms, &schedule, err) < 0 ||
-	    places_find(&places, &(struct snapshot_remote){ 0 }, schedule, err) < 0)
+	if (undo_store_open(&store, cluster, request, progress, err) < 0)
 		return -1;
-	if (places.settings.has_claim) {
-		if (save_in(&places, false, request, progress, ret, err) == 0)
-			return 0;
-		if (err->kind == ERR_INTERRUPTED || !places.settings.remote.path)
-			return -1;
-		progress_notify(progress, "saving the undo copy in the remote instead of the PVC: %s", err->message);
-		err_release(err);
-	}
-	return save_in(&places, true, request, progress, ret, err);
+	if (undo_download(cluster, request, &file, err) < 0)
+		return -1;
+	if (undo_store_add(&store, request, &file, progress, ret, err) < 0)
+		return -1;
+	undo_store_prune(&store, request, progress);
+	return 0;
 }
 
 void undo_copy_release(struct undo_copy *copy)

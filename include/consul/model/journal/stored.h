@@ -70,6 +70,7 @@ struct stored_list {
  * SECONDS" sets saved_at in each existing list entry for the snapshot NAME.
  */
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote);
+void stored_list_remove_copy(struct stored_list *list, const char *name, bool is_remote);
 void stored_list_release(struct stored_list *list);
 
 /* Returns the file name for an undo copy with these members. `version` may be NULL. The caller frees the string. */

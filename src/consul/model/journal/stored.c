@@ -149,6 +149,18 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 		qsort(list->copies, list->copy_count, sizeof(*list->copies), compare);
 }
 
+void stored_list_remove_copy(struct stored_list *list, const char *name, bool is_remote)
+{
+	size_t kept = 0;
+
+	ARRAY_FOR_EACH (copy, list->copies, list->copy_count)
+		if (copy->is_remote == is_remote && str_equal(copy->name, name))
+			release_item(copy);
+		else
+			list->copies[kept++] = *copy;
+	list->copy_count = kept;
+}
+
 void stored_list_release(struct stored_list *list)
 {
 	ARRAY_FOR_EACH (item, list->items, list->count)
