@@ -8,6 +8,7 @@
 #define UTIL_FILE_H
 
 #include <stdbool.h>
+#include <stdio.h>
 
 #include "util/buf.h"
 #include "util/err.h"
@@ -40,6 +41,12 @@ int file_read_piece(int fd, int interrupt_fd, const char *name, void *piece, siz
  * returns -1 and sets errno.
  */
 int file_write_all(int fd, const void *bytes, size_t count) __attribute__((warn_unused_result));
+
+/*
+ * Opens an unbuffered temporary file without a name, which the system frees even if the plugin is killed. Child
+ * processes do not inherit it, because they could outlive the plugin. On failure, returns NULL and sets errno.
+ */
+FILE *file_open_unnamed(void) __attribute__((warn_unused_result));
 
 /* Fails with "stat PATH: reason" if the path does not exist or cannot be checked. */
 int file_stat(const char *path, struct err *err) __attribute__((warn_unused_result, nonnull));

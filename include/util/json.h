@@ -14,6 +14,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "util/buf.h"
 #include "util/err.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -56,6 +57,12 @@ struct json_limits {
  */
 int json_parse_all(const char *text, size_t length, const struct json_limits *limits, cJSON **ret_documents, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
+
+/*
+ * Appends `text`, which must be a valid JSON object followed by a NUL, to `out`. The value of each top-level member
+ * `key` is replaced with the JSON text `value`. All other bytes are unchanged, so large numbers keep their digits.
+ */
+void json_replace_in_text(const char *text, size_t length, const char *key, const char *value, struct buf *out);
 
 /* Removes duplicate keys from the object, keeping the last value of each key. */
 void json_keep_last(cJSON *object);

@@ -1,6 +1,6 @@
 /*
- * util/tar.h - parses a tar archive that arrives in chunks, in the formats that Go's archive/tar writes. Performs no
- * I/O.
+ * util/tar.h - parses a tar archive that arrives in chunks, in the formats that Go's archive/tar writes, and builds the
+ * headers for writing one. Performs no I/O.
  */
 #ifndef UTIL_TAR_H
 #define UTIL_TAR_H
@@ -63,5 +63,28 @@ int tar_feed(struct tar *tar, const unsigned char *data, size_t length, struct e
     __attribute__((warn_unused_result));
 
 void tar_release(struct tar *tar);
+
+/* ------------------------------------------------------------------------------------------ writing
+ * An archive has a header, the content and the padding for each file, and ends with all of tar_zeros.
+ */
+struct tar_file {
+	const char *directory; /* At most 154 bytes. May be NULL. */
+	const char *name;      /* At most 99 bytes. */
+	uint64_t size;
+	unsigned mode;
+	uint32_t time_s;
+};
+
+struct tar_header {
+	char bytes[TAR_BLOCK];
+};
+
+extern const char tar_zeros[2 * TAR_BLOCK];
+
+/* Returns the ustar header of a regular file. A size of 8 GiB or more is written in GNU tar's base-256 format. */
+struct tar_header tar_header_of(const struct tar_file *file);
+
+/* Returns the number of zeros that follow a file of this size. */
+size_t tar_padding(uint64_t size);
 
 #endif

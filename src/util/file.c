@@ -87,6 +87,17 @@ int file_read_piece(int fd, int interrupt_fd, const char *name, void *piece, siz
 	return 0;
 }
 
+FILE *file_open_unnamed(void)
+{
+	FILE *file = tmpfile();
+
+	if (!file)
+		return NULL;
+	fcntl(fileno(file), F_SETFD, FD_CLOEXEC); /* This can fail only for an invalid descriptor. */
+	setvbuf(file, NULL, _IONBF, 0);
+	return file;
+}
+
 int file_write_all(int fd, const void *bytes, size_t count)
 {
 	for (size_t done = 0; done < count;) {

@@ -549,6 +549,37 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* The keys are sorted to find duplicates efficiently, because an object may have many keys. */
+/* Parses the value that follows the next `separator`, and advances *at past it. *ret_start is the value's start. */
+static cJSON *parse_after(char separator, const char **at, const char *end, const char **ret_start)
+{
+	const char *start = memchr(*at, separator, (size_t)(end - *at));
+
+	if (!start)
+		return NULL;
+	start++;
+	*ret_start = start + strspn(start, " \t\r\n");
+	return cJSON_ParseWithLengthOpts(start, (size_t)(end - start), at, false);
+}
+
+void json_replace_in_text(const char *text, size_t length, const char *key, const char *value, struct buf *out)
+{
+	const char *at = text, *end = text + length, *copied = text, *start = text;
+
+	for (char separator = '{';; separator = ',') {
+		_cleanup_json_ cJSON *name = parse_after(separator, &at, end, &start);
+		_cleanup_json_ cJSON *old = name ? parse_after(':', &at, end, &start) : NULL;
+
+		if (!old)
+			break;
+		if (!str_equal(cJSON_GetStringValue(name), key))
+			continue;
+		buf_addn(out, copied, (size_t)(start - copied));
+		buf_adds(out, value);
+		copied = at;
+	}
+	buf_addn(out, copied, (size_t)(end - copied));
+}
+
 void json_keep_last(cJSON *object)
 {
 	size_t count = (size_t)cJSON_GetArraySize(object), i = 0;

@@ -1,10 +1,11 @@
 /*
- * Parses a tar archive that arrives in chunks.
+ * Parses a tar archive that arrives in chunks, and builds headers.
  *
  * Each entry starts with a header block of 512 bytes. The constants below give the offsets and sizes of its fields.
  * Only the ustar format has the name prefix. The entry's body follows, padded to whole blocks. The archive ends with
  * two blocks of zeros. See POSIX pax, and "Basic Tar Format" in the manual of GNU tar.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "util/tar.h"
@@ -13,11 +14,18 @@
 
 #define NAME_AT       0
 #define NAME_BYTES    100
+#define MODE_AT       100
+#define USER_AT       108
+#define GROUP_AT      116
+#define ID_BYTES      8 /* The size of the mode, the user and the group. */
 #define SIZE_AT       124
 #define SIZE_BYTES    12
+#define TIME_AT       136
+#define TIME_BYTES    12
 #define CHECKSUM_AT   148
 #define CHECKSUM_SIZE 8
 #define TYPE_AT       156
+#define VERSION_AT    263
 #define PREFIX_AT     345
 #define PREFIX_BYTES  155
 
@@ -71,14 +79,21 @@ static int read_size(const unsigned char *block, uint64_t *ret_size)
 	return status == 0 && *ret_size <= INT64_MAX ? 0 : -1;
 }
 
-/* Verifies the header's checksum, which is the sum of all its bytes. The checksum field itself is treated as spaces. */
-static bool has_right_checksum(const unsigned char *block)
+/* Returns the sum of all bytes in the header. The checksum field itself is treated as spaces. */
+static uint64_t checksum_of(const unsigned char *block)
 {
-	uint64_t told, sum = 0;
+	uint64_t sum = 0;
 
 	for (size_t i = 0; i < TAR_BLOCK; i++)
 		sum += i >= CHECKSUM_AT && i < CHECKSUM_AT + CHECKSUM_SIZE ? ' ' : block[i];
-	return read_octal(block + CHECKSUM_AT, CHECKSUM_SIZE, &told) == 0 && told == sum;
+	return sum;
+}
+
+static bool has_right_checksum(const unsigned char *block)
+{
+	uint64_t told;
+
+	return read_octal(block + CHECKSUM_AT, CHECKSUM_SIZE, &told) == 0 && told == checksum_of(block);
 }
 
 /* ------------------------------------------------------------------------------------------- names */
@@ -189,7 +204,7 @@ static int take_header(struct tar *tar, struct err *err)
 		status = begin_file(tar, size, err);
 	if (status < 0)
 		return -1;
-	tar->padding = (TAR_BLOCK - (size_t)(tar->left % TAR_BLOCK)) % TAR_BLOCK;
+	tar->padding = tar_padding(tar->left);
 	tar->state = TAR_BODY;
 	return tar->left == 0 ? end_body(tar, err) : 0;
 }
@@ -280,4 +295,47 @@ void tar_release(struct tar *tar)
 {
 	buf_release(&tar->extended);
 	replace_string(&tar->next_name, NULL);
+}
+
+/* ----------------------------------------------------------------------------------------- writing */
+
+const char tar_zeros[2 * TAR_BLOCK] = { 0 };
+
+/* Writes octal digits and a NUL, or the base-256 format if the digits do not fit. */
+static void write_number(unsigned char *field, size_t length, uint64_t value)
+{
+	const size_t digits = length - 1;
+
+	if (value >> (3 * digits) == 0) {
+		for (size_t i = digits; i > 0; i--, value >>= 3)
+			field[i - 1] = (unsigned char)('0' + (value & 7));
+		return;
+	}
+	for (size_t i = length; i > 0; i--, value >>= 8)
+		field[i - 1] = (unsigned char)value;
+	field[0] |= 0x80;
+}
+
+struct tar_header tar_header_of(const struct tar_file *file)
+{
+	struct tar_header header = { { 0 } };
+	unsigned char *block = (unsigned char *)header.bytes;
+
+	snprintf(header.bytes + NAME_AT, NAME_BYTES, "%s", file->name);
+	snprintf(header.bytes + PREFIX_AT, PREFIX_BYTES, "%s", file->directory ? file->directory : "");
+	write_number(block + MODE_AT, ID_BYTES, file->mode);
+	write_number(block + USER_AT, ID_BYTES, 0);
+	write_number(block + GROUP_AT, ID_BYTES, 0);
+	write_number(block + SIZE_AT, SIZE_BYTES, file->size);
+	write_number(block + TIME_AT, TIME_BYTES, file->time_s);
+	block[TYPE_AT] = '0';
+	memcpy(block + TAR_MAGIC_AT, "ustar", sizeof("ustar"));
+	memset(block + VERSION_AT, '0', 2);
+	write_number(block + CHECKSUM_AT, CHECKSUM_SIZE, checksum_of(block));
+	return header;
+}
+
+size_t tar_padding(uint64_t size)
+{
+	return (TAR_BLOCK - (size_t)(size % TAR_BLOCK)) % TAR_BLOCK;
 }

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "consul/run/progress.h"
 #include "consul/snapshot/save.h"
 
 /* Holds a snapshot that has been read and verified. Initialize it with SNAPSHOT_FILE_INIT. */
@@ -45,5 +46,13 @@ void snapshot_file_release(struct snapshot_file *file);
 /* Reads the snapshot again, and calls file->visitor. The file must have been read with `keep` or is_read_twice. */
 int snapshot_file_visit_again(const struct snapshot_file *file, int interrupt_fd, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Works like snapshot_file_visit_again, but extracts what `options` selects, and checks the Lease between chunks. */
+int snapshot_file_read_again(const struct snapshot_file *file, struct snapshot_check_options options,
+			     const struct lease_check *lease, int interrupt_fd, struct snapshot_info *ret_info,
+			     struct err *err) __attribute__((warn_unused_result));
+
+/* Fails with ERR_CONFIG and the text of errno, because a temporary file for the snapshot `shown` cannot be written. */
+int snapshot_fail_to_keep(const char *shown, struct err *err);
 
 #endif

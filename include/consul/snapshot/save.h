@@ -19,6 +19,7 @@
 #include "consul/agent/access.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/cluster_state.h"
+#include "consul/model/journal/lineage.h"
 #include "consul/snapshot/credentials.h"
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
@@ -63,10 +64,16 @@ struct snapshot_info {
 	int64_t version;    /* The version of the archive format, or 0 if it is unknown. */
 	int64_t saved_at;   /* When it was taken (Unix time, by the server's clock), or 0 if unknown. */
 	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
+	bool has_enterprise_records; /* Whether a record has a type that only Consul Enterprise can restore. */
 	uint64_t counts[SNAPSHOT_KINDS];
 	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, not escaped for display. Empty if unknown. */
-	char servers[SNAPSHOT_SERVERS_MAX * SNAPSHOT_ID_DIGITS + 1]; /* The start of each Raft peer's node ID, concatenated. */
+	char servers[SNAPSHOT_SERVERS_MAX * SNAPSHOT_ID_DIGITS + 1]; /* The first items of `peers`, concatenated. */
+	char peers[LINEAGE_ITEMS_MAX][SNAPSHOT_ID_DIGITS + 1]; /* The start of each Raft peer's node ID. */
+	size_t peer_count;
 };
+
+/* Adds the start of each Raft peer's node ID to `ret`. A peer whose ID is an address (Raft protocol 2) is left out. */
+void snapshot_list_servers(const struct snapshot_info *info, struct strv *ret);
 
 /* Holds the names of a snapshot's services. Neither list has duplicates, but a service may be in both lists. */
 struct snapshot_services {
@@ -74,6 +81,8 @@ struct snapshot_services {
 	struct strv external;
 	bool is_cut;           /* Whether names are missing, because a name is too long or there are too many. */
 };
+
+void snapshot_services_release(struct snapshot_services *services);
 
 /*
  * Receives each record of one kind, before the archive's checksums are verified. The record is borrowed, and may
@@ -114,7 +123,7 @@ struct snapshot_target {
 	void (*on_bytes)(void *context, uint64_t total); /* Called after each chunk. May be NULL. */
 	void *on_bytes_context;
 	struct snapshot_visitor visitor; /* Receives the records as they arrive. */
-	struct snapshot_services *services; /* This and the next member are optional, and only for snapshot_copy. */
+	struct snapshot_services *services; /* This and the next member are optional. Each attempt releases and refills them. */
 	struct snapshot_credentials *credentials;
 	int64_t idle_ms; /* If not 0, each chunk extends the deadline to idle_ms after its arrival. */
 };
@@ -165,11 +174,25 @@ void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
  */
 struct snapshot_check;
 
-/* Selects what is extracted from the snapshot. The check borrows and fills `services` and `credentials`. */
+/*
+ * Copies the header of state.bin and the records that are not dropped to `sink`, byte for byte, before the archive's
+ * checksums are verified. A record is held in memory only if needs_value returns true for its type. For all other
+ * records, `drops` must decide without reading the value.
+ */
+struct snapshot_filter {
+	bool (*needs_value)(unsigned char type);
+	bool (*drops)(unsigned char type, struct msgpack value);
+	kube_sink *sink; /* NULL if nothing is copied. */
+	void *context;
+};
+
+/* Selects what is extracted from the snapshot. The check borrows and fills `services`, `credentials` and `meta`. */
 struct snapshot_check_options {
 	struct snapshot_visitor visitor;
 	struct snapshot_services *services;       /* May be NULL. */
 	struct snapshot_credentials *credentials; /* May be NULL. */
+	struct snapshot_filter filter;
+	struct buf *meta; /* Is replaced with the text of meta.json when the check succeeds. May be NULL. */
 	/*
 	 * Also accept a state.bin without an archive, as Raft stores it on a server's volume. Only the structure of such
 	 * a file is verified.

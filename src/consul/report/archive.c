@@ -1,29 +1,20 @@
 /* Stores the report's files, and writes them as a gzip-compressed POSIX ustar archive. */
 #include "consul/report/archive.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #define ZLIB_CONST
 #include <zlib.h>
 
 #include "util/json.h"
+#include "util/tar.h"
 #include "util/yaml.h"
 
 enum {
 	NAME_MAX_BYTES = 90, /* With this limit, the path TOP/servers/SERVER/FILE fits in a tar header. */
-	BLOCK = 512,
 	GZIP_WINDOW = 15 + 16,
 	GZIP_MEMORY = 8,
 };
-
-struct tar_header {
-	char name[100], mode[8], user[8], group[8], size[12], time[12], checksum[8], type, link[100], magic[6],
-	    version[2], owners[64], device[16], prefix[155], padding[12];
-};
-
-_Static_assert(sizeof(struct tar_header) == BLOCK, "a header is one block");
 
 void report_release(struct report_archive *archive)
 {
@@ -100,26 +91,14 @@ static int pour(struct writer *writer, const void *bytes, size_t count, int flus
 
 static struct tar_header header_of(const struct writer *writer, const struct report_file *file, size_t size)
 {
-	struct tar_header header = { .mode = "0000644",
-		                     .user = "0000000",
-		                     .group = "0000000",
-		                     .type = '0',
-		                     .magic = "ustar",
-		                     .version = { '0', '0' } };
-	unsigned sum = 0;
+	_cleanup_free_ char *directory = xasprintf("%s%s", writer->top, file->directory);
 
-	snprintf(header.name, sizeof(header.name), "%s", file->name);
-	snprintf(header.prefix, sizeof(header.prefix), "%s%s", writer->top, file->directory);
-	snprintf(header.size, sizeof(header.size), "%011" PRIo32, (uint32_t)size);
-	snprintf(header.time, sizeof(header.time), "%011" PRIo32, (uint32_t)writer->time_s);
-	memset(header.checksum, ' ', sizeof(header.checksum));
-	for (size_t i = 0; i < sizeof(header); i++)
-		sum += ((const unsigned char *)&header)[i];
-	snprintf(header.checksum, sizeof(header.checksum), "%06o", sum & 0777777);
-	return header;
+	return tar_header_of(&(struct tar_file){ .directory = directory,
+	                                         .name = file->name,
+	                                         .size = size,
+	                                         .mode = 0644,
+	                                         .time_s = (uint32_t)writer->time_s });
 }
-
-static const char zeros[2 * BLOCK];
 
 static char *text_of(const struct report_file *file)
 {
@@ -136,7 +115,7 @@ static int add_file(struct writer *writer, const struct report_file *file, struc
 
 	if (pour(writer, &header, sizeof(header), Z_NO_FLUSH, err) < 0 || pour(writer, text, size, Z_NO_FLUSH, err) < 0)
 		return -1;
-	return pour(writer, zeros, (BLOCK - size % BLOCK) % BLOCK, Z_NO_FLUSH, err);
+	return pour(writer, tar_zeros, tar_padding(size), Z_NO_FLUSH, err);
 }
 
 static void add_missing(struct report_archive *archive)
@@ -167,7 +146,7 @@ int report_write(struct report_archive *archive, const char *top, int64_t time_s
 	for (size_t i = 0; i < archive->file_count && status == 0; i++)
 		status = add_file(&writer, &archive->files[i], err);
 	if (status == 0)
-		status = pour(&writer, zeros, sizeof(zeros), Z_FINISH, err);
+		status = pour(&writer, tar_zeros, sizeof(tar_zeros), Z_FINISH, err);
 	deflateEnd(&writer.gzip);
 	return status;
 }

@@ -1,35 +1,33 @@
 #include "consul/snapshot/reader.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "util/file.h"
 
-#define PIECE     ((size_t)64 * 1024)
-#define KEEP_COPY "write a temporary file in /tmp for"
+#define PIECE ((size_t)64 * 1024)
 
-static int fail(const struct snapshot_file *file, const char *what, struct err *err)
+static const struct lease_check no_lease;
+
+int snapshot_fail_to_keep(const char *shown, struct err *err)
 {
-	return err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, file->shown, strerror(errno));
+	return err_set(err, ERR_CONFIG, "cannot write a temporary file in /tmp for %s: %s", shown, strerror(errno));
 }
 
-/* A child process, such as a credential plugin, must not inherit the copy, because it could outlive the plugin. */
 static int open_copy(struct snapshot_file *file, struct err *err)
 {
-	file->copy = tmpfile();
-	if (!file->copy || fcntl(fileno(file->copy), F_SETFD, FD_CLOEXEC) < 0)
-		return fail(file, KEEP_COPY, err);
-	setvbuf(file->copy, NULL, _IONBF, 0);
-	return 0;
+	file->copy = file_open_unnamed();
+	return file->copy ? 0 : snapshot_fail_to_keep(file->shown, err);
 }
 
 static int write_copy(void *context, const void *piece, size_t count, struct err *err)
 {
 	const struct snapshot_file *file = context;
 
-	return !file->copy || fwrite(piece, 1, count, file->copy) == count ? 0 : fail(file, KEEP_COPY, err);
+	if (file->copy && fwrite(piece, 1, count, file->copy) != count)
+		return snapshot_fail_to_keep(file->shown, err);
+	return 0;
 }
 
 int snapshot_file_receive(struct snapshot_file *file, struct snapshot_target *ret_target, struct err *err)
@@ -46,14 +44,16 @@ int snapshot_file_receive(struct snapshot_file *file, struct snapshot_target *re
 }
 
 /* With is_again, the file was already verified, so an error is not reported as a damaged snapshot. */
-static int read_all(struct snapshot_file *file, struct snapshot_check *check, int interrupt_fd, bool is_again,
-                    struct err *err)
+static int read_all(struct snapshot_file *file, struct snapshot_check *check, const struct lease_check *lease,
+                    int interrupt_fd, bool is_again, struct err *err)
 {
 	_cleanup_free_ char *piece = xmalloc(PIECE);
 	size_t count = 0;
 	int status = 0;
 
 	do {
+		if (lease_check(lease, err) < 0)
+			return -1;
 		if (file_read_piece(file->fd, interrupt_fd, file->shown, piece, PIECE, &count, err) < 0 ||
 		    write_copy(file, piece, count, err) < 0)
 			return -1;
@@ -86,7 +86,7 @@ int snapshot_file_verify(struct snapshot_file *file, bool keep, int interrupt_fd
 
 	status = (keep || file->is_read_twice) && !can_read_twice(file->fd) ? open_copy(file, err) : 0;
 	if (status == 0)
-		status = read_all(file, check, interrupt_fd, false, err);
+		status = read_all(file, check, &no_lease, interrupt_fd, false, err);
 	snapshot_check_free(check);
 	if (file->copy) {
 		close(file->fd);
@@ -95,17 +95,30 @@ int snapshot_file_verify(struct snapshot_file *file, bool keep, int interrupt_fd
 	return status;
 }
 
-int snapshot_file_visit_again(const struct snapshot_file *file, int interrupt_fd, struct err *err)
+int snapshot_file_read_again(const struct snapshot_file *file, struct snapshot_check_options options,
+                             const struct lease_check *lease, int interrupt_fd, struct snapshot_info *ret_info,
+                             struct err *err)
 {
 	struct snapshot_file again = { .shown = file->shown, .fd = file->fd };
-	const struct snapshot_check_options options = { .visitor = file->visitor, .accepts_bare = file->accepts_bare };
-	struct snapshot_check *check = snapshot_check_new(options);
+	struct snapshot_check *check;
 	int status;
 
-	status = lseek(file->fd, 0, SEEK_SET) == 0 ? read_all(&again, check, interrupt_fd, true, err)
-	                                           : fail(file, "read", err);
+	if (lseek(file->fd, 0, SEEK_SET) != 0)
+		return err_set(err, ERR_CONFIG, "cannot read %s: %s", file->shown, strerror(errno));
+	check = snapshot_check_new(options);
+	status = read_all(&again, check, lease, interrupt_fd, true, err);
 	snapshot_check_free(check);
+	if (status == 0)
+		*ret_info = again.info;
 	return status;
+}
+
+int snapshot_file_visit_again(const struct snapshot_file *file, int interrupt_fd, struct err *err)
+{
+	const struct snapshot_check_options options = { .visitor = file->visitor, .accepts_bare = file->accepts_bare };
+	struct snapshot_info info;
+
+	return snapshot_file_read_again(file, options, &no_lease, interrupt_fd, &info, err);
 }
 
 void snapshot_file_release(struct snapshot_file *file)
@@ -114,8 +127,7 @@ void snapshot_file_release(struct snapshot_file *file)
 		fclose(file->copy);
 	else if (file->fd >= 0)
 		close(file->fd);
-	strv_release(&file->services.of_agents);
-	strv_release(&file->services.external);
+	snapshot_services_release(&file->services);
 	snapshot_credentials_release(&file->credentials);
 	free(file->shown);
 	free(file->label);

@@ -87,6 +87,10 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 static int begin(struct save_run *run, struct err *err)
 {
 	snapshot_check_free(run->check);
+	if (run->target->services)
+		snapshot_services_release(run->target->services);
+	if (run->target->credentials)
+		snapshot_credentials_release(run->target->credentials);
 	run->check = snapshot_check_new((struct snapshot_check_options){ .visitor = run->target->visitor,
 	                                                                 .services = run->target->services,
 	                                                                 .credentials = run->target->credentials });

@@ -15,6 +15,9 @@ static const struct {
 	{ 22, SNAPSHOT_CONFIG }, { 23, SNAPSHOT_ROLES },
 };
 
+/* Consul reserves these types for Enterprise. Higher types have the flag that lets a server ignore an unknown type. */
+enum { ENTERPRISE_TYPE_FIRST = 64, ENTERPRISE_TYPE_LAST = 127 };
+
 /* ---------------------------------------------------------------------------------------- services */
 
 enum { SERVICES_MAX = 10000, SERVICE_NAME_MAX = 255 };
@@ -24,6 +27,13 @@ static void add_service(struct snapshot_services *services, struct strv *list, c
 	services->is_cut |= list->count == SERVICES_MAX || strlen(name) > SERVICE_NAME_MAX;
 	if (!services->is_cut)
 		strv_add_once(list, name);
+}
+
+void snapshot_services_release(struct snapshot_services *services)
+{
+	strv_release(&services->of_agents);
+	strv_release(&services->external);
+	services->is_cut = false;
 }
 
 void state_bin_end_node(struct state_bin *state)
@@ -66,6 +76,39 @@ static enum snapshot_kind read_registration(struct state_bin *state, struct msgp
 	return SNAPSHOT_NODES;
 }
 
+/* ------------------------------------------------------------------------------------------ filter */
+
+static bool is_filtered_by_value(const struct state_bin *state)
+{
+	return state->filter.sink && state->type != SNAPSHOT_TYPE_HEADER &&
+	       state->filter.needs_value((unsigned char)state->type);
+}
+
+/* Copies the next bytes of the current record, unless the record is dropped or the filter waits for its value. */
+static int filter_bytes(const struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
+{
+	const struct snapshot_filter *filter = &state->filter;
+
+	if (!filter->sink || is_filtered_by_value(state))
+		return 0;
+	if (state->type != SNAPSHOT_TYPE_HEADER && filter->drops((unsigned char)state->type, (struct msgpack){ 0 }))
+		return 0;
+	return filter->sink(filter->context, data, length, err);
+}
+
+/* Copies a complete record for whose value the filter has waited, unless the record is dropped. */
+static int filter_record(const struct state_bin *state, struct msgpack value, struct err *err)
+{
+	const struct snapshot_filter *filter = &state->filter;
+	const unsigned char type = (unsigned char)state->type;
+
+	if (!is_filtered_by_value(state) || filter->drops(type, value))
+		return 0;
+	if (filter->sink(filter->context, &type, 1, err) < 0)
+		return -1;
+	return filter->sink(filter->context, value.data, value.length, err);
+}
+
 /* ----------------------------------------------------------------------------------------- records */
 
 static bool is_visited(const struct state_bin *state)
@@ -85,7 +128,8 @@ static bool is_needed(const struct state_bin *state)
 	const bool is_measured =
 	    state->visitor.measure && (state->kind == SNAPSHOT_KEYS || state->kind == SNAPSHOT_TOKENS);
 
-	return state->kind == SNAPSHOT_NODES || is_measured || is_visited(state) || is_credential(state);
+	return state->kind == SNAPSHOT_NODES || is_measured || is_visited(state) || is_credential(state) ||
+	       is_filtered_by_value(state);
 }
 
 static void begin_record(struct state_bin *state, unsigned char type)
@@ -94,6 +138,7 @@ static void begin_record(struct state_bin *state, unsigned char type)
 	state->type = type;
 	state->bytes = 1;
 	state->values = 1;
+	state->has_enterprise_records |= type >= ENTERPRISE_TYPE_FIRST && type <= ENTERPRISE_TYPE_LAST;
 	state->kind = SNAPSHOT_KINDS;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
 		if (types[i].type == type)
@@ -113,6 +158,8 @@ static int end_record(struct state_bin *state, struct msgpack value, struct err 
 	if (visitor->measure)
 		visitor->measure(visitor->context,
 		                 &(struct snapshot_record){ state->type, state->kind, state->bytes, value });
+	if (filter_record(state, value, err) < 0)
+		return -1;
 	return is_visited(state) ? visitor->visit(visitor->context, value, err) : 0;
 }
 
@@ -152,6 +199,7 @@ static size_t collect(struct state_bin *state, const unsigned char *data, size_t
 int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
 {
 	for (size_t at = 0; at < length && !state->is_lost;) {
+		const size_t start = at;
 		struct msgpack value = { 0 };
 		size_t taken = 0;
 
@@ -169,6 +217,8 @@ int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t le
 		}
 		at += taken;
 		state->bytes += taken;
+		if (filter_bytes(state, data + start, at - start, err) < 0)
+			return -1;
 		if (state_bin_is_whole(state) && end_record(state, value, err) < 0)
 			return -1;
 	}

@@ -3,8 +3,8 @@
  * requests.
  *
  * state.bin consists of a header, followed by records until the end of the file. Each record is a type byte followed by
- * one MessagePack value, usually a map. Only catalog registrations, credentials and the records that a visitor needs
- * are held in memory, one at a time. The records of a node's services and checks follow the node's own record.
+ * one MessagePack value, usually a map. Only catalog registrations, credentials and the records that a visitor or
+ * filter needs are held in memory, one at a time. A node's services and checks follow the node's own record.
  *
  * See Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go. Consul never renumbers the record types.
  */
@@ -24,8 +24,10 @@ struct state_bin {
 	struct snapshot_services *services; /* Borrowed. NULL if the service names are not needed. */
 	struct snapshot_credentials *credentials; /* Borrowed. NULL if the credentials are not needed. */
 	struct snapshot_visitor visitor;
+	struct snapshot_filter filter;
 	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
+	bool has_enterprise_records;
 
 	/*
 	 * The following members are internal. is_lost is set if a record is invalid or too large, which stops the
@@ -50,7 +52,7 @@ struct state_bin {
 
 #define STATE_BIN_INIT { .type = SNAPSHOT_TYPE_HEADER, .kind = SNAPSHOT_KINDS, .values = 1, .record = { .max = STATE_BIN_RECORD_MAX, .secret = true } }
 
-/* Parses the next chunk. Fails only if the visitor fails. Use state_bin_is_whole to detect invalid data. */
+/* Parses the next chunk. Fails only if the visitor or the sink fails. state_bin_is_whole detects invalid data. */
 int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 

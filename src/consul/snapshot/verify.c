@@ -9,15 +9,12 @@
 #include <openssl/evp.h>
 
 #include "util/tar.h"
+#include "archive.h"
 #include "state_bin.h"
 #include "util/gzip_stream.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-#define META  "meta.json"
-#define STATE "state.bin"
-#define SUMS  "SHA256SUMS"
 
 /* Limits the number of files in an archive. Consul writes only three. */
 #define ENTRIES_MAX 16
@@ -48,6 +45,7 @@ struct snapshot_check {
 	struct buf *kept; /* Points to `meta` or `sums` while that entry is read, and is NULL for other entries. */
 	bool is_state;    /* Whether the current entry is state.bin. */
 	struct state_bin state;
+	struct buf *ret_meta;
 	uint64_t bytes;
 	bool accepts_bare, is_bare;
 	bool has_failed;
@@ -102,8 +100,10 @@ static int on_entry(void *context, const char *name, uint64_t size, struct err *
 	entry = &check->entries[check->entry_count++];
 	entry->name = xstrdup(name);
 	entry->size = size;
-	check->kept = str_equal(name, META) ? &check->meta : str_equal(name, SUMS) ? &check->sums : NULL;
-	check->is_state = str_equal(name, STATE);
+	check->kept = str_equal(name, ARCHIVE_META)   ? &check->meta
+	              : str_equal(name, ARCHIVE_SUMS) ? &check->sums
+	                                              : NULL;
+	check->is_state = str_equal(name, ARCHIVE_STATE);
 	if (EVP_DigestInit_ex(check->digest, EVP_sha256(), NULL) != 1)
 		return err_set(err, ERR_FAILED, "OpenSSL does not support SHA-256");
 	return 0;
@@ -153,6 +153,8 @@ struct snapshot_check *snapshot_check_new(struct snapshot_check_options options)
 	check->state.visitor = options.visitor;
 	check->state.services = options.services;
 	check->state.credentials = options.credentials;
+	check->state.filter = options.filter;
+	check->ret_meta = options.meta;
 	check->accepts_bare = options.accepts_bare;
 	check->meta = (struct buf)BUF_INIT(META_MAX);
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
@@ -224,11 +226,12 @@ static int check_line(struct snapshot_check *check, const char *line, struct err
 	_cleanup_free_ char *shown = str_visible(name ? name : line, SHOWN_MAX);
 
 	if (!name)
-		return err_set(err, ERR_INVALID, SUMS " in the archive has an unreadable line: %s", shown);
+		return err_set(err, ERR_INVALID, ARCHIVE_SUMS " in the archive has an unreadable line: %s", shown);
 	if (!entry)
-		return err_set(err, ERR_INVALID, "the archive has no %s, which " SUMS " lists", shown);
+		return err_set(err, ERR_INVALID, "the archive has no %s, which " ARCHIVE_SUMS " lists", shown);
 	if (memcmp(entry->sum, sum, SUM_BYTES) != 0)
-		return err_set(err, ERR_INVALID, "%s in the archive does not match its checksum in " SUMS, shown);
+		return err_set(err, ERR_INVALID, "%s in the archive does not match its checksum in " ARCHIVE_SUMS,
+		               shown);
 	entry->is_listed = true;
 	return 0;
 }
@@ -248,8 +251,8 @@ static int check_sums(struct snapshot_check *check, struct err *err)
 	for (size_t i = 0; i < check->entry_count; i++) {
 		const struct entry *entry = &check->entries[i];
 
-		if (!entry->is_listed && !str_equal(entry->name, SUMS))
-			return err_set(err, ERR_INVALID, "the archive has \"%s\", which " SUMS " does not list",
+		if (!entry->is_listed && !str_equal(entry->name, ARCHIVE_SUMS))
+			return err_set(err, ERR_INVALID, "the archive has \"%s\", which " ARCHIVE_SUMS " does not list",
 			               entry->name);
 	}
 	return 0;
@@ -272,22 +275,28 @@ static int64_t saved_at(const cJSON *meta)
 static void copy_content(const struct state_bin *state, struct snapshot_info *info)
 {
 	info->counted = state_bin_is_whole(state);
+	info->has_enterprise_records = state->has_enterprise_records;
 	memcpy(info->datacenter, state->datacenter, sizeof(info->datacenter));
 	memcpy(info->counts, state->counts, sizeof(info->counts));
 }
 
 static void copy_servers(const cJSON *meta, struct snapshot_info *info)
 {
-	size_t length = 0;
-
 	JSON_FOR_EACH (server, json_at(meta, "Configuration.Servers")) {
-		const char *id = json_string_at(server, "ID");
+		const char *id = json_string_or(server, "ID", "");
 
-		if (!id || strspn(id, "0123456789abcdef") < SNAPSHOT_ID_DIGITS || length == sizeof(info->servers) - 1)
+		if (strspn(id, "0123456789abcdef") < SNAPSHOT_ID_DIGITS || info->peer_count == ARRAY_SIZE(info->peers))
 			continue;
-		memcpy(info->servers + length, id, SNAPSHOT_ID_DIGITS);
-		length += SNAPSHOT_ID_DIGITS;
+		if (info->peer_count < SNAPSHOT_SERVERS_MAX)
+			memcpy(info->servers + info->peer_count * SNAPSHOT_ID_DIGITS, id, SNAPSHOT_ID_DIGITS);
+		memcpy(info->peers[info->peer_count++], id, SNAPSHOT_ID_DIGITS);
 	}
+}
+
+void snapshot_list_servers(const struct snapshot_info *info, struct strv *ret)
+{
+	for (size_t i = 0; i < info->peer_count; i++)
+		strv_add(ret, info->peers[i]);
 }
 
 static int read_meta(const struct snapshot_check *check, const struct entry *state, struct snapshot_info *ret_info,
@@ -297,16 +306,17 @@ static int read_meta(const struct snapshot_check *check, const struct entry *sta
 	int64_t index, term, size;
 
 	if (json_parse(buf_text(&check->meta), check->meta.len, &json, err) < 0)
-		return err_wrap(err, META " in the archive");
+		return err_wrap(err, ARCHIVE_META " in the archive");
 	index = json_int_at(json, "Index", -1);
 	term = json_int_at(json, "Term", -1);
 	size = json_int_at(json, "Size", -1);
 	if (index < 0 || term < 0)
-		return err_set(err, ERR_INVALID, META " in the archive is missing the Raft index or term");
+		return err_set(err, ERR_INVALID, ARCHIVE_META " in the archive is missing the Raft index or term");
 	if (size >= 0 && (uint64_t)size != state->size)
 		return err_set(err, ERR_INVALID,
-		               STATE " in the archive has %" PRIu64 " bytes, but " META " says %" PRId64, state->size,
-		               size);
+		               ARCHIVE_STATE " in the archive has %" PRIu64 " bytes, but " ARCHIVE_META
+		                             " says %" PRId64,
+		               state->size, size);
 	*ret_info = (struct snapshot_info){
 		.index = (uint64_t)index,
 		.term = (uint64_t)term,
@@ -331,7 +341,7 @@ static int finish_bare(const struct snapshot_check *check, struct snapshot_info 
 
 int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
 {
-	static const char *const needed[] = { META, SUMS };
+	static const char *const needed[] = { ARCHIVE_META, ARCHIVE_SUMS };
 	const struct entry *state;
 
 	assert(!check->has_failed);
@@ -346,11 +356,18 @@ int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *re
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
 		if (!find_entry(check, needed[i]))
 			return err_set(err, ERR_INVALID, "the archive has no %s", needed[i]);
-	state = find_entry(check, STATE);
+	state = find_entry(check, ARCHIVE_STATE);
 	if (!state)
-		return err_set(err, ERR_INVALID, "the archive has no " STATE);
+		return err_set(err, ERR_INVALID, "the archive has no " ARCHIVE_STATE);
 	if (check_sums(check, err) < 0)
 		return -1;
 	state_bin_end_node(&check->state);
-	return read_meta(check, state, ret_info, err);
+	if (read_meta(check, state, ret_info, err) < 0)
+		return -1;
+	if (check->ret_meta) {
+		buf_release(check->ret_meta);
+		*check->ret_meta = check->meta;
+		check->meta = (struct buf)BUF_INIT(META_MAX);
+	}
+	return 0;
 }
