@@ -126,6 +126,7 @@ struct command {
 	bool passes_operands;                 /* If true, all words after the first operand are passed to another program. */
 	enum complete operand;                /* How the shell completes the operands. */
 	const char *const *operand_choices;   /* The NULL-terminated list of valid operands, or NULL. */
+	const char *later_operand_hint;       /* If set, only the first operand is completed, and later ones get this hint. */
 	const struct option *options; /* The command's option table, or NULL if it has no options. */
 	size_t options_size;          /* The size of the zero-initialized struct that the option table fills. */
 	/* The sections of the help, with the common options first, or NULL. Options in no group are listed last. */

@@ -84,6 +84,7 @@ Test(handle, every_command_finds_the_servers_without_their_name)
 		{ "snapshot", "verify", ARCHIVE },
 		{ "snapshot", "list" },
 		{ "snapshot", "fetch" },
+		{ "snapshot", "get", "latest", "a" },
 		{ "uninstall", "--dry-run" },
 	};
 	static const struct apiserver_route more[] = {

@@ -1,4 +1,6 @@
-/* `snapshot restore --key-prefix`: which keys it writes, and how. tests/e2e/backup/restore_keys.sh has a real Consul.
+/*
+ * `snapshot restore` with --key or --key-prefix: which keys it writes, and how. tests/e2e/backup/restore_keys.sh has a
+ * real Consul.
  */
 #include "cli.h"
 
@@ -284,4 +286,62 @@ Test(restore_keys, continues_past_a_prefix_that_cannot_be_listed)
 	RESTORE(1, "--key-prefix=a/", "--key-prefix=b/", "--yes");
 	cr_expect_str_eq(transaction(0), "[" WRITE_NEW("b/x") "]");
 	cli_assert_says(&result, "Rejected by Consul (5): a/d cannot list its prefix: HTTP 400");
+}
+
+Test(restore_keys, reads_and_writes_only_the_named_key)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(0, "--key=/a/d", "--key=a/d", "--yes");
+	cli_assert_says(&result, "has the key \"a/d\".");
+	cli_assert_says(&result, "1 to write, 0 unchanged. No key");
+	cr_expect_str_eq(transaction(0), "[" WRITE_VALUE "]");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*"), 1);
+	cr_expect_str_eq(apiserver_find(cluster_api(cluster), "GET", "/v1/kv/a%2Fd", 0)->query, "consistent");
+}
+
+Test(restore_keys, combines_keys_with_prefixes)
+{
+	start((struct apiserver_route){ .pod = "*", .path = "/v1/kv/b%2Fx", .answer.status = 404 });
+	RESTORE(0, "--key=b/x", "--key=a/d", "--key-prefix=a/", "--yes");
+	cli_assert_says(&result, "4 to write, 1 unchanged, 1 only in the cluster");
+	cr_expect_str_eq(transaction(0), "[" WRITE_MISSING "," WRITE_VALUE "," WRITE_FLAGS "," WRITE_NEW("b/x") "]");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*"), 2);
+}
+
+Test(restore_keys, writes_nothing_if_the_snapshot_does_not_have_a_named_key)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(1, "--key=a/d", "--key=a/", "--key=a/t", "--yes");
+	cli_assert_says(&result, "has no key \"a/\" or \"a/t\"; nothing was restored");
+	cr_expect_eq(cluster_changes_writes(&changes), 0);
+}
+
+Test(restore_keys, an_empty_key_is_not_a_full_restore)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(1, "--key=", "--yes", "--no-undo");
+	cli_assert_says(&result, "--key must be the full name of a key");
+}
+
+Test(restore_keys, a_named_key_that_cannot_be_read_does_not_count_as_missing)
+{
+	start((struct apiserver_route){
+	    .pod = "*", .path = "/v1/kv/*", .answer = { .status = 403, .body = "Permission denied" } });
+	RESTORE(1, "--key=a/d", "--yes");
+	cli_assert_says(&result, "key \"a/d\"");
+	cr_expect_str_empty(transaction(0));
+}
+
+Test(restore_keys, finds_a_named_key_in_its_parent_if_consul_rejects_its_url)
+{
+	start((struct apiserver_route){ .pod = "*", .method = "GET", .path = "/v1/kv/a%2Fd", .answer.status = 301 });
+	RESTORE(0, "--key=a/d", "--yes");
+	cr_expect_str_eq(transaction(0), "[" WRITE_VALUE "]");
+}
+
+Test(restore_keys, the_resume_command_repeats_the_named_keys)
+{
+	start(rejecting((char[]){ "KV" }, 500));
+	RESTORE(1, "--key=a/d", "--key=a/f", "--yes");
+	cli_assert_says(&result, " --key a/d --key a/f --yes");
 }

@@ -109,6 +109,7 @@ ARGUMENTS = {
     "kubectl consul explain %s": [("acl-denied",)],
     "kubectl consul snapshot %s {set}": [("save", NAME), ("restore", NAME)],
     "kubectl consul snapshot restore %s%s {set}": [("", "consul.snap"), ("./", "consul.snap")],
+    "kubectl consul snapshot restore %s --key %s": [("consul.snap", "app/color")],
     "kubectl consul snapshot restore %s --key-prefix /": [("consul.snap",)],
     "echo %s | kubectl create": [("'%s'" % json.dumps({**BUDGET, "metadata": {"name": NAME}}),)],
     "kubectl auth can-i %s secret/%s": [("get", "get", NAME)],

@@ -25,7 +25,12 @@ struct places {
 	bool has_cron_job;
 	int64_t scheduled_at;     /* When the CronJob was created, or 0. */
 	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */
-	bool pod_reads_remote;
+	enum snapshot_pod_use pod_use;
+	/*
+	 * The caller may set this flag to read both locations through one pod. It is cleared if that pod cannot start,
+	 * because a pod that needs only one location may still work.
+	 */
+	bool shares_pod;
 	struct stored_list list;
 	bool is_partial; /* True if only one of the PVC and the remote storage could be read. A warning was printed. */
 };

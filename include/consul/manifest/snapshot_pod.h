@@ -134,6 +134,7 @@ enum snapshot_pod_use {
 	SNAPSHOT_POD_REHEARSAL, /* provides start_server, last_words, peak_memory_kib and removed_nodes */
 	SNAPSHOT_POD_CLAIM,     /* provides list_claim, read_claim and the functions of undo.sh */
 	SNAPSHOT_POD_REMOTE,    /* provides try_remote, list_remote, read_remote, read_remote_time and undo.sh */
+	SNAPSHOT_POD_PLACES,    /* provides the functions of the previous two uses, if the job has a PVC and a remote */
 	SNAPSHOT_POD_PLAIN,     /* provides no functions; the caller adds its own volumes and scripts */
 };
 

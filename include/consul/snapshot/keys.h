@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/keys.h - restores the keys that have certain prefixes from a snapshot.
+ * consul/snapshot/keys.h - restores keys from a snapshot, which are selected by their names or prefixes.
  *
  * The file is read twice, so that only key names and SHA-256 sums are held in memory. Read it with the visitor
  * keys_collect, call keys_compare, read it again with the visitor keys_write, and then call keys_flush. Each write is a
@@ -8,8 +8,8 @@
  * If Consul rejects a key because of its name, its size or an ACL rule, the key becomes KEY_REJECTED and the functions
  * continue. They fail only for errors that affect all keys, such as a lost connection or a cluster without a leader.
  *
- * This requires the RBAC permissions listed in consul/agent/http.h, and the ACL permission key:write on the prefixes.
- * See the pages "kv" and "txn" in Consul's API documentation.
+ * This requires the RBAC permissions listed in consul/agent/http.h, and the ACL permission key:write on the selected
+ * keys. See the pages "kv" and "txn" in Consul's API documentation.
  */
 #ifndef CONSUL_SNAPSHOT_KEYS_H
 #define CONSUL_SNAPSHOT_KEYS_H
@@ -50,8 +50,9 @@ struct pending_key {
 	struct buf value; /* May contain secrets. */
 };
 
-/* Holds the state of a key restore. Zero-initialize the struct, and then set `prefixes`. */
+/* Holds the state of a key restore. Zero-initialize the struct, and then set `names` or `prefixes`. */
 struct saved_keys {
+	struct strv names;        /* Owned. Each name selects exactly one key, and occurs once. */
 	struct strv prefixes;     /* Owned. Prefixes may overlap, and "" matches all keys. */
 	struct acl_caller caller; /* Must be set before keys_compare is called. */
 	int64_t idle_ms;          /* Each response extends caller.deadline_ms to now + idle_ms. */
@@ -75,7 +76,8 @@ snapshot_visit_fn keys_collect, keys_write;
 int keys_compare(struct saved_keys *keys, struct err *err) __attribute__((warn_unused_result));
 int keys_flush(struct saved_keys *keys, struct err *err) __attribute__((warn_unused_result));
 
-/* Returns whether a collected key starts with prefix. */
+/* These functions return whether a collected key has this name, or starts with this prefix. */
+bool keys_have_name(const struct saved_keys *keys, const char *name);
 bool keys_have_prefix(const struct saved_keys *keys, const char *prefix);
 
 size_t keys_count(const struct saved_keys *keys, enum key_status status);

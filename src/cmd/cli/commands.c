@@ -11,7 +11,7 @@
 	each(client_agent) each(client_machine) each(client_dataplane) each(client_helm) \
 	each(ui) each(exec) each(shell) each(logs) each(history) each(report) \
 	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_verify) each(snapshot_restore) \
-	each(snapshot_schedule) each(snapshot_list) each(snapshot_fetch) \
+	each(snapshot_schedule) each(snapshot_list) each(snapshot_fetch) each(snapshot_get) \
 	each(explain) each(version) each(completion) each(options) each(help)
 /* clang-format on */
 

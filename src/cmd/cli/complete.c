@@ -262,6 +262,8 @@ static void want_operand(const struct program *program, struct completion *compl
 	else if (completion->used.count >= command->operands_max)
 		complete_hint(completion, command->operands_max == 0 ? "This command accepts only options."
 		                                                     : "Only options can follow.");
+	else if (completion->used.count > 0 && command->later_operand_hint)
+		complete_hint(completion, command->later_operand_hint);
 	else {
 		if (command->operand_choices)
 			add_choices(command->operand_choices, completion);

@@ -2,6 +2,8 @@
 #include <inttypes.h>
 
 #include "consul/backup/choice.h"
+#include "consul/snapshot/key_lookup.h"
+#include "list_key.h"
 #include "listing.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -15,12 +17,15 @@ enum list_output { LIST_TABLE, LIST_WIDE, LIST_JSON };
 
 struct list_options {
 	struct snapshot_remote from;
+	const char *key;
 	enum list_output output;
 };
 
 static const char *const output_choices[] = { "", "wide", "json", NULL };
 
 static const struct option list_option_table[] = {
+	OPTION(struct list_options, key, OPTION_STRING, "key", .value_name = "KEY",
+	       .help = "Read each snapshot, and show whether this KV key changed in it. Values are not printed."),
 	LISTING_OPTIONS(struct list_options),
 	OPTION(struct list_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
 	       .default_text = "", .value_name = "wide|json", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
@@ -33,12 +38,13 @@ static cJSON *number_json(const struct stored_snapshot *item, enum stored_number
 	return item->numbers[which] < 0 ? NULL : json_int(item->numbers[which]);
 }
 
-static cJSON *items_json(const struct stored_snapshot *items, size_t count)
+static cJSON *items_json(const struct stored_snapshot *items, size_t count, const struct key_history *history)
 {
 	cJSON *list = cJSON_CreateArray();
 
 	ARRAY_FOR_EACH (item, items, count) {
 		_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at);
+		const struct key_version *version = key_history_find(history, item);
 
 		/* clang-format off */
 		cJSON_AddItemToArray(list, json_object("name", json_string(item->name),
@@ -46,7 +52,7 @@ static cJSON *items_json(const struct stored_snapshot *items, size_t count)
 						       "series", *item->series ? json_string(item->series) : NULL,
 						       "savedAt", json_string(time),
 						       "bytes", json_int((int64_t)item->bytes),
-						       "place", json_string(item->is_remote ? "remote" : "claim"),
+						       "place", json_string(listing_place(item, false)),
 						       "verified", json_bool(item->is_verified),
 						       "keys", number_json(item, STORED_KEYS),
 						       "services", number_json(item, STORED_SERVICES),
@@ -55,30 +61,43 @@ static cJSON *items_json(const struct stored_snapshot *items, size_t count)
 						       "clusterId", json_string(item->cluster_id),
 						       "held", json_bool(item->held_because),
 						       "heldBecause", json_string(item->held_because),
+						       "keyChange", version ? json_string(key_change_name(version->change)) : NULL,
+						       "keyError", version ? json_string(version->error) : NULL,
 						       NULL));
 		/* clang-format on */
 	}
 	return list;
 }
 
-static cJSON *places_json(const struct places *places)
+static bool is_complete(const struct places *places, const struct key_history *history)
+{
+	return !places->is_partial && key_history_count_unread(history) == 0;
+}
+
+/* Without --key, the history is empty. */
+static cJSON *places_json(const struct places *places, const struct key_history *history)
 {
 	const struct stored_list *list = &places->list;
 
-	return json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("SnapshotList"),
-	                   "complete", json_bool(!places->is_partial), "items", items_json(list->items, list->count),
-	                   "undoCopies", items_json(list->copies, list->copy_count), NULL);
+	/* clang-format off */
+	return json_object("apiVersion", json_string("kubectl-consul/v1"),
+			   "kind", json_string("SnapshotList"),
+			   "key", json_string(history->key),
+			   "complete", json_bool(is_complete(places, history)),
+			   "items", items_json(list->items, list->count, history),
+			   "undoCopies", items_json(list->copies, list->copy_count, history),
+			   NULL);
+	/* clang-format on */
 }
 
 static void add_row(struct table *table, const struct stored_snapshot *item, bool in_both)
 {
 	_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at), *size = size_text(item->bytes);
 	_cleanup_free_ char *age = clock_format_age(clock_wall_s() - item->saved_at);
-	const char *place = item->is_remote ? "remote" : "claim";
 	const char *cells[] = { time,
 		                age,
 		                size,
-		                in_both ? "both" : place,
+		                listing_place(item, in_both),
 		                item->is_verified ? "yes" : "no",
 		                item->cluster,
 		                item->series,
@@ -132,8 +151,7 @@ void listing_print(const struct cmd_context *context, const struct stored_list *
 	table_set_wide(table, is_wide);
 	for (size_t i = 0; i < list->count; i++) {
 		const struct stored_snapshot *item = &list->items[i];
-		bool in_both =
-		    i + 1 < list->count && str_equal(item[1].name, item->name) && item[1].bytes == item->bytes;
+		bool in_both = i + 1 < list->count && stored_is_same_file(item, item + 1);
 
 		add_row(table, item, in_both);
 		i += in_both;
@@ -210,20 +228,80 @@ static void notify_loss(const struct cmd_context *context, const struct places *
 	cmd_notify(context, "  %s", restore);
 }
 
+static void notify_none(const struct cmd_context *context, const struct places *places)
+{
+	cmd_notify(context, "No snapshots found%s.",
+	           places->is_partial ? " in the readable location; the other location could not be read" : "");
+}
+
+static void notify_reading(const struct cmd_context *context, const struct key_history *history)
+{
+	_cleanup_free_ char *size = NULL;
+	uint64_t bytes = 0;
+
+	ARRAY_FOR_EACH (version, history->versions, history->count)
+		bytes += version->item->bytes;
+	size = size_text(bytes);
+	if (history->count > 0)
+		cmd_notify(context, "Reading %zu snapshot%s (%s).", history->count, PLURAL(history->count), size);
+}
+
+static void print_history(const struct cmd_context *context, const struct places *places,
+                          const struct key_history *history)
+{
+	const struct list_options *options = context->options;
+
+	if (options->output == LIST_JSON)
+		cmd_print_json(context, places_json(places, history));
+	else if (history->count > 0)
+		list_key_print(context, history, options->output == LIST_WIDE);
+	else
+		notify_none(context, places);
+	list_key_notify_unread(context, places, history);
+}
+
+/* After Ctrl-C or a timeout, the snapshots that were read until then are still shown. */
+static int list_key(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct list_options *options = context->options;
+	_cleanup_(places_release) struct places places = { .shares_pod = true };
+	_cleanup_(key_history_release) struct key_history history = { 0 };
+	int status;
+
+	if (key_name_check(options->key, "--key", err) < 0)
+		return -1;
+	if (listing_read(context, &options->from, &places, err) < 0)
+		return -1;
+	key_history_init(&history, &places, key_name_of(options->key));
+	notify_reading(context, &history);
+	status = key_history_read(&history, &places, err);
+	if (status < 0)
+		cmd_end_line(context, err);
+	key_history_compare(&history, &places);
+	print_history(context, &places, &history);
+	if (status < 0)
+		return -1;
+	if (options->output != LIST_JSON && !options->from.path)
+		list_key_notify_restore(context, &places, &history);
+	*ret_exit_code = !is_complete(&places, &history);
+	return 0;
+}
+
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct list_options *options = context->options;
 	_cleanup_(places_release) struct places places = { 0 };
 
+	if (options->key)
+		return list_key(context, ret_exit_code, err);
 	if (listing_read(context, &options->from, &places, err) < 0)
 		return -1;
 	if (options->output == LIST_JSON)
-		cmd_print_json(context, places_json(&places));
+		cmd_print_json(context, places_json(&places, &(struct key_history){ 0 }));
 	else if (places.list.count > 0)
 		listing_print(context, &places.list, options->output == LIST_WIDE);
 	else
-		cmd_notify(context, "No snapshots found%s.",
-		           places.is_partial ? " in the readable location; the other location could not be read" : "");
+		notify_none(context, &places);
 	if (options->output != LIST_JSON) {
 		notify_copies(context, &places);
 		notify_held(context, &places);

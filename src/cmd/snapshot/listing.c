@@ -51,6 +51,13 @@ int listing_read(const struct cmd_context *context, const struct snapshot_remote
 	return 0;
 }
 
+const char *listing_place(const struct stored_snapshot *item, bool in_both)
+{
+	if (in_both)
+		return "both";
+	return item->is_remote ? "remote" : "claim";
+}
+
 char *listing_command(const char *command, const struct snapshot_remote *from)
 {
 	struct buf words = BUF_TEXT;

@@ -18,6 +18,9 @@
 int listing_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Returns the cell for the column PLACE. */
+const char *listing_place(const struct stored_snapshot *item, bool in_both);
+
 /* Prints the table of snapshots. Defined in list.c. */
 void listing_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide);
 

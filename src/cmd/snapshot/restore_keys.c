@@ -1,12 +1,13 @@
 /*
- * Implements `kubectl consul snapshot restore --key-prefix`. The command shows which keys are missing or differ, asks
- * for confirmation, and writes only those keys.
+ * Implements `kubectl consul snapshot restore` with --key or --key-prefix. The command shows which keys are missing or
+ * differ, asks for confirmation, and writes only those keys.
  */
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/observe/diagnostics/damage.h"
+#include "consul/snapshot/key_lookup.h"
 #include "consul/snapshot/keys.h"
 #include "consul/snapshot/restore.h"
 #include "restore.h"
@@ -84,19 +85,50 @@ static bool will_write(const struct keys_run *run)
 	return run->options->dry_run == CHANGE_DRY_RUN_NONE && count_to_write(&run->keys) > 0;
 }
 
-/* Returns `the prefix "a/"` or `the prefixes "a/" and "b/"` as a new string. */
-static char *describe_prefixes(const struct strv *prefixes, const char *last_separator)
+/* Returns `"a/", "b/" and "c/"` as a new string. */
+static char *quote_all(const struct strv *names, const char *last_separator)
 {
 	_cleanup_strv_ struct strv quoted = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
 
-	for (size_t i = 0; i < prefixes->count; i++) {
-		_cleanup_free_ char *visible = str_visible(prefixes->items[i], 0);
+	for (size_t i = 0; i < names->count; i++) {
+		_cleanup_free_ char *visible = str_visible(names->items[i], 0);
 
 		strv_addf(&quoted, "\"%s\"", *visible ? visible : "/");
 	}
-	list = strv_join(&quoted, ", ", last_separator);
+	return strv_join(&quoted, ", ", last_separator);
+}
+
+/* Returns `the prefix "a/"` or `the prefixes "a/" and "b/"` as a new string. */
+static char *describe_prefixes(const struct strv *prefixes, const char *last_separator)
+{
+	_cleanup_free_ char *list = quote_all(prefixes, last_separator);
+
 	return xasprintf("the prefix%s %s", prefixes->count == 1 ? "" : "es", list);
+}
+
+/* Returns `the key "a/b"` or `2 keys with the prefix "a/"` as a new string. */
+static char *describe_selection(const struct saved_keys *keys)
+{
+	_cleanup_free_ char *names = quote_all(&keys->names, " and ");
+	_cleanup_free_ char *prefixes = describe_prefixes(&keys->prefixes, " and ");
+
+	if (keys->prefixes.count == 0)
+		return xasprintf("the key%s %s", PLURAL(keys->names.count), names);
+	if (keys->names.count == 0)
+		return xasprintf("%zu key%s with %s", keys->count, PLURAL(keys->count), prefixes);
+	return xasprintf("%zu key%s with the name%s %s or %s", keys->count, PLURAL(keys->count),
+	                 PLURAL(keys->names.count), names, prefixes);
+}
+
+/* Other keys of the cluster are counted only under a prefix. */
+static char *describe_counts(const struct saved_keys *keys)
+{
+	struct buf text = BUF_TEXT;
+
+	buf_addf(&text, "%zu to write, %zu unchanged", count_to_write(keys), keys_count(keys, KEY_SAME));
+	if (keys->prefixes.count > 0)
+		buf_addf(&text, ", %zu only in the cluster", keys->only_in_cluster);
+	return buf_detach(&text);
 }
 
 static int show_plan(void *context, const struct cmd_context *screen, bool asks, struct err *err)
@@ -108,13 +140,12 @@ static int show_plan(void *context, const struct cmd_context *screen, bool asks,
 	             writes = count_to_write(keys);
 	const char *open = restore_open_warning(&run->file.info, &keys->caller.server->view.self);
 	_cleanup_free_ char *time = snapshot_file_time(&run->file.info, run->state.taken_at);
-	_cleanup_free_ char *prefixes = describe_prefixes(&keys->prefixes, " and ");
+	_cleanup_free_ char *selection = describe_selection(keys), *counts = describe_counts(keys);
 	_cleanup_buf_ struct buf head = BUF_TEXT, tail = BUF_TEXT;
 
 	(void)asks, (void)err;
-	cmd_add_linef(&head, term, "", "%s, saved %s, has %zu key%s with %s.",
-	              run->file.label ? "The snapshot" : run->file.shown, time, keys->count, PLURAL(keys->count),
-	              prefixes);
+	cmd_add_linef(&head, term, "", "%s, saved %s, has %s.", run->file.label ? "The snapshot" : run->file.shown,
+	              time, selection);
 	fputs(buf_text(&head), screen->output);
 	print_keys(screen, run, KEY_WAS_LOCKED, "Skipped, because they were locked when the snapshot was saved",
 	           SIZE_MAX);
@@ -124,9 +155,8 @@ static int show_plan(void *context, const struct cmd_context *screen, bool asks,
 	           "Different from the snapshot, but skipped, because they are locked by a session", most);
 	if (keys_count(keys, KEY_REJECTED) > 0 && will_write(run))
 		print_keys(screen, run, KEY_REJECTED, "Skipped, because Consul refused to list them", most);
-	cmd_add_linef(
-	    &tail, term, "", "%s/%s: %zu to write, %zu unchanged, %zu only in the cluster. No key is deleted.",
-	    run->state.namespace_name, run->state.set.name, writes, keys_count(keys, KEY_SAME), keys->only_in_cluster);
+	cmd_add_linef(&tail, term, "", "%s/%s: %s. No key is deleted.", run->state.namespace_name, run->state.set.name,
+	              counts);
 	if (open && writes > 0)
 		cmd_add_line(&tail, term, open, "");
 	fprintf(screen->output, "\n%s", buf_text(&tail));
@@ -159,6 +189,24 @@ static int check_prefixes(const struct keys_run *run, struct err *err)
 	                "keys with the snapshot, use the prefix \"/\": --key-prefix / --dry-run");
 }
 
+/* Fails if the snapshot does not have a key that --key names, so that nothing is written. */
+static int check_names(const struct keys_run *run, struct err *err)
+{
+	const struct strv *names = &run->keys.names;
+	_cleanup_strv_ struct strv missing = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < names->count; i++)
+		if (!keys_have_name(&run->keys, names->items[i]))
+			strv_add(&missing, names->items[i]);
+	if (missing.count == 0)
+		return 0;
+	list = quote_all(&missing, " or ");
+	err_set(err, ERR_NOT_FOUND, "%s has no key %s; nothing was restored", run->file.shown, list);
+	return err_hint(err, "check the spelling, or find a snapshot that has the key with `snapshot list --key`\n"
+	                     "to restore all keys under a path, use --key-prefix");
+}
+
 static int read_file(struct keys_run *run, struct err *err)
 {
 	run->file.visitor =
@@ -176,6 +224,8 @@ static int read_file(struct keys_run *run, struct err *err)
 		           "Warning: skipping %zu of the snapshot's keys. Keys are skipped if they are outside the "
 		           "default namespace or partition, or have a NUL byte in their name.",
 		           run->keys.left_out);
+	if (check_names(run, err) < 0)
+		return -1;
 	return check_prefixes(run, err);
 }
 
@@ -239,7 +289,7 @@ static int compare_keys(struct keys_run *run, struct err *err)
 	/* Without a token, Consul silently omits the keys that ACLs protect, so all keys would appear to be missing. */
 	if (!access_token(&run->cluster->access) && !run->keys.caller.server->view.self_known) {
 		err_set(err, ERR_FORBIDDEN, "cannot compare the keys: the servers refuse requests without a token");
-		return err_hint(err, "pass a token that has key:write on the whole prefix: --token-file FILE");
+		return err_hint(err, "pass a token that has key:write on all selected keys: --token-file FILE");
 	}
 	if (keys_compare(&run->keys, err) < 0)
 		return err_wrap(err, "cannot compare the keys");
@@ -285,6 +335,20 @@ static int run_steps(struct keys_run *run, struct err *err)
 	return check_rejected(&run->keys, err);
 }
 
+static int select_keys(const struct restore_options *options, struct saved_keys *keys, struct err *err)
+{
+	if (strv_contains(&options->key_prefixes, ""))
+		return err_set(err, ERR_USAGE, "--key-prefix must not be empty; use / for all keys");
+	for (size_t i = 0; i < options->key_prefixes.count; i++)
+		strv_add_once(&keys->prefixes, key_name_of(options->key_prefixes.items[i]));
+	for (size_t i = 0; i < options->keys.count; i++) {
+		if (key_name_check(options->keys.items[i], "--key", err) < 0)
+			return -1;
+		strv_add_once(&keys->names, key_name_of(options->keys.items[i]));
+	}
+	return 0;
+}
+
 int restore_keys(const struct cmd_context *context, struct err *err)
 {
 	const struct restore_options *options = context->options;
@@ -293,15 +357,9 @@ int restore_keys(const struct cmd_context *context, struct err *err)
 	};
 	int status;
 
-	if (strv_contains(&options->key_prefixes, ""))
-		return err_set(err, ERR_USAGE, "--key-prefix must not be empty; use / for all keys");
-	/* A leading slash is ignored, as it is by `consul kv`. */
-	for (size_t i = 0; i < options->key_prefixes.count; i++) {
-		const char *prefix = options->key_prefixes.items[i];
-
-		strv_add_once(&run.keys.prefixes, prefix + (*prefix == '/'));
-	}
-	status = run_steps(&run, err);
+	status = select_keys(options, &run.keys, err);
+	if (status == 0)
+		status = run_steps(&run, err);
 	keys_release(&run.keys);
 	snapshot_file_release(&run.file);
 	cluster_state_release(&run.state);

@@ -20,6 +20,8 @@ int source_hint(const struct cmd_context *context, const struct consul_cluster *
 	struct cmd_context changed = *context;
 
 	strv_add(&operands, snapshot ? snapshot : words.operands.items[0]);
+	for (size_t i = 1; i < words.operands.count; i++)
+		strv_add(&operands, words.operands.items[i]);
 	words.operands = operands;
 	changed.words = &words;
 	arguments = resume_arguments_with(&changed, snapshot_option ? WORDS("snapshot") : NULL,
@@ -101,10 +103,10 @@ static int find_named(struct places *places, struct choice_filter filter, const 
 
 /* The snapshot is downloaded once, before the plan, so no later job can change or remove what is restored. */
 static int download(const struct cmd_context *context, struct places *places, const struct stored_snapshot *item,
-                    struct snapshot_file *file, struct err *err)
+                    bool keep, struct snapshot_file *file, struct err *err)
 {
 	_cleanup_free_ char *contents = stored_describe(item);
-	struct snapshot_target target;
+	struct snapshot_target target = { .visitor = file->visitor };
 
 	file->label = choice_label(places, item);
 	file->stored_name = xstrdup(item->name);
@@ -113,7 +115,7 @@ static int download(const struct cmd_context *context, struct places *places, co
 		cmd_notify(context, "Warning: %s was saved by another schedule, for a cluster named %s.", file->shown,
 		           item->cluster);
 	cmd_notify(context, "Reading the snapshot from the %s (%s).", item->is_remote ? "remote" : "PVC", contents);
-	if (snapshot_file_receive(file, &target, err) < 0)
+	if (keep && snapshot_file_receive(file, &target, err) < 0)
 		return -1;
 	target.idle_ms = places->cluster->idle_ms;
 	return places_copy(places, item, &target, &file->info, err);
@@ -134,7 +136,7 @@ static int list_after_first_job(const struct cmd_context *context, const struct 
 }
 
 static int read_scheduled(const struct cmd_context *context, const char *operand, struct choice_filter filter,
-                          struct snapshot_file *file, struct err *err)
+                          bool keep, struct snapshot_file *file, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(places_release) struct places places = { 0 };
@@ -160,7 +162,7 @@ static int read_scheduled(const struct cmd_context *context, const char *operand
 		status = find_latest(context, &places, &state, &item, err);
 	else
 		status = find_named(&places, filter, operand, &item, err);
-	if (status == 0 && item && download(context, &places, item, file, err) == 0)
+	if (status == 0 && item && download(context, &places, item, keep, file, err) == 0)
 		return 0;
 	if (err->kind != ERR_INTERRUPTED && places.list.count > 0)
 		printed_hint_command(err, cluster_target(places.cluster), "to list the snapshots",
@@ -179,7 +181,7 @@ int source_read(const struct cmd_context *context, bool keep, struct snapshot_fi
 
 	/* A broken link counts as a local file, because the user did not mean a scheduled snapshot. */
 	if ((is_latest || is_time || filter.name) && (lstat(operand, &info) < 0 || S_ISDIR(info.st_mode)))
-		return read_scheduled(context, operand, filter, file, err);
+		return read_scheduled(context, operand, filter, keep, file, err);
 	if (is_latest)
 		cmd_notify(context, "Using the local file ./%s instead of a scheduled snapshot.", operand);
 	if (snapshot_file_read(context, operand, keep, file, err) == 0)

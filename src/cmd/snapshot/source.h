@@ -1,4 +1,4 @@
-/* cmd/snapshot/source.h - reads the snapshot that the operand of `snapshot restore`, `verify` or `inspect` names. */
+/* cmd/snapshot/source.h - reads the snapshot that the first operand of a `snapshot` command names. */
 #ifndef CMD_SNAPSHOT_SOURCE_H
 #define CMD_SNAPSHOT_SOURCE_H
 

@@ -121,18 +121,35 @@ void places_close(struct places *places)
 	temporary_pod_close(&places->pod);
 }
 
-/* Opens a pod that reads this location. A pod that is already open is reused if it reads the same location. */
-static int open_pod(struct places *places, bool is_remote, struct err *err)
+/* A pod that is already open is reused if it has the same use. */
+static int open_pod_for(struct places *places, enum snapshot_pod_use use, struct err *err)
 {
 	struct temporary_pod *pod = &places->pod;
 
-	if (pod->path && places->pod_reads_remote == is_remote)
+	if (pod->path && places->pod_use == use)
 		return 0;
 	places_close(places);
-	places->pod_reads_remote = is_remote;
+	places->pod_use = use;
 	pod->cluster = places->cluster;
 	pod->deadline_ms = clock_monotonic_ms() + places->timeout_ms;
-	return temporary_pod_open(pod, places->template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_CLAIM, err);
+	if (temporary_pod_open(pod, places->template, use, err) == 0)
+		return 0;
+	places_close(places);
+	return -1;
+}
+
+/* Opens a pod that reads this location. */
+static int open_pod(struct places *places, bool is_remote, struct err *err)
+{
+	if (places->shares_pod && places->settings.has_claim && places->settings.remote.path) {
+		if (open_pod_for(places, SNAPSHOT_POD_PLACES, err) == 0)
+			return 0;
+		if (err->kind == ERR_INTERRUPTED)
+			return -1;
+		err_release(err);
+		places->shares_pod = false;
+	}
+	return open_pod_for(places, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_CLAIM, err);
 }
 
 /* The pod has the installation's own series in its environment, so the user needs no access to its ConfigMap. */

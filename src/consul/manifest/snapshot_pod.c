@@ -363,11 +363,11 @@ bool snapshot_pod_is_copied(const cJSON *template, const char *namespace_name)
 }
 
 /*
- * Returns a copy of a list of volumes or mounts, without the job's PVC, token, TLS files and remote settings. The entry
- * whose name is in the argument `volume` is kept even if it is one of those, and "tls" also stands for the CA's
- * ConfigMap. Volumes that users have added are also kept.
+ * Returns a copy of a list of volumes or mounts, without the job's PVC, token, TLS files and remote settings. The
+ * entries that are named in `wanted` are kept, and "tls" also stands for the CA's ConfigMap. Volumes that users have
+ * added are also kept.
  */
-static cJSON *only_for(const cJSON *list, const char *volume)
+static cJSON *only_for(const cJSON *list, const char *const *wanted)
 {
 	static const char *const of_job[] = { "snapshots", "tls", "token", "remote", NULL };
 	cJSON *kept = cJSON_CreateArray();
@@ -377,31 +377,46 @@ static cJSON *only_for(const cJSON *list, const char *volume)
 
 		if (str_equal(name, SCHEDULE_CA_VOLUME))
 			name = "tls";
-		if (str_equal(name, volume) || !str_is_one_of(name, of_job))
+		if (str_is_one_of(name, wanted) || !str_is_one_of(name, of_job))
 			cJSON_AddItemToArray(kept, cJSON_Duplicate(item, true));
 	}
 	return kept;
 }
 
+static cJSON *temporary_scripts(const char *const *scripts)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	buf_addf(&text, "%s%s%s", snapshot_script_common, snapshot_script_temporary, snapshot_script_content);
+	for (const char *const *script = scripts; *script; script++)
+		buf_adds(&text, *script);
+	return json_string(buf_text(&text));
+}
+
 cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 {
 	static const struct {
-		const char *container, *volume, *script, *second_script;
+		const char *container, *volumes[3], *scripts[5]; /* Both lists end with NULL. */
 	} uses[] = {
-		[SNAPSHOT_POD_SERVERS] = { SAVE_CONTAINER, "tls", snapshot_script_rehearsal, snapshot_script_save },
-		[SNAPSHOT_POD_REHEARSAL] = { SAVE_CONTAINER, NULL, snapshot_script_rehearsal, "" },
-		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER, "snapshots", snapshot_script_retention,
-		                         snapshot_script_store },
-		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD, "remote", snapshot_script_retention,
-		                          snapshot_script_remote },
-		[SNAPSHOT_POD_PLAIN] = { SAVE_CONTAINER, NULL, "", "" },
+		[SNAPSHOT_POD_SERVERS] = { SAVE_CONTAINER,
+		                           { "tls" },
+		                           { snapshot_script_rehearsal, snapshot_script_save } },
+		[SNAPSHOT_POD_REHEARSAL] = { SAVE_CONTAINER, { NULL }, { snapshot_script_rehearsal } },
+		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER,
+		                         { "snapshots" },
+		                         { snapshot_script_retention, snapshot_script_store, snapshot_script_undo } },
+		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD,
+		                          { "remote" },
+		                          { snapshot_script_retention, snapshot_script_remote, snapshot_script_undo } },
+		[SNAPSHOT_POD_PLACES] = { SCHEDULE_UPLOAD,
+		                          { "snapshots", "remote" },
+		                          { snapshot_script_retention, snapshot_script_remote, snapshot_script_store,
+		                            snapshot_script_undo } },
+		[SNAPSHOT_POD_PLAIN] = { SAVE_CONTAINER, { NULL }, { NULL } },
 	};
 	const cJSON *like = snapshot_pod_container(template, uses[use].container);
 	cJSON *spec = json_copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
-	cJSON *scripts =
-	    json_stringf("%s%s%s%s%s%s", snapshot_script_common, snapshot_script_temporary, snapshot_script_content,
-	                 uses[use].script, uses[use].second_script,
-	                 use == SNAPSHOT_POD_CLAIM || use == SNAPSHOT_POD_REMOTE ? snapshot_script_undo : "");
+	cJSON *scripts = temporary_scripts(uses[use].scripts);
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), json_copy_at(like, "env"));
 
 	/*
@@ -413,11 +428,12 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));
 	json_set(only, "command", shell_command(json_string("eval \"$" SNAPSHOT_POD_SCRIPTS "\"; wait_while_held")));
-	json_set(only, "env", add_missing(environment, common_environment(use == SNAPSHOT_POD_CLAIM)));
-	json_set(only, "volumeMounts", only_for(json_get(like, "volumeMounts"), uses[use].volume));
+	json_set(only, "env",
+	         add_missing(environment, common_environment(str_is_one_of("snapshots", uses[use].volumes))));
+	json_set(only, "volumeMounts", only_for(json_get(like, "volumeMounts"), uses[use].volumes));
 	json_set(spec, "initContainers", NULL);
 	json_set(spec, "containers", json_array(only));
-	json_set(spec, "volumes", only_for(json_at(template, "spec.volumes"), uses[use].volume));
+	json_set(spec, "volumes", only_for(json_at(template, "spec.volumes"), uses[use].volumes));
 	json_set(spec, "activeDeadlineSeconds", json_int(TEMPORARY_SECONDS));
 	json_set(spec, "terminationGracePeriodSeconds", json_int(1));
 	return json_object("metadata", json_copy_at(template, "metadata"), "spec", spec, NULL);

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 
 #include "consul/agent/http.h"
+#include "consul/snapshot/key_lookup.h"
 #include "util/base64.h"
 #include "util/clock.h"
 #include "util/json_stream.h"
@@ -15,6 +16,9 @@
  * encoding makes the values larger.
  */
 enum { TRANSACTION_BYTES = 256 * 1024 };
+
+#define QUERY_KEY  "consistent"
+#define QUERY_LIST "recurse&consistent"
 
 static int compare_names(const void *a, const void *b)
 {
@@ -91,23 +95,12 @@ static void reject(struct saved_key *key, enum key_rejection rejection, const ch
 
 /* -------------------------------------------------------------------------------------------- the file */
 
-static bool is_selected(const struct saved_keys *keys, const char *name)
+static bool has_selected_prefix(const struct saved_keys *keys, const char *name)
 {
 	for (size_t i = 0; i < keys->prefixes.count; i++)
 		if (str_starts_with(name, keys->prefixes.items[i]))
 			return true;
 	return false;
-}
-
-static bool is_default(struct msgpack tenant)
-{
-	return msgpack_is_text(tenant, "") || msgpack_is_text(tenant, "default");
-}
-
-static bool can_be_written(struct msgpack record, const char *name)
-{
-	return msgpack_is_text(msgpack_member(record, "Key"), name) &&
-	       is_default(msgpack_member(record, "Namespace")) && is_default(msgpack_member(record, "Partition"));
 }
 
 int keys_collect(void *context, struct msgpack record, struct err *err)
@@ -118,9 +111,9 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	struct saved_key *key;
 
 	(void)err;
-	if (!is_selected(keys, name))
+	if (!strv_contains(&keys->names, name) && !has_selected_prefix(keys, name))
 		return 0;
-	if (!can_be_written(record, name)) {
+	if (!key_record_is(record, name)) {
 		keys->left_out++;
 		return 0;
 	}
@@ -134,6 +127,14 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	if (msgpack_bytes(msgpack_member(record, "Session")).length > 0)
 		key->status = KEY_WAS_LOCKED;
 	return 0;
+}
+
+bool keys_have_name(const struct saved_keys *keys, const char *name)
+{
+	ARRAY_FOR_EACH (key, keys->items, keys->count)
+		if (str_equal(key->name, name))
+			return true;
+	return false;
 }
 
 bool keys_have_prefix(const struct saved_keys *keys, const char *prefix)
@@ -171,7 +172,15 @@ static cJSON *unsigned_json(uint64_t value)
 struct comparison {
 	struct saved_keys *keys;
 	const char *prefix;
+	bool is_exact; /* The prefix is the name of the only key to compare. */
 };
+
+static bool is_compared(const struct comparison *comparison, const char *name)
+{
+	if (comparison->is_exact)
+		return str_equal(name, comparison->prefix);
+	return name && str_starts_with(name, comparison->prefix);
+}
 
 static int compare_one(void *context, const cJSON *live, struct err *err)
 {
@@ -180,7 +189,7 @@ static int compare_one(void *context, const cJSON *live, struct err *err)
 	struct saved_key *key = find(comparison->keys, name);
 	_cleanup_buf_ struct buf value = { .max = BUF_TEXT_MAX, .secret = true };
 
-	if (!name || !str_starts_with(name, comparison->prefix))
+	if (!is_compared(comparison, name))
 		return 0;
 	if (!key) {
 		comparison->keys->only_in_cluster++;
@@ -198,12 +207,13 @@ static int compare_one(void *context, const cJSON *live, struct err *err)
 	return 0;
 }
 
-/* Requests the keys with the prefix `listed`, and compares them. The caller checks and releases ret_call. */
-static int compare_list(struct comparison *comparison, const char *listed, struct agent_call *ret_call, struct err *err)
+/* Requests one key or a list of keys, and compares them. The caller checks and releases ret_call. */
+static int compare_live(struct comparison *comparison, const char *name, const char *query, struct agent_call *ret_call,
+                        struct err *err)
 {
 	_cleanup_(json_stream_release) struct json_stream stream =
 	    JSON_STREAM(.take_item = compare_one, .context = comparison);
-	_cleanup_free_ char *path = path_of(listed, "recurse&consistent");
+	_cleanup_free_ char *path = path_of(name, query);
 
 	stream.item.max = BUF_TEXT_MAX;
 	*ret_call = (struct agent_call)AGENT_CALL(.method = KUBE_GET, .path = path, .sink = json_stream_feed,
@@ -245,7 +255,7 @@ static int compare_by_parent(struct comparison *comparison, const struct agent_c
 		_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 
 		cut_last_segment(parent);
-		if (compare_list(comparison, parent, &call, err) < 0)
+		if (compare_live(comparison, parent, QUERY_LIST, &call, err) < 0)
 			return -1;
 		if (call.is_filtered || call.http_status == 403)
 			break;
@@ -253,17 +263,17 @@ static int compare_by_parent(struct comparison *comparison, const struct agent_c
 			return check_listed(keys, &call, err);
 	}
 	ARRAY_FOR_EACH (key, keys->items, keys->count)
-		if (key->status == KEY_MISSING && str_starts_with(key->name, comparison->prefix))
+		if (key->status == KEY_MISSING && is_compared(comparison, key->name))
 			reject(key, KEY_REJECTION_OTHER, reason);
 	return 0;
 }
 
 static int compare_prefix(struct saved_keys *keys, const char *prefix, struct err *err)
 {
-	struct comparison comparison = { keys, prefix };
+	struct comparison comparison = { .keys = keys, .prefix = prefix };
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 
-	if (compare_list(&comparison, prefix, &call, err) < 0)
+	if (compare_live(&comparison, prefix, QUERY_LIST, &call, err) < 0)
 		return -1;
 	if (is_rejected(&call))
 		return compare_by_parent(&comparison, &call, err);
@@ -272,6 +282,21 @@ static int compare_prefix(struct saved_keys *keys, const char *prefix, struct er
 		return err_hint(err, "pass a token that has key:write on the whole prefix: --token-file FILE");
 	}
 	return check_listed(keys, &call, err);
+}
+
+/* Reads only this key, so that the token needs no access to other keys that start with its name. */
+static int compare_key(struct saved_keys *keys, const char *name, struct err *err)
+{
+	struct comparison comparison = { .keys = keys, .prefix = name, .is_exact = true };
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+
+	if (compare_live(&comparison, name, QUERY_KEY, &call, err) < 0)
+		return -1;
+	if (is_rejected(&call))
+		return compare_by_parent(&comparison, &call, err);
+	if (call.http_status == 200 || call.http_status == 404)
+		return 0;
+	return agent_refused(&call, keys->caller.server, "read the key", "key:write", err);
 }
 
 int keys_compare(struct saved_keys *keys, struct err *err)
@@ -288,6 +313,12 @@ int keys_compare(struct saved_keys *keys, struct err *err)
 		compared = keys->prefixes.items[i];
 		if (compare_prefix(keys, compared, err) < 0)
 			return err_wrap(err, "prefix \"%s\"", *compared ? compared : "/");
+	}
+	for (size_t i = 0; i < keys->names.count; i++) {
+		const char *name = keys->names.items[i];
+
+		if (!has_selected_prefix(keys, name) && compare_key(keys, name, err) < 0)
+			return err_wrap(err, "key \"%s\"", name);
 	}
 	return 0;
 }
@@ -314,9 +345,9 @@ static void reject_for_response(struct saved_key *key, const struct agent_call *
 /* Reads a key whose repeated write was rejected as outdated, because the first attempt may have written the key. */
 static int resolve_doubt(struct saved_keys *keys, struct saved_key *key, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(key->name, "consistent");
+	_cleanup_free_ char *path = path_of(key->name, QUERY_KEY);
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
-	struct comparison comparison = { keys, key->name };
+	struct comparison comparison = { .keys = keys, .prefix = key->name, .is_exact = true };
 	_cleanup_json_secret_ cJSON *live = NULL;
 
 	if (key->status != KEY_CHANGED)
@@ -512,7 +543,7 @@ int keys_write(void *context, struct msgpack record, struct err *err)
 	_cleanup_free_ char *name = msgpack_text(msgpack_member(record, "Key"));
 	struct saved_key *key = find(keys, name);
 
-	if (!key || !needs_write(key) || !can_be_written(record, name))
+	if (!key || !needs_write(key) || !key_record_is(record, name))
 		return 0;
 	if (!has_value(key, value.data, value.length))
 		return err_set(err, ERR_FAILED, "the snapshot file changed after the keys were compared");
@@ -538,5 +569,6 @@ void keys_release(struct saved_keys *keys)
 	}
 	free(keys->items);
 	clear_batch(keys);
+	strv_release(&keys->names);
 	strv_release(&keys->prefixes);
 }

@@ -120,7 +120,7 @@ Test(scenarios, every_command_has_a_scenario_or_only_reads)
 	const char *const *readers =
 	    WORDS("health", "diff", "top", "client", "client list", "client helm", "exec", "shell", "logs", "history",
 	          "report", "snapshot", "snapshot save", "snapshot inspect", "snapshot verify", "snapshot list",
-	          "snapshot fetch", "explain", "version", "completion", "options", "help");
+	          "snapshot fetch", "snapshot get", "explain", "version", "completion", "options", "help");
 
 	for (const struct command *const *command = cmd_commands; *command; command++)
 		cr_expect(str_is_one_of((*command)->name, readers) || has_scenario(*command),

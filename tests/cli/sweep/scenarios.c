@@ -229,6 +229,7 @@ const struct scenario scenarios[] = {
 	  .changes = "+ step replaced the data, after a snapshot*" },
 	{ "restore-refused", with_snapshot_but_no_backups, "snapshot restore DIR/old.snap", "--yes", .changes = "--no-undo",
 	  .is_refused = true },
+	{ "restore-key", with_snapshot, "snapshot restore DIR/old.snap --key shop/price", "--yes", .changes = "+ step overwrote the key shop/price" },
 	{ "restore-keys", with_snapshot, "snapshot restore DIR/old.snap --key-prefix shop/", "--yes", .changes = "+ step overwrote the key shop/price" },
 	{ "schedule-new", without_backups, "snapshot schedule", NULL, .changes = "+ */cronjobs/consul-snapshot *" },
 	{ "schedule-changed", deployed, "snapshot schedule --keep 9", NULL, .changes = "+ */cronjobs/consul-snapshot * 9" },

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # 1,000 keys with binary values come back from a snapshot of 64 MB, which is twice as much as the plugin may keep in memory.
+# One overwritten key is found in the scheduled snapshots, printed and restored.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -30,6 +31,12 @@ before=$(sum_of app/)
 is_as_saved() { local now && now=$(sum_of app/) && [ "$now" = "$before" ]; }
 plugin snapshot save -n "$namespace" "$scratch/all.snap"
 check 'the snapshot has 64 MB' test "$(stat -c %s "$scratch/all.snap")" -gt 64000000
+
+gets_as_stored() { "$KUBECTL_CONSUL" snapshot get - "$1" <"$scratch/all.snap" | cmp - <(api "kv/$1?raw"); }
+check 'get prints 512 KiB of binary data exactly' gets_as_stored app/largest
+check 'get prints an empty value' gets_as_stored app/
+survives_closed_pipe() { "$KUBECTL_CONSUL" snapshot get "$scratch/all.snap" app/largest | head -c 1 >/dev/null && [ "${PIPESTATUS[0]}" = 0 ]; }
+check 'a closed pipe is no error' survives_closed_pipe
 
 api 'kv/app/?recurse' -X DELETE -o /dev/null
 put kv/data/0/0 newer
@@ -105,8 +112,63 @@ for prefix in odd/.. odd// $'odd/b\177'; do
 	expect "the prefix ${prefix@Q}, which is not valid in a URL, is compared" 0 '0 to write, 1 unchanged, 0 only'
 done
 
+mapfile -d '' names < <(jq -j '.[] + "\u0000"' <<<"$odd_names")
+restore "${names[@]/#/--key=}"
+expect 'each unusual name is compared with --key' 0 "0 to write, ${#names[@]} unchanged"
+
 check 'the server gets a lower size limit' deploy_ours --yes --set-config 'limits { kv_max_value_size = 100000, txn_max_req_len = 100000 }'
 url=http://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
 restore --key-prefix size/ --yes
 expect 'values above the limit are named' 1 'Rejected by Consul \(2\)' '^  size/large$' '^  size/largest$' 'raise limits.kv_max_value_size'
 check 'the other keys are restored' test "$(names_of size/)" = '["size/a","size/fits","size/z"]'
+
+# -------------------------------------------------------------------------------------------------- one key
+
+drop_namespace
+# shellcheck source=tests/e2e/support/backup/lib.sh
+source "$(dirname "$0")/../support/backup/lib.sh"
+new_namespace one-key
+must_deploy --replicas 1 --acls
+read_token
+write_secret right
+snapshot() { plugin snapshot "$@" -n "$namespace" </dev/null; }
+kv() { consul_in consul-0 kv "$@"; }
+back_up() { must_run "$KUBECTL_CONSUL" snapshot schedule -n "$namespace" --now "$@"; }
+changes() { awk 'NR > 1 { print $NF }' <<<"$out" | xargs; }
+
+kv put web/color-dark navy >/dev/null
+back_up --schedule '0 0 1 1 *' --to "$remote" --remote-secret backup --storage-size 100Mi
+kv put web/color blue >/dev/null && back_up
+kv put web/color-dark black >/dev/null && back_up
+kv put web/color pink >/dev/null && back_up
+kv put web/color-dark gray >/dev/null
+snapshot list -o json
+mapfile -t files < <(jq -r '.items[] | select(.place == "claim").name' <<<"$out")
+check 'one snapshot is only in the PVC' bucket deletefile "$remote/${files[3]}"
+check 'and one is only in the remote' bucket copyto "$remote/${files[0]}" "$remote/$(sed -E 's/^consul-[0-9]{4}/consul-2020/' <<<"${files[0]}")"
+
+temporary_jobs() { kube get events -o json | jq -r '.items[].involvedObject | select(.kind == "Job").name' | grep -- -snapshot-tmp- | sort -u | wc -l; }
+jobs_before=$(temporary_jobs)
+snapshot list --key web/color
+expect 'list --key reads both locations' 0 ' remote ' ' both ' ' claim '
+check 'and shows the changes' test "$(changes)" = 'absent absent created unchanged changed'
+check 'with one temporary pod' test "$(temporary_jobs)" = $((jobs_before + 1))
+read -ra advice <<<"$(tail -n 1 <<<"$err")"
+check 'get prints the previous value' test "$("$KUBECTL_CONSUL" snapshot get -n "$namespace" "${advice[4]}" web/color)" = blue
+
+consul_in consul-0 acl policy create -name color -rules 'key "web/color" { policy = "write" }
+agent_prefix "" { policy = "read" }
+node_prefix "" { policy = "read" }
+operator = "read"' >/dev/null
+consul_in consul-0 acl token create -policy-name color -format json | jq -j .SecretID >"$scratch/token"
+plugin "${advice[@]:2}" --yes --token-file "$scratch/token"
+expect 'the printed command restores the previous value' 0 '^1 key restored'
+check 'with a token for only that key, and leaves its sibling' test "$(kv get web/color) $(kv get web/color-dark)" = 'blue gray'
+snapshot restore latest --key web/color-dark --yes --token-file "$scratch/token"
+expect 'that token cannot restore the sibling' 1 'key "web/color-dark"' 'key:write'
+
+check 'a snapshot in the remote is damaged' put_in_bucket "${files[1]}"
+snapshot list --key web/color --from "$remote" --remote-secret backup
+expect 'it is shown as unread' 1 "Warning: cannot copy ${files[1]}"
+check 'and the next snapshot is compared with the previous one' test "$(changes)" = 'absent absent unread created'
+check 'no temporary pod is left' until_true 120 no_temporary_pods

@@ -302,6 +302,8 @@ operator_backs_up() {
 	allowed 'snapshot list' 0 ' yes '
 	run snapshot fetch "$scratch/fetched.snap"
 	allowed 'snapshot fetch' 0 '^snapshot saved'
+	run snapshot get latest no/such/key
+	allowed 'snapshot get' 1 'has no key "no/such/key"'
 	run snapshot restore latest --dry-run
 	allowed 'snapshot restore latest' 0
 }

@@ -77,6 +77,9 @@ void stored_list_release(struct stored_list *list);
 char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at, const int64_t *numbers,
 		       const struct strv *servers, const char *version) __attribute__((warn_unused_result));
 
+/* Returns true if the two list entries are copies of one snapshot in the PVC and in the remote. */
+bool stored_is_same_file(const struct stored_snapshot *a, const struct stored_snapshot *b);
+
 /* Returns true if both lists contain the same server. Each item is a node ID, or the start of a node ID. */
 bool stored_shares_server(const struct strv *servers, const struct strv *others);
 

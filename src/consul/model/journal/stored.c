@@ -172,6 +172,11 @@ void stored_list_release(struct stored_list *list)
 	*list = (struct stored_list){ 0 };
 }
 
+bool stored_is_same_file(const struct stored_snapshot *a, const struct stored_snapshot *b)
+{
+	return str_equal(a->name, b->name) && a->bytes == b->bytes;
+}
+
 /* Adds only the numbers, because the name becomes a word in a shell command. */
 static void add_version(struct buf *name, const char *version)
 {

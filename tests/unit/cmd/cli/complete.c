@@ -74,6 +74,7 @@ static const struct answer_case cases[] = {
 	{ .words = { "health", "" },
 	  .says = "_activeHelp_ This command accepts only options.\n"
 	          ":4\n" },
+	{ .words = { "snapshot", "get", "latest", "" }, .says = "_activeHelp_ Type the full name of a key.\n:4\n" },
 	{ .words = { "completion", "" }, .says = "install\nuninstall\n:4\n" },
 	{ .words = { "explain", "CON402" }, .says = "CON402\tThe cluster has no leader\n:4\n" },
 	{ .words = { "explain", "no-l" }, .says = "no-leader", .has = true },
