@@ -23,11 +23,12 @@ client:
   updateStrategy: ""
 shiftGossipAndRPCPorts: false # moves 8300 to 8304 into the namespace's block of host ports
 startMemory: ""      # such as 120M: a server needs this much to start, as if it had that much data
+tlsInitCleanup: false # `helm uninstall` deletes the CA and the servers' certificate, as HashiCorp's chart always does
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
 dns:
   enabled: false     # the Service RELEASE-consul-dns
 connectInject:
-  enabled: false     # a stand-in that only sleeps
+  enabled: false     # a stand-in that injects nothing
   replicas: 1
   disruptionBudget: {minAvailable: 0} # 0 leaves the budget to the chart
 telemetry: false     # as server.extraConfig would
@@ -36,6 +37,8 @@ ui:
 global:
   image: ""          # of all pods but the servers; server.image if empty
   domain: consul
+  acls:
+    manageSystemACLs: false # with a token: the ACL hook creates an auth method, and the injector logs in
   tls:
     enabled: false   # HTTPS only; each upgrade makes a new certificate for the servers
     enableAutoEncrypt: false # the servers issue the agents' certificates

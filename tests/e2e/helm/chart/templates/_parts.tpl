@@ -67,6 +67,11 @@ true
 {{- toJson $s -}}
 {{- end }}
 
+{{- /* The name of the auth method through which the injector logs in, or nothing. */}}
+{{- define "authMethod" -}}
+{{- if and .Values.token .Values.global.acls.manageSystemACLs }}{{ .Release.Name }}-consul-k8s-component-auth-method{{ end -}}
+{{- end }}
+
 {{- define "caSecret" -}}
 {{ .Values.global.tls.caCert.secretName | default (print .Release.Name "-consul-ca-cert") }}
 {{- end }}

@@ -1,9 +1,11 @@
 {{- if and .Values.token (not .Values.server.updatePartition) }}
 {{- $tls := .Values.global.tls.enabled }}
 {{- $host := printf "%s-consul-server.%s.svc" .Release.Name .Release.Namespace }}
+{{- $method := include "authMethod" . }}
 # A stand-in for the chart's ACL job. Helm waits for it, and it waits for a leader.
 # Requests without a token may read nodes and services, so that DNS works. They see the members, but not raft.
 # Each server gets its agent token through the API, and stores it on its volume.
+# The auth method gets the current reviewer JWT in each run.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -28,6 +30,9 @@ spec:
     - {name: CONSUL_HTTP_ADDR, value: "{{ $host }}:8500"}
     {{- end }}
     - {name: CONSUL_HTTP_TOKEN, value: {{ quote .Values.token }}}
+    {{- if $method }}
+    - {name: REVIEWER_JWT, valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-consul-auth-method, key: token}}}
+    {{- end }}
     command:
     - /bin/sh
     - -c
@@ -44,5 +49,18 @@ spec:
       {{- range until (int .Values.server.replicas) }}
       address={{ ternary "https" "http" $tls }}://{{ $.Release.Name }}-consul-server-{{ . }}.{{ $host }}:{{ ternary 8501 8500 $tls }}
       until consul acl set-agent-token -http-addr $address -tls-server-name {{ $host }} agent $secret; do sleep 2; done
+      {{- end }}
+      {{- if $method }}
+      {{- $role := print .Release.Name "-consul-connect-inject-acl-role" }}
+      until
+        consul acl auth-method create -type kubernetes -name {{ $method }} -kubernetes-host https://kubernetes.default.svc \
+          -kubernetes-ca-cert @/var/run/secrets/kubernetes.io/serviceaccount/ca.crt -kubernetes-service-account-jwt "$REVIEWER_JWT" >/dev/null
+      do sleep 2; done
+      until consul acl binding-rule list -method {{ $method }} -format json | grep -q {{ $role }}; do
+        consul acl policy create -name connect-inject-policy -rules 'node_prefix "" {policy="write"} service_prefix "" {policy="write"}'
+        consul acl role create -name {{ $role }} -policy-name connect-inject-policy
+        consul acl role read -name {{ $role }} && consul acl binding-rule create -method {{ $method }} -bind-type role -bind-name {{ $role }} \
+          -selector 'serviceaccount.name=="{{ .Release.Name }}-consul-connect-injector"' || sleep 2
+      done
       {{- end }}
 {{- end }}
