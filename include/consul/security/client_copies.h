@@ -18,6 +18,13 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
+ * Writes bundle to one Secret in the same way, but fails if it cannot. Sends no request if the Secret has no CA, or
+ * already has this bundle.
+ */
+int client_copies_publish_one(struct kube_client *client, const cJSON *secret, const char *bundle,
+			      const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Writes bundle to the ConfigMap NAME-ca. If the ConfigMap is missing, unreadable or another tool's, reports that to
  * progress, and sets *ret_is_skipped. This function blocks.
  */

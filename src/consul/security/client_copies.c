@@ -11,13 +11,9 @@
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 
-/*
- * Writes the CA bundle to one client's Secret. The bundle normally replaces the CA in the Secret. If another user or
- * tool has edited that CA, the bundle is added to the existing certificates instead. In that case, the patch uses a
- * different field manager name, so that later runs still recognize the CA as edited.
- */
-static int publish(struct kube_client *client, const cJSON *secret, const char *bundle, const struct progress *progress,
-                   struct err *err)
+/* An edited copy is patched with a different field manager name, so that later runs still recognize it as edited. */
+int client_copies_publish_one(struct kube_client *client, const cJSON *secret, const char *bundle,
+                              const struct progress *progress, struct err *err)
 {
 	const bool is_edited = client_secret_is_edited(secret, MANIFEST_KEY_AUTHORITY);
 	_cleanup_free_ char *copy = NULL, *both = NULL, *name = client_secret_text(secret);
@@ -62,7 +58,8 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 
 		if (lease_check(&progress->lease, err) < 0)
 			return -1;
-		if (publish(client, secret, bundle, progress, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
+		if (client_copies_publish_one(client, secret, bundle, progress, &failure) == 0 ||
+		    failure.kind == ERR_NOT_FOUND)
 			continue;
 		if (failure.kind == ERR_INTERRUPTED || failure.kind == ERR_CONFLICT || err_is_transient(&failure))
 			return err_move(err, &failure);
