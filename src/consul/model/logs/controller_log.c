@@ -49,6 +49,16 @@ static void count_line(struct tallies *tallies, const char *key, const char *wor
 	found->last_at = at;
 }
 
+static void tallies_release(struct tallies *tallies)
+{
+	ARRAY_FOR_EACH (tally, tallies->items, tallies->count) {
+		free(tally->key);
+		free(tally->words);
+	}
+	free(tallies->items);
+	*tallies = (struct tallies){ 0 };
+}
+
 /* Stores the most frequent line that is still repeating in ret_line, and releases the tallies. */
 static void take_most_frequent(struct tallies *tallies, int64_t minimum, int64_t now_s, struct repeated_line *ret_line)
 {
@@ -58,10 +68,8 @@ static void take_most_frequent(struct tallies *tallies, int64_t minimum, int64_t
 			ret_line->count = tally->count;
 			ret_line->last_at = tally->last_at;
 		}
-		free(tally->key);
-		free(tally->words);
 	}
-	free(tallies->items);
+	tallies_release(tallies);
 }
 
 /* Skips the controller's own timestamp, which is the first word of a line in the text formats. */
@@ -107,6 +115,15 @@ static bool is_error(const char *words)
 	       !strstr(words, "has been modified");
 }
 
+/*
+ * A controller tries to log in until the chart's ACL job has created the auth method. The errors before this line of
+ * consul-server-connection-manager have ended.
+ */
+static bool is_login(const char *words)
+{
+	return strstr(words, "ACL auth method login succeeded") != NULL;
+}
+
 static bool is_removal(const char *words)
 {
 	return str_has_any_nocase(words, WORDS("deregistering", "removing", "for delete")) &&
@@ -125,7 +142,10 @@ void controller_log_read(const char *text, int64_t now_s, struct controller_log 
 
 		if (clock_parse_rfc3339(stamp, &at) < 0)
 			continue;
-		if (is_rejection(words)) {
+		if (is_login(words)) {
+			tallies_release(&rejections);
+			tallies_release(&errors);
+		} else if (is_rejection(words)) {
 			key = log_words_pattern(words);
 			count_line(&rejections, key, words, at);
 		} else if (is_error(words)) {

@@ -190,6 +190,25 @@ static void read_log(const char *line, bool differs, int64_t last_ago_s, struct 
 	controller_log_read(buf_text(&text), SAMPLE_NOW, ret_log);
 }
 
+#define LOGIN_FAILED(second_)                                                                                          \
+	"2027-01-01T10:00:" second_ "Z [ERROR] consul-server-connection-manager: ACL auth method login failed: "       \
+	"error=\"ACL not found: auth method not found\"\n"
+#define LOGINS_FAILED LOGIN_FAILED("10") LOGIN_FAILED("15") LOGIN_FAILED("20")
+#define LOGIN_SUCCEEDED                                                                                                \
+	"2027-01-01T10:00:25Z [INFO]  consul-server-connection-manager: ACL auth method login succeeded\n"
+
+Test(inventory, a_login_ends_the_earlier_rejections_of_a_controller)
+{
+	_cleanup_(controller_log_release) struct controller_log waiting = { 0 }, logged_in = { 0 };
+	int64_t now_s;
+
+	cr_assert_eq(clock_parse_rfc3339("2027-01-01T10:00:30Z", &now_s), 0);
+	controller_log_read(LOGINS_FAILED, now_s, &waiting);
+	cr_expect_eq(waiting.rejection.count, 3);
+	controller_log_read(LOGINS_FAILED LOGIN_SUCCEEDED, now_s, &logged_in);
+	cr_expect_null(logged_in.rejection.words);
+}
+
 Test(inventory, a_service_flaps_only_if_the_same_instance_was_removed_again_recently)
 {
 	_cleanup_(controller_log_release) struct controller_log log = { 0 };

@@ -35,6 +35,7 @@ spec:
           until consul login -method "$CONSUL_LOGIN_AUTH_METHOD" -meta "${CONSUL_LOGIN_META%,*}" -meta "${CONSUL_LOGIN_META#*,}" \
             -bearer-token-file /var/run/secrets/kubernetes.io/serviceaccount/token -token-sink-file /tmp/token
           do sleep 2; done
+          echo '[INFO]  consul-server-connection-manager: ACL auth method login succeeded'
           sleep 86400 & wait
         readinessProbe: {exec: {command: [test, -s, /tmp/token]}, periodSeconds: 3, timeoutSeconds: 30}
         env:
