@@ -22,26 +22,23 @@ struct outdated_secret {
 struct restore_ca {
 	struct outdated_secret *secrets;
 	size_t count;
-	char *bundle;       /* The servers' CA. NULL if no Secret is outdated, or if `failure` says why it is unknown. */
-	struct err failure; /* The first reason why a Secret cannot be updated. */
+	struct err failure; /* The first reason why restore_ca_write could not update a Secret. */
 	char *unchecked;    /* If the servers' certificate is unknown: the command that checks the Secrets. */
 };
 
 /*
  * Finds the outdated Secrets in a state that was observed with OBSERVE_HOLDERS, by comparing them with the certificate
- * that caller->server has presented. Only if there is such a Secret, sends a request to read the servers' CA. Fails only
- * when interrupted.
+ * that `server` has presented. It sends no request, and works even if Consul rejects the ACL token.
  */
-int restore_ca_read(const struct acl_caller *caller, const struct cluster_state *state, struct restore_ca *ca,
-		    struct err *err) __attribute__((warn_unused_result));
+void restore_ca_find(const struct cluster_state *state, const struct server *server, struct restore_ca *ca);
 
 /* Adds the lines for the plan. */
 void restore_ca_describe(const struct restore_ca *ca, struct strv *lines);
 
 /*
- * Updates the outdated Secrets, with one list and one patch for each Secret that still needs it. It is safe to repeat,
- * and sends nothing if no Secret is left. Fails only when interrupted or if the Lease is lost; restore_ca_conclude
- * reports the other failures.
+ * Reads the servers' CA, lists the Secrets once, and patches each outdated Secret. caller->server must have been
+ * observed with a working token. The function is safe to repeat, and sends nothing if no Secret is left. It fails only
+ * when interrupted or if the Lease is lost; restore_ca_conclude reports the other failures.
  */
 int restore_ca_write(const struct acl_caller *caller, const struct cluster_state *state, struct restore_ca *ca,
 		     const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

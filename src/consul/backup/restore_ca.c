@@ -18,7 +18,6 @@ void restore_ca_release(struct restore_ca *ca)
 		free(secret->command);
 	}
 	free(ca->secrets);
-	free(ca->bundle);
 	free(ca->unchecked);
 	err_release(&ca->failure);
 	*ca = (struct restore_ca){ 0 };
@@ -60,7 +59,7 @@ static bool is_outdated(const cJSON *secret, const struct certificate *certifica
 	return false;
 }
 
-static void find_outdated(const struct server *server, const struct cluster_state *state, struct restore_ca *ca)
+void restore_ca_find(const struct cluster_state *state, const struct server *server, struct restore_ca *ca)
 {
 	const struct certificate *certificate = &server->view.certificate;
 	const struct command_target target = cluster_state_target(state);
@@ -83,31 +82,23 @@ static void find_outdated(const struct server *server, const struct cluster_stat
 	}
 }
 
+/* --------------------------------------------------------------------------------------------- writing */
+
 static int read_bundle(const struct acl_caller *caller, const struct cluster_state *state, char **ret_bundle,
                        struct err *err)
 {
+	const struct certificate *certificate = &caller->server->view.certificate;
 	_cleanup_free_ char *bundle = NULL;
 
 	if (client_read_authority(caller, state, &bundle, err) < 0)
 		return -1;
-	if (verify(&caller->server->view.certificate, bundle, state->taken_at, err) < 0)
+	if (!certificate->pem)
+		return err_set(err, ERR_UNAVAILABLE, "cannot read the certificate of %s", caller->server->name);
+	if (verify(certificate, bundle, state->taken_at, err) < 0)
 		return err_wrap(err, "the servers' own CA does not verify the certificate of %s", caller->server->name);
 	*ret_bundle = TAKE(bundle);
 	return 0;
 }
-
-int restore_ca_read(const struct acl_caller *caller, const struct cluster_state *state, struct restore_ca *ca,
-                    struct err *err)
-{
-	_cleanup_err_ struct err failure = ERR_INIT;
-
-	find_outdated(caller->server, state, ca);
-	if (ca->count > 0 && read_bundle(caller, state, &ca->bundle, &failure) < 0)
-		return note_failure(ca, &failure, err);
-	return 0;
-}
-
-/* --------------------------------------------------------------------------------------------- writing */
 
 static bool has_pending(const struct restore_ca *ca)
 {
@@ -144,11 +135,14 @@ int restore_ca_write(const struct acl_caller *caller, const struct cluster_state
                      const struct progress *progress, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *listed = NULL;
-	_cleanup_err_ struct err gap = ERR_INIT;
+	_cleanup_err_ struct err gap = ERR_INIT, unread = ERR_INIT;
+	_cleanup_free_ char *bundle = NULL;
 
-	if (!ca->bundle || !has_pending(ca))
+	if (!has_pending(ca))
 		return 0;
 	err_release(&ca->failure);
+	if (read_bundle(caller, state, &bundle, &unread) < 0)
+		return note_failure(ca, &unread, err);
 	/* The Secrets are listed again, because a patch requires the current resourceVersion. */
 	if (inventory_list_secrets(caller->client, state, caller->deadline_ms, &listed, &gap, err) < 0)
 		return -1;
@@ -159,7 +153,7 @@ int restore_ca_write(const struct acl_caller *caller, const struct cluster_state
 			continue;
 		if (lease_check(&progress->lease, err) < 0)
 			return -1;
-		if (write_secret(caller->client, find_live(listed, secret), &gap, ca->bundle, progress, &failure) == 0)
+		if (write_secret(caller->client, find_live(listed, secret), &gap, bundle, progress, &failure) == 0)
 			secret->is_done = true;
 		else if (note_failure(ca, &failure, err) < 0)
 			return -1;
@@ -200,18 +194,12 @@ void restore_ca_describe(const struct restore_ca *ca, struct strv *lines)
 
 	if (ca->unchecked)
 		strv_add(lines, "Warning: not checked: " UNCHECKED);
-	if (ca->bundle)
+	if (ca->count > 0)
 		strv_addf(
 		    lines,
 		    "These Secrets will get the servers' current CA, because their CA does not verify the servers' "
 		    "certificate: %s.",
 		    names);
-	else if (ca->count > 0)
-		strv_addf(
-		    lines,
-		    "Warning: the CA in these Secrets does not verify the servers' certificate, and you must update "
-		    "it after the restore: %s (%s)",
-		    names, ca->failure.message);
 }
 
 void restore_ca_conclude(const struct restore_ca *ca, struct strv *steps)

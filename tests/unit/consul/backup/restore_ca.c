@@ -114,7 +114,7 @@ static void read_and_write(void)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(restore_ca_read(&caller, &state, &ca, &err), 0, "%s", err.message);
+	restore_ca_find(&state, caller.server, &ca);
 	cr_assert_eq(restore_ca_write(&caller, &state, &ca, &(struct progress){ 0 }, &err), 0, "%s", err.message);
 }
 
@@ -158,15 +158,14 @@ Test(restore_ca, an_expired_certificate_of_the_servers_does_not_make_a_secret_ou
 
 Test(restore_ca, the_plan_names_only_the_outdated_secrets)
 {
-	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_free_ char *plan = NULL;
 
 	add_secret("web", old_ca.certificate);
 	add_secret("cart", new_ca.certificate);
-	cr_assert_eq(restore_ca_read(&caller, &state, &ca, &err), 0);
+	restore_ca_find(&state, caller.server, &ca);
 	plan = text_of(restore_ca_describe);
 	cr_expect(str_ends_with(plan, "servers' certificate: secret/consul-app-web in namespace shop."), "%s", plan);
-	cr_expect_eq(apiserver_count(api, "PATCH", "*"), 0);
+	cr_expect_eq(apiserver_request_total(api), 0);
 }
 
 Test(restore_ca, one_list_and_one_patch_for_each_outdated_secret_even_if_repeated)
@@ -222,13 +221,11 @@ Test(restore_ca, a_deleted_secret_needs_no_step)
 Test(restore_ca, an_unreadable_ca_is_reported_with_the_command)
 {
 	static const struct apiserver_route routes[] = { { .path = "*/exec", .answer = { DENIED } }, { 0 } };
-	_cleanup_free_ char *plan = NULL;
 
 	apiserver_add(api, routes, NULL, NULL);
 	add_secret("web", old_ca.certificate);
 	read_and_write();
-	plan = text_of(restore_ca_describe);
-	cr_expect(strstr(plan, "cannot read the servers' certificate authority"), "%s", plan);
+	expect_steps("cannot read the servers' certificate authority");
 	expect_steps("client app web");
 }
 
