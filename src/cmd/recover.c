@@ -56,7 +56,7 @@ static const struct option recover_option_table[] = {
 	               "the servers form two clusters."),
 	OPTION(struct recover_options, accepts_loss, OPTION_FLAG, "accept-data-loss",
 	       .help = "After all servers have lost their data, continue with their current data instead of restoring "
-	               "a snapshot. This only ends the report of the loss in health."),
+	               "a snapshot. This only ends the report of the loss, or of an unfinished restore, in health."),
 	{ 0 },
 };
 
@@ -447,6 +447,11 @@ static int recover(struct recover_run *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------- --accept-data-loss */
 
+static bool has_doubtful_data(const struct cluster_state *state)
+{
+	return state->lineage.loss.evidence || unfinished_has(&state->unfinished, UNFINISHED_RESTORE);
+}
+
 static int plan_acceptance(void *context, struct promises *ret, struct err *err)
 {
 	struct recover_run *run = context;
@@ -467,7 +472,7 @@ static int plan_acceptance(void *context, struct promises *ret, struct err *err)
 	}
 	promises_add(ret, PROMISE_TARGET, state->set.uid, "statefulset.apps/%s is the one that was shown",
 	             state->set.name);
-	ret->is_idle = !loss->evidence;
+	ret->is_idle = !has_doubtful_data(state);
 	return 0;
 }
 
@@ -480,6 +485,8 @@ static int show_loss(void *context, const struct cmd_context *screen, bool asks,
 	(void)asks, (void)err;
 	if (text)
 		cmd_print(screen, "%s: %s", text, loss->evidence);
+	else if (has_doubtful_data(&run->observation.state))
+		cmd_print(screen, "a restore has not finished, and its remaining steps will be skipped");
 	else
 		cmd_print(screen, "found no data loss to accept");
 	return 0;
@@ -494,7 +501,7 @@ static int accept_loss(struct recover_run *run, struct err *err)
 
 	if (change_approve(&run->base, &planner, err) < 0)
 		return -1;
-	if (!run->observation.state.lineage.loss.evidence)
+	if (!has_doubtful_data(&run->observation.state))
 		return 0;
 	if (run->base.may_run) {
 		if (cluster_accept_data(run->base.cluster, err) < 0)

@@ -1,49 +1,49 @@
 /*
- * consul/backup/restore_access.h - shows how a restore differs from the record of access, and has the differences
- * repaired (consul/model/tokens/plan.h). Functions with a `caller` parameter send requests and block.
+ * consul/backup/restore_access.h - reads who has access before a restore, and describes how the restore changes that.
+ * Functions with a `caller` parameter send requests and block.
  */
 #ifndef CONSUL_BACKUP_RESTORE_ACCESS_H
 #define CONSUL_BACKUP_RESTORE_ACCESS_H
 
-#include "consul/model/tokens/record.h"
-#include "consul/security/owner_acls.h"
+#include "consul/backup/restore_acls.h"
+#include "consul/model/tokens/acl_changes.h"
+#include "consul/model/tokens/plan.h"
+#include "consul/security/acl_lists.h"
 
+/* The struct must be zero-initialized. */
 struct restore_access {
-	bool lacks_token; /* Set by the caller if Consul's current tokens cannot be read, as after a loss of data. */
+	struct acl_lists lists;
+	struct strv held;           /* See acl_lists_read_held. */
+	struct token_record record; /* Without Consul's tokens. */
+	struct strv unchecked;      /* Sentences about the Secrets and the record that the user may not read. */
 
-	struct token_record before; /* The record and the tokens before the restore. */
-	struct token_record after;  /* The prediction, or what restore_access_repair has left. */
-	struct strv reattached;     /* Names the policies that a token has only in the snapshot. */
-	struct strv extended;       /* The clients that have gained a policy since the snapshot. */
-	struct strv recreated;      /* The clients that have a token which is newer than the snapshot. */
-	bool is_of_other_cluster;
-	struct err unread; /* Why the record is not accessible. */
+	/* restore_access_merge sets these members. */
+	struct acl_set merged;
+	struct acl_changes changes;
 };
 
 void restore_access_release(struct restore_access *access);
 
-/* Reads the record and the tokens, and predicts the restore. This and the next function sort saved->accessors. */
-int restore_access_read(const struct acl_caller *caller, const struct cluster_state *state, struct saved_tokens *saved,
-			struct restore_access *access, struct err *err) __attribute__((warn_unused_result));
+/* Reads the Secrets and the record again. An object that cannot be read is an error, unless RBAC denies the request. */
+int restore_access_read_record(const struct acl_caller *caller, const struct cluster_state *state,
+			       struct restore_access *access, struct err *err) __attribute__((warn_unused_result));
 
-/* Returns whether ACLs are enabled. If the leader's settings are unknown, a successful restore_access_read shows it. */
-bool restore_access_applies(const struct restore_access *access, const struct server *leader);
+/* Merges the snapshot's ACLs with `current`, which is access->lists.set or a copy of the cluster's records. */
+void restore_access_merge(struct restore_access *access, const struct acl_facts *facts, const struct acl_set *current,
+			  const char *own_token, int64_t now_s);
 
-/* Updates the record. Call it under the Lease, before the clients' tokens are read for the last time. */
-int restore_access_prepare(const struct acl_caller *caller, const struct cluster_state *state, struct saved_tokens *saved,
-			   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+/* Adds the plan's sentences about access. The lines that name a token start with RESTORE_ITEM_INDENT. */
+#define RESTORE_ITEM_INDENT "  - "
+void restore_access_describe(const struct restore_access *access, const struct acl_facts *facts,
+			     const struct acl_choice *choice, int64_t now_s, struct strv *lines);
 
-/* Call it after the restore, and after the clients' tokens were recreated. Fails if a revoked token may be valid. */
-int restore_access_repair(const struct acl_caller *caller, const struct cluster_state *state, const struct progress *progress,
-			  struct restore_access *access, struct err *err) __attribute__((warn_unused_result));
+/* Records the snapshot's client tokens. Call it under the Lease, before the snapshot's ACLs are uploaded. */
+int restore_access_prepare(const struct acl_caller *caller, const struct cluster_state *state,
+			   const struct token_snapshot *snapshot, const struct progress *progress, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Adds one sentence for each kind of difference, except for lost tokens. */
-void restore_access_describe(const struct restore_access *access, struct strv *lines);
-
-/* Adds the clients without a Secret whose token is lost. */
-void restore_access_name_lost(const struct restore_access *access, struct strv *names);
-
-/* Adds the commands that repair those clients, and any client that is still missing recorded permissions. */
-void restore_access_add_commands(const struct restore_access *access, struct command_target target, struct strv *commands);
+/* Runs token_changes_repair (consul/run/token_changes.h) after the upload, and waits for a leader if necessary. */
+int restore_access_repair(const struct acl_caller *caller, const struct cluster_state *state, bool gives_back,
+			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 #endif

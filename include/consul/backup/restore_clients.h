@@ -1,5 +1,5 @@
 /*
- * consul/backup/restore_clients.h - reports and repairs the effects of a restore on running clients: their tokens,
+ * consul/backup/restore_clients.h - checks and reports the effects of a restore on running clients: their tokens,
  * logins and mesh certificates.
  *
  * Functions with a `caller` parameter send requests and block. Output lines that start with RESTART_COMMAND_INDENT must
@@ -10,46 +10,33 @@
 
 #include "consul/model/inventory/restarts.h"
 #include "consul/security/auth_methods.h"
-#include "consul/security/client_tokens.h"
 #include "consul/snapshot/mesh_ca.h"
-#include "consul/backup/restore_access.h"
 
+/* The struct must be zero-initialized. */
 struct restore_clients {
-	/* The caller sets the following members. The pointers are borrowed. */
-	const struct cluster_state *state; /* The state before the restore, observed with OBSERVE_HOLDERS. */
-	const struct snapshot_credentials *saved;
-	struct saved_tokens *saved_tokens;
-	bool reads_acls;   /* Whether ACLs are enabled and the caller's token works. */
-	bool keeps_logins; /* Whether another step recreates all tokens and auth methods (consul/security/owner_acls.h). */
+	/*
+	 * Borrowed, and observed with OBSERVE_HOLDERS. The caller sets the state from before the restore, and
+	 * restore_clients_check replaces it with a later one.
+	 */
+	const struct cluster_state *state;
 	bool needs_acl_job; /* Whether the tokens that the chart's ACL job creates may be missing. */
-
-	struct restore_access access;
-	struct client_tokens tokens;
-	struct auth_methods methods;
 	struct mesh_ca mesh;
-	struct login_tokens logins; /* The login tokens that exist after the restore, and the lost ones. */
-	bool are_logins_known;
-	struct strv unchecked;
+	struct auth_methods methods;
+	int64_t uploaded_at; /* By the API server's clock, a time shortly after the upload. */
 };
 
-/* Reads the clients' credentials. Call it before the restore. Fails only when interrupted. */
-int restore_clients_read(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Adds the lines that describe the effects on clients, for the plan. */
-void restore_clients_describe(const struct restore_clients *clients, struct strv *lines);
+/* Adds the lines that describe the effects on clients, for the plan. The caller has filled clients->mesh. */
+void restore_clients_describe(const struct restore_clients *clients, const struct snapshot_credentials *saved,
+			      struct strv *lines);
 
 /*
- * Repairs the clients' credentials. Call it after the restore. Fails when interrupted, if the Lease is lost, or if a
- * revoked token may still be valid.
+ * Checks the tokens and logins of the clients in `state`, which was observed after the upload. A pod can log in while the
+ * snapshot is uploaded, and then loses its token. Fails only when interrupted.
  */
-int restore_clients_repair(const struct acl_caller *caller, struct restore_clients *clients,
-			   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+int restore_clients_check(const struct acl_caller *caller, struct cluster_state *state, struct restore_clients *clients,
+			  struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Adds lines that describe what still does not work after the repair, with the commands that fix it in the required
- * order.
- */
+/* Adds lines that describe what does not work after the restore, with the commands that fix it in the required order. */
 void restore_clients_conclude(const struct restore_clients *clients, struct strv *lines);
 
 void restore_clients_release(struct restore_clients *clients);

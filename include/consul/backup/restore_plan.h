@@ -1,19 +1,23 @@
 /*
- * consul/backup/restore_plan.h - decides whether a snapshot may replace all data, and how that can be undone. This
- * module sends no requests.
+ * consul/backup/restore_plan.h - decides whether a snapshot may replace all data, what happens to the ACLs, and how the
+ * restore can be undone. This module sends no requests.
  *
- * Every run saves a new undo copy (consul/plan/undo.h), because applications can write at any time.
+ * Every upload has a new undo copy (consul/plan/undo.h), because applications can write at any time. Once Consul has
+ * confirmed an upload, a run with the same snapshot only finishes that restore.
  */
 #ifndef CONSUL_BACKUP_RESTORE_PLAN_H
 #define CONSUL_BACKUP_RESTORE_PLAN_H
 
+#include "consul/backup/restore_acls.h"
+#include "consul/model/tokens/acl_changes.h"
 #include "consul/plan/promise.h"
 #include "consul/plan/undo.h"
 #include "consul/snapshot/live_counts.h"
 
 struct restore_request {
 	const struct snapshot_info *snapshot;
-	bool is_latest; /* The user did not name the snapshot. */
+	const char *operand; /* Names the snapshot in a later run. NULL for standard input. */
+	bool is_latest;      /* The user did not name the snapshot. */
 	struct undo_options undo;
 };
 
@@ -22,6 +26,7 @@ struct restore_target {
 	struct live_counts counts;
 	bool lacks_token; /* Consul does not recognize the token in the cluster's Secret, so nothing was counted. */
 	struct undo_storage storage;
+	struct acl_facts acls;
 };
 
 /* The strings are static, or are borrowed from the state. */
@@ -29,9 +34,10 @@ struct restore_plan {
 	const char *refusal; /* Why the snapshot must not be restored unless the user names it, or NULL. A clause. */
 	/* While target->lacks_token is set, the data must be counted and the plan be made again before the upload. */
 	enum undo_way undo;
-	bool is_resumed;        /* A restore of this snapshot was interrupted, and may already have replaced the data. */
-	const char *first_copy; /* The undo copy of that restore, or NULL. */
-	const char *last_run;   /* The ID of the last run that has replaced the data or begun to, or NULL. */
+	struct acl_choice acls;
+	const struct journal_restore *unfinished; /* The interrupted restore of any snapshot, or NULL. */
+	bool only_finishes;                       /* That restore has uploaded this snapshot, so nothing is uploaded. */
+	const char *last_run; /* The ID of the last run that has replaced the data or begun to, or NULL. */
 };
 
 /*
@@ -42,7 +48,7 @@ int restore_check_read(const struct cluster_state *state, bool needs_schedule, s
 	__attribute__((warn_unused_result));
 
 /* Returns whether the counts match a new cluster. The kinds that Consul's API cannot list are ignored. */
-bool restore_may_be_new(const struct cluster_state *state, const struct live_counts *present);
+bool restore_may_be_new(const struct cluster_state *state, const struct live_counts *present, enum acl_way acls);
 
 /* `state` must have the journal and the schedule. Counts that are unknown never prove that the cluster has no data. */
 struct restore_plan restore_plan(const struct cluster_state *state, const struct restore_target *target,
@@ -52,8 +58,15 @@ struct restore_plan restore_plan(const struct cluster_state *state, const struct
 void restore_plan_promises(const struct restore_plan *plan, const struct cluster_state *state,
                            const struct restore_target *target, struct promises *ret);
 
-/* Replaces *ret with the journal's record of a restore that is about to begin. `copy` is this run's copy, or NULL. */
+/* Adds a risk for each token that becomes valid, gets other permissions, or stops working. */
+void restore_plan_access_risks(const struct acl_changes *changes, struct promises *ret);
+
+/*
+ * Replaces *ret with the journal's record of an upload that is about to begin. `copy` is the name of the stored undo copy,
+ * and `undo` the operand that restores the undo copy. Both may be NULL.
+ */
 void restore_plan_record(const struct restore_plan *plan, const struct cluster_state *state,
-                         const struct snapshot_info *snapshot, const char *copy, struct journal_restore *ret);
+                         const struct restore_request *request, const char *copy, const char *undo,
+                         struct journal_restore *ret);
 
 #endif

@@ -2,13 +2,18 @@
  * consul/backup/restore_run.h - the steps of a restore that replaces all data. consul/backup/restore_plan.h decides, and
  * these functions read and change the cluster. They block, and the caller runs them in this order:
  *
- *     restore_run_plan, restore_run_list_losses    for the approval (consul/run/approval.h)
- *     restore_run_revive_token                     with the Lease, which the remaining steps also need
- *     restore_run_send, restore_run_repair         after the caller has saved the undo copy that the plan has
+ *     restore_run_plan, restore_run_describe    for the approval (consul/run/approval.h)
+ *     restore_run_revive_token                  with the Lease, which the remaining steps also need
+ *     restore_run_upload                        uploads nothing if the plan only finishes a restore
+ *     restore_run_finish                        can be repeated
+ *
+ * The cluster gets its data and its ACLs in one upload (consul/snapshot/splice.h), so there is no moment at which it
+ * accepts a revoked token or denies a current one. The current ACLs come from the undo copy.
  */
 #ifndef CONSUL_BACKUP_RESTORE_RUN_H
 #define CONSUL_BACKUP_RESTORE_RUN_H
 
+#include "consul/backup/restore_access.h"
 #include "consul/backup/restore_clients.h"
 #include "consul/backup/restore_plan.h"
 #include "consul/backup/undo.h"
@@ -22,45 +27,53 @@ typedef int restore_observe_fn(const void *context, unsigned wants, struct clust
 
 /* The struct must not be moved in memory. */
 struct restore_run {
-	/* The caller sets the members of this group, and then reads the snapshot into `file`. */
+	/* The caller sets the members of this group and target.acls.request, and reads the snapshot into `file`. */
 	struct consul_cluster *cluster;
 	restore_observe_fn *observe;
+	void (*print)(const void *context, const char *line); /* Receives the results, such as the saved copy. */
 	const void *context;
+	int interrupt_fd;
 	struct restore_request request;
 	int64_t deadline_ms;
 	struct snapshot_file file;
 
-	struct cluster_state state; /* The state before the restore. */
+	struct cluster_state state, later_state; /* The states before and after the upload. */
 	const struct server *leader;
 	struct restore_target target;
 	struct restore_plan plan;
+	struct restore_access access;
+	struct promises access_risks; /* Of the approved plan. */
 	struct restore_clients clients;
-	struct saved_tokens saved;
-	struct owner_acls owner_acls;
-	struct undo_copy copy;
-	bool is_token_revived; /* The run has recreated the management token. */
-	bool is_sent;          /* Consul has replaced the data, or may have. */
+	char *lost_token; /* The management token, if Consul did not recognize it. */
+	bool is_token_revived;
+	bool is_sent; /* Consul has replaced the data, or may have. cluster->journal.run.restore then describes the upload. */
 };
 
 void restore_run_init(struct restore_run *run);
 void restore_run_release(struct restore_run *run);
 
-/* Reads the cluster, and sets run->plan. Fails with ERR_REFUSED if the plan has a refusal or no undo copy. */
-int restore_run_plan(struct restore_run *run, struct err *err) __attribute__((warn_unused_result));
+/*
+ * Reads the cluster, sets run->plan, and adds its promises. Fails with ERR_REFUSED if the plan has a refusal, has no undo
+ * copy, or needs the user's choice of ACLs.
+ */
+int restore_run_plan(struct restore_run *run, struct promises *ret, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds sentences about what applications will lose, and fills run->clients. */
-int restore_run_list_losses(struct restore_run *run, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
+/* Adds sentences about access, and about what applications will lose. */
+int restore_run_describe(struct restore_run *run, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
 
-/* If the management token is lost, recreates it, and then works like restore_run_plan with the data counted. */
+/* If the management token is lost, recreates it, and then plans again with the data counted. */
 int restore_run_revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Uploads the snapshot. After a failure of this function or the next, run->is_sent means that a repetition finishes it. */
-int restore_run_send(struct restore_run *run, const struct progress *progress, struct err *err)
+/* Saves the undo copy, and uploads the snapshot. Defined in restore_upload.c. */
+int restore_run_upload(struct restore_run *run, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Repairs the tokens and other data that no longer match the running cluster, and ends a reported loss. */
-int restore_run_repair(struct restore_run *run, const struct progress *progress, struct err *err)
+/* Makes the restored data match the running cluster, checks the clients, and ends a reported loss. */
+int restore_run_finish(struct restore_run *run, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Returns the caller for requests to the leader. It borrows from `run`. */
+struct acl_caller restore_run_caller(const struct restore_run *run);
 
 #endif

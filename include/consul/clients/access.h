@@ -48,6 +48,7 @@ int client_access_revoke(const struct client_secret *client, bool any_namespace,
 /* These functions run their counterparts in consul/run/token_changes.h. cluster->kind is NULL. */
 int client_access_prepare_restore(const struct client_secret *cluster, const struct token_snapshot *snapshot,
 				  struct err *err) __attribute__((warn_unused_result));
-int client_access_repair(const struct client_secret *cluster, struct err *err) __attribute__((warn_unused_result));
+int client_access_repair(const struct client_secret *cluster, bool gives_back, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -19,6 +19,7 @@ struct cluster_state;
 /* If several changes are unfinished, the user must finish them in this order. */
 enum unfinished_kind {
 	UNFINISHED_TOKENS,  /* Consul is missing tokens that the Secrets contain. This kind is observed, not recorded. */
+	UNFINISHED_RESTORE, /* The journal records this kind, because the servers may have no StatefulSet. */
 	UNFINISHED_DEPLOY,  /* `deploy`, `upgrade` or a rollback */
 	UNFINISHED_RESTART, /* `restart` has overridden the update partition. */
 	UNFINISHED_CERTIFICATE,
@@ -34,6 +35,7 @@ enum unfinished_phase {
 	UNFINISHED_STARTED,    /* The run is in progress, or was interrupted. */
 	UNFINISHED_PAUSED,     /* The run has stopped, so that the user can update the clients. */
 	UNFINISHED_PAST_PAUSE, /* The old CA is no longer in use, so a pause would protect no client. */
+	UNFINISHED_UPLOADED,   /* Consul has confirmed the upload of a restore. */
 };
 
 /* Each member applies to the kinds that its comment names. */
@@ -45,6 +47,8 @@ struct unfinished_goal {
 	char revision[128];             /* DEPLOY: the ControllerRevision that a rollback restores exactly, or "". */
 	bool has_own_ca;                /* CA: the user has passed the new CA. */
 	char replaced_ca[65];           /* CA: the fingerprint of the old CA, or "" if it was not recorded. */
+	char snapshot[256];             /* RESTORE: the operand, or "" if it is unknown. */
+	enum tristate restores_acls;    /* RESTORE: the value of --restore-acls. */
 };
 
 struct unfinished_change {
@@ -73,6 +77,9 @@ struct unfinished_change unfinished_deploy_of(const cJSON *set);
 
 /* Sets the entry UNFINISHED_TOKENS of state->unfinished from the servers' responses. */
 void unfinished_observe_tokens(struct cluster_state *state);
+
+/* Sets the entry UNFINISHED_RESTORE of state->unfinished from state->runs and state->lineage. */
+void unfinished_observe_restore(struct cluster_state *state);
 
 static inline bool unfinished_has(const struct unfinished_changes *changes, enum unfinished_kind kind)
 {
@@ -133,6 +140,9 @@ int unfinished_hint(const struct unfinished_change *change, struct command_targe
 
 /* Returns the plugin's arguments that resume the change, such as "deploy --tls", as a new string. */
 char *unfinished_resume_arguments(const struct unfinished_change *change) __attribute__((warn_unused_result));
+
+/* Returns the arguments that restore a snapshot, as a new string. An empty operand becomes the placeholder FILE. */
+char *unfinished_restore_arguments(const char *operand, enum tristate restores_acls) __attribute__((warn_unused_result));
 
 /* Returns a clause such as "a rotation of the CA is paused", as a new string. */
 char *unfinished_describe(const struct unfinished_change *change) __attribute__((warn_unused_result));

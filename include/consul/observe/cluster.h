@@ -211,7 +211,10 @@ void cluster_open_journal(struct consul_cluster *cluster);
 /* Writes the run's entry now, instead of with the next renewal. The Lease must be held. */
 int cluster_write_journal(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
 
-/* Records that the data in the last observation replaces any lost data (lineage_accept). The Lease must be held. */
+/*
+ * Records that the data in the last observation replaces any lost data (lineage_accept), and ends an unfinished restore.
+ * The Lease must be held.
+ */
 int cluster_accept_data(struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
 
 /*

@@ -36,12 +36,12 @@ int token_changes_revoke(const struct token_ops *ops, const struct token_request
 			 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Revokes all revived tokens again, and gives back recorded permissions. A permission that cannot be given back is only
- * a warning. Call this function after a restore.
+ * Revokes all revived tokens again, such as a token that was revoked during an upload. With gives_back, also attaches
+ * recorded permissions that are newer than the restored ACLs. A permission that cannot be attached is only a warning.
  */
-int token_changes_repair(const struct token_ops *ops, struct err *err) __attribute__((warn_unused_result));
+int token_changes_repair(const struct token_ops *ops, bool gives_back, struct err *err) __attribute__((warn_unused_result));
 
-/* Prepares the record for a restore. Repairs the tokens first, because the restore recreates them as they are. */
+/* Prepares the record for a restore of the snapshot's ACLs. */
 int token_changes_prepare_restore(const struct token_ops *ops, const struct token_snapshot *snapshot, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -19,6 +19,7 @@ struct snapshot_file {
 	char *shown; /* The name to use in messages, such as "standard input". */
 	char *label; /* The time or name that selects a scheduled snapshot, or NULL for a local file. */
 	char *stored_name; /* The file name of that scheduled snapshot. */
+	bool is_own_backup; /* That snapshot belongs to the cluster's own schedule. */
 	struct snapshot_info info;
 	struct snapshot_services services; /* Filled only if snapshot_file_verify had `keep` set. */
 	struct snapshot_credentials credentials; /* Filled only if snapshot_file_verify had `keep` set. */

@@ -5,12 +5,6 @@
  * The file is streamed through a tunnel to the leader, using PUT /v1/snapshot. Consul verifies the archive, and
  * replicates it to all servers. The Raft peers, the gossip key and the certificates are not changed.
  *
- * Two parts of the restored data may not match the running servers, and need a repair:
- *   - ACLs: The restored data may not contain the tokens in the Kubernetes Secrets.
- *     acl_restore (consul/security/acl.h) recreates them, and keeps all tokens and policies
- *     from the snapshot.
- *   - The catalog: A redeployed server has a new node ID. See consul/snapshot/catalog_repair.h.
- *
  * This requires the RBAC permissions listed in consul/agent/http.h, and an ACL management token.
  */
 #ifndef CONSUL_SNAPSHOT_RESTORE_H
@@ -39,22 +33,9 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
     __attribute__((warn_unused_result));
 
 /*
- * Repairs the ACLs and the catalog after restore_send. `state` is the observation from before the restore, and `leader`
- * points into it. If `deploy` did not set up the ACLs, the caller must first repair them with
- * consul/security/owner_acls.h.
- *
- * The ACL repair waits for a leader until deadline_ms, and also recreates the token of the snapshot jobs. Afterward,
- * `access` holds a token that is valid in the restored data. The user's own token is removed from `access` if it is no
- * longer valid.
- *
- * The Lease is checked before each change. Every change is reported to `progress`, except for recreating the token of
- * the snapshot jobs.
+ * Creates the tokens in the Secrets of `deploy` that Consul does not know, as acl_restore (consul/security/acl.h) does.
+ * Waits for a leader until deadline_ms.
  */
-int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
-		   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Repairs only the ACLs, for a cluster that an interrupted restore has left without the plugin's tokens. */
 int restore_repair_acls(struct kube_client *client, const struct cluster_state *state, struct access *access,
 			const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));

@@ -6,11 +6,11 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
-#include "consul/health/remedies/snapshot_advice.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -29,6 +29,11 @@ static const struct option restore_option_table[] = {
 	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
 	       .help = "Restore only the KV keys that have this prefix and are missing or differ from the snapshot. "
 	               "Use / for all keys. Other data is not changed. Can be repeated."),
+	OPTION(struct restore_options, restores_acls, OPTION_FLAG, "restore-acls", .shown_default = OPTION_VARIES,
+	       .help =
+	           "Also bring back the snapshot's ACLs, except for recorded revocations. By default, the ACLs stay "
+	           "as they are, unless the cluster has lost them. For a snapshot of other servers, you must pass "
+	           "--restore-acls or --restore-acls=false."),
 	CMD_OPTION_FILE(struct restore_options, undo.file, "snapshot",
 	                "Save the current data to this new file first, instead of beside the scheduled snapshots."),
 	SAVE_OPTION_NO_UNDO(struct restore_options, undo.is_waived, "the restore replaces it"),
@@ -46,13 +51,29 @@ static int find_server(const void *context, unsigned wants, struct cluster_state
 	return choose_server_observing(context, wants, ret_state, ret_server, err);
 }
 
+static void print_result(const void *context, const char *line)
+{
+	FILE *output = ((const struct cmd_context *)context)->output;
+
+	fprintf(output, "%s\n", line);
+	fflush(output);
+}
+
 static int show_plan(void *context, const struct cmd_context *screen, bool asks, struct err *err)
 {
 	struct restore_run *run = context;
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 
 	(void)asks;
-	if (restore_run_list_losses(run, &losses, err) < 0)
+	if (run->plan.only_finishes) {
+		cmd_print(
+		    screen,
+		    "Consul has already confirmed the restore of %s, so only its remaining steps will run. No data "
+		    "is replaced.",
+		    run->file.shown);
+		return 0;
+	}
+	if (restore_run_describe(run, &losses, err) < 0)
 		return -1;
 	restore_print_plan(screen, run, &losses);
 	return 0;
@@ -64,11 +85,9 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 	_cleanup_err_ struct err unshown = ERR_INIT;
 
 	run->deadline_ms = run->cluster->deadline_ms;
-	if (restore_run_plan(run, err) == 0) {
-		restore_plan_promises(&run->plan, &run->state, &run->target, ret);
+	if (restore_run_plan(run, ret, err) == 0)
 		return 0;
-	}
-	/* The user needs the plan to choose between --snapshot and --no-undo. */
+	/* The user needs the plan to choose an option. */
 	if (err->cause == ERR_CAUSE_OPTION && show_plan(context, run->context, false, &unshown) < 0)
 		err_release(&unshown);
 	return -1;
@@ -94,38 +113,43 @@ static int approve(const struct cmd_context *context, struct restore_run *run, b
 	return 0;
 }
 
-static int save_present(const struct cmd_context *context, struct restore_run *run, struct err *err)
-{
-	const struct progress progress = plain_progress(context, run->cluster);
-	struct undo_request request;
-
-	if (restore_run_revive_token(run, &progress, err) < 0)
-		return -1;
-	if (run->plan.undo == UNDO_NEEDLESS || run->plan.undo == UNDO_WAIVED)
-		return 0;
-	request = (struct undo_request){ .state = &run->state,
-		                         .leader = snapshot_source_for(&run->state, run->leader),
-		                         .first_copy = run->plan.first_copy,
-		                         .source = run->file.stored_name,
-		                         .deadline_ms = run->deadline_ms };
-	if (save_undo_copy(context, run->cluster, run->request.undo.file, &request, &run->copy, err) < 0)
-		return err_wrap(err, "nothing was restored");
-	return 0;
-}
-
 /*
- * A restore of the same snapshot can be repeated. By then, the cluster has data that applications may have changed, so
- * a run without storage for that copy needs a new file.
+ * After a confirmed upload, the command needs no copy. Otherwise it uploads again, and applications may have changed
+ * the data by then, so a run without storage for that copy needs a new file.
  */
 static void hint_finish(const struct cmd_context *context, const struct restore_run *run, struct err *err)
 {
 	const struct undo_options *undo = &run->request.undo;
+	const bool is_uploaded = run->cluster->journal.run.restore.is_uploaded;
 	_cleanup_free_ char *path = xasprintf("%s.retry", undo->file ? undo->file : "before.snap");
 	_cleanup_free_ char *quoted = shell_quote(path), *option = NULL;
 
-	if (!undo->is_waived && !run->target.storage.exists)
+	if (is_uploaded)
+		option = xstrdup("");
+	else if (!undo->is_waived && !run->target.storage.exists)
 		option = xasprintf("--snapshot %s", quoted);
-	source_hint(context, run->cluster, "to finish the restore", run->file.label, option, err);
+	source_hint(context, run->cluster, is_uploaded ? "to finish the restore" : "to repeat the restore",
+	            run->file.label, option, err);
+}
+
+static void hint_acls(const struct cmd_context *context, const struct restore_run *run, const char *label,
+                      const char *option, struct err *err)
+{
+	_cleanup_free_ char *words = resume_arguments_with(context, NULL, option);
+
+	printed_hint_command(err, cluster_target(run->cluster), label, words);
+}
+
+/* Adds the commands that continue after a refusal or a failure before the upload. */
+static int hint_options(const struct cmd_context *context, const struct restore_run *run, struct err *err)
+{
+	if (run->plan.refusal)
+		return source_hint(context, run->cluster, "to restore the snapshot anyway", run->file.label, NULL, err);
+	if (run->plan.acls.way != ACLS_UNDECIDED)
+		return save_hint_undo(context, run->cluster, err);
+	hint_acls(context, run, "to rebuild that cluster here, with its tokens", "--restore-acls", err);
+	hint_acls(context, run, "to copy only its data, as for staging", "--restore-acls=false", err);
+	return -1;
 }
 
 /*
@@ -155,29 +179,36 @@ static int show_health(const struct cmd_context *context, const struct restore_r
 	return -1;
 }
 
+static void print_restored(const struct cmd_context *context, const struct restore_run *run)
+{
+	_cleanup_free_ char *line =
+	    xasprintf("snapshot restored: %s", run->file.label ? run->file.label : run->file.shown);
+
+	print_result(context, line);
+}
+
 static int restore(const struct cmd_context *context, struct restore_run *run, int *ret_exit_code, struct err *err)
 {
 	const struct progress progress = plain_progress(context, run->cluster);
-	const bool is_restored = restore_run_send(run, &progress, err) == 0;
-	int status = -1;
+	const struct journal_restore *record = &run->cluster->journal.run.restore;
+	int status = restore_run_revive_token(run, &progress, err);
 
-	if (is_restored) {
-		fprintf(context->output, "snapshot restored: %s\n",
-		        run->file.label ? run->file.label : run->file.shown);
-		fflush(context->output);
-		status = restore_run_repair(run, &progress, err);
-	}
-	if (status < 0 && run->is_sent && run->leader->view.self.acls_enabled != 0)
-		cmd_notify(context, "Warning: until the restore is finished, ACL tokens that were revoked after the "
-		                    "snapshot may work again.");
+	if (status == 0)
+		status = restore_run_upload(run, &progress, err);
+	if (record->is_uploaded)
+		print_restored(context, run);
+	if (status == 0)
+		status = restore_run_finish(run, &progress, err);
 	if (status < 0 && run->is_sent)
 		hint_finish(context, run, err);
+	else if (status < 0)
+		hint_options(context, run, err);
 	cluster_unlock(run->cluster);
 	if (status == 0)
 		status = show_health(context, run, ret_exit_code, err);
 	if (status == 0)
 		schedule_warn_if_off(context, run->cluster);
-	if (is_restored)
+	if (record->is_finished)
 		restore_print_steps(context, run);
 	if (run->is_sent)
 		restore_print_undo(context, run);
@@ -189,9 +220,9 @@ static int plan_and_restore(const struct cmd_context *context, struct restore_ru
 {
 	bool may_run = false;
 
-	if (approve(context, run, &may_run, err) < 0 || (may_run && save_present(context, run, err) < 0)) {
+	if (approve(context, run, &may_run, err) < 0) {
 		cluster_unlock(run->cluster);
-		return save_hint_undo(context, run->cluster, err);
+		return hint_options(context, run, err);
 	}
 	if (may_run)
 		return restore(context, run, ret_exit_code, err);
@@ -206,18 +237,18 @@ static int restore_all(const struct cmd_context *context, int *ret_exit_code, st
 
 	restore_run_init(&run);
 	run.observe = find_server;
+	run.print = print_result;
 	run.context = context;
+	run.interrupt_fd = context->interrupt_fd;
+	run.target.acls.request = options->restores_acls;
 	run.request.undo = options->undo;
 	if (source_read(context, true, &run.file, err) < 0)
 		return err_wrap(err, "nothing was restored");
 	run.request.is_latest = source_is_latest(context, &run.file);
+	run.request.operand = source_operand(context, &run.file);
 	if (connect_open(context, &run.cluster, err) < 0)
 		return -1;
-	if (plan_and_restore(context, &run, ret_exit_code, err) == 0)
-		return 0;
-	if (run.plan.refusal)
-		source_hint(context, run.cluster, "to restore the snapshot anyway", run.file.label, NULL, err);
-	return -1;
+	return plan_and_restore(context, &run, ret_exit_code, err);
 }
 
 static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -226,9 +257,11 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 
 	if (save_check_undo(&options->undo, err) < 0)
 		return -1;
-	if (options->keys.count > 0 || options->key_prefixes.count > 0)
-		return restore_keys(context, err);
-	return restore_all(context, ret_exit_code, err);
+	if (options->keys.count == 0 && options->key_prefixes.count == 0)
+		return restore_all(context, ret_exit_code, err);
+	if (options->restores_acls == TRISTATE_YES)
+		return err_set(err, ERR_USAGE, "--restore-acls cannot be combined with --key or --key-prefix");
+	return restore_keys(context, err);
 }
 
 const struct command cmd_snapshot_restore = {

@@ -12,6 +12,7 @@
 struct restore_options {
 	bool yes;
 	struct undo_options undo;
+	enum tristate restores_acls;
 	struct strv keys, key_prefixes;
 	enum change_dry_run dry_run;
 };

@@ -16,7 +16,8 @@ static void add_lines(const struct cmd_context *context, const struct strv *line
 		if (str_starts_with(shown, RESTART_COMMAND_INDENT))
 			buf_addf(out, "%s\n", shown);
 		else
-			cmd_add_line(out, &context->output_term, shown, "  ");
+			cmd_add_line(out, &context->output_term, shown,
+			             str_starts_with(shown, RESTORE_ITEM_INDENT) ? "    " : "  ");
 	}
 }
 
@@ -37,30 +38,11 @@ static void add_datacenter(const struct cmd_context *context, const struct resto
 		return;
 	line = present
 	           ? xasprintf("Warning: the snapshot is from datacenter %s, but this cluster is datacenter %s. The "
-	                       "cluster will get the nodes, services and ACLs of %s.",
+	                       "cluster will get the nodes and services of %s.",
 	                       saved, present, saved)
 	           : xasprintf("The snapshot is from datacenter %s. This cluster's datacenter was not checked.", saved);
 	buf_addc(out, '\n');
 	cmd_add_line(out, &context->output_term, line, "");
-}
-
-static void add_other_cluster(const struct cmd_context *context, const struct restore_run *run, struct buf *out)
-{
-	_cleanup_strv_ struct strv lines = STRV_INIT;
-	_cleanup_free_ char *source =
-	    shell_quote(run->file.label ? run->file.label : context->words->operands.items[0]);
-	_cleanup_free_ char *command = NULL;
-
-	if (!run->clients.access.is_of_other_cluster)
-		return;
-	command = printed_text(cluster_target(run->cluster), "kubectl consul snapshot restore %s --key-prefix / {set}",
-	                       source);
-	strv_add(&lines,
-	         "Warning: the snapshot is from another cluster, or from an earlier installation. If that cluster "
-	         "still exists, its ACL tokens, including its management token, will be valid in both clusters. To "
-	         "copy only the keys, run this command instead:");
-	strv_addf(&lines, RESTART_COMMAND_INDENT "%s", command);
-	add_lines(context, &lines, out);
 }
 
 static void add_lacking_token(const struct cmd_context *context, const struct restore_run *run, struct buf *out)
@@ -70,9 +52,7 @@ static void add_lacking_token(const struct cmd_context *context, const struct re
 	buf_addc(out, '\n');
 	cmd_add_linef(
 	    out, &context->output_term, "",
-	    "Consul does not recognize the token in secret/%s, which can happen after a loss of data or an interrupted "
-	    "restore. %s",
-	    secret,
+	    "Consul does not recognize the token in secret/%s, which can happen after a loss of data. %s", secret,
 	    access_is_secured(&run->state.set)
 	        ? "To recreate the token, the plugin will first reset the ACL bootstrap."
 	        : "The plugin will first recreate this token as a management token, using a token from the snapshot, "
@@ -108,11 +88,16 @@ static char *describe_undo(const struct restore_run *run)
 
 static void add_undo(const struct cmd_context *context, const struct restore_run *run, struct buf *out)
 {
-	_cleanup_free_ char *text = describe_undo(run);
+	_cleanup_free_ char *text = run->plan.acls.way == ACLS_UNDECIDED ? NULL : describe_undo(run);
 
 	buf_addc(out, '\n');
 	if (text)
 		cmd_add_line(out, &context->output_term, text, "");
+}
+
+static bool is_acl_kind(enum snapshot_kind kind)
+{
+	return kind == SNAPSHOT_TOKENS || kind == SNAPSHOT_POLICIES || kind == SNAPSHOT_ROLES;
 }
 
 void restore_print_plan(const struct cmd_context *context, const struct restore_run *run, const struct strv *losses)
@@ -134,11 +119,13 @@ void restore_print_plan(const struct cmd_context *context, const struct restore_
 	add_count(table, index > 0, index);
 	table_addf(table, "%" PRIu64, wanted->index);
 	for (enum snapshot_kind kind = 0; kind < SNAPSHOT_KINDS; kind++) {
+		if (is_acl_kind(kind) && run->plan.acls.way == ACLS_KEPT)
+			continue;
 		if (present->counts[kind] == 0 && wanted->counts[kind] == 0 && kind != SNAPSHOT_KEYS)
 			continue;
 		table_add(table, snapshot_kind_name(kind));
 		add_count(table, present->known[kind], present->counts[kind]);
-		add_count(table, wanted->counted, wanted->counts[kind]);
+		table_addf(table, "%" PRIu64, wanted->counts[kind]);
 	}
 	cmd_add_linef(&out, &context->output_term, "",
 	              "All data in %s/%s will be replaced with the data in %s:", run->state.namespace_name,
@@ -147,7 +134,6 @@ void restore_print_plan(const struct cmd_context *context, const struct restore_
 	table_render(table, &context->output_term, true, &out);
 	add_datacenter(context, run, &out);
 	add_lines(context, losses, &out);
-	add_other_cluster(context, run, &out);
 	if (run->target.lacks_token)
 		add_lacking_token(context, run, &out);
 	add_undo(context, run, &out);
@@ -165,25 +151,29 @@ void restore_print_steps(const struct cmd_context *context, const struct restore
 	fputs(buf_text(&out), context->output);
 }
 
+static void add_undo_command(const struct restore_run *run, const char *heading, const char *operand,
+                             enum tristate restores_acls, struct strv *lines)
+{
+	_cleanup_free_ char *words = operand ? unfinished_restore_arguments(operand, restores_acls) : NULL;
+	_cleanup_free_ char *command = words ? printed_command(cluster_target(run->cluster), words) : NULL;
+
+	if (!command)
+		return;
+	strv_add(lines, heading);
+	strv_addf(lines, RESTART_COMMAND_INDENT "%s", command);
+}
+
 void restore_print_undo(const struct cmd_context *context, const struct restore_run *run)
 {
-	const char *snapshot = run->plan.is_resumed ? run->copy.first_label : run->copy.label;
+	const struct journal_restore *record = &run->cluster->journal.run.restore;
+	const enum tristate acls =
+	    record->restores_acls || record->has_acl_option ? tristate_of(record->restores_acls) : TRISTATE_UNSET;
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
-	_cleanup_free_ char *quoted = NULL, *command = NULL;
 
-	if (run->plan.undo == UNDO_FILE && !run->plan.is_resumed)
-		snapshot = run->request.undo.file;
-	if (run->plan.is_resumed && run->copy.label)
-		strv_addf(&lines, "The undo copy %s has the data from after the interrupted attempt.", run->copy.label);
-	if (snapshot) {
-		quoted = shell_quote(snapshot);
-		command = printed_text(cluster_target(run->cluster), "kubectl consul snapshot restore %s%s {set}",
-		                       *snapshot == '-' ? "./" : "", quoted);
-		strv_addf(&lines,
-		          "To undo the restore%s:", run->plan.is_resumed ? ", including the interrupted attempt" : "");
-		strv_addf(&lines, RESTART_COMMAND_INDENT "%s", command);
-	}
+	add_undo_command(run, "An earlier attempt may also have replaced the data. To return to the time before it:",
+	                 record->earlier_undo, acls, &lines);
+	add_undo_command(run, "To undo the restore:", record->undo, acls, &lines);
 	add_lines(context, &lines, &out);
 	fputs(buf_text(&out), context->output);
 }

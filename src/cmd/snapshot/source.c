@@ -111,7 +111,8 @@ static int download(const struct cmd_context *context, struct places *places, co
 	file->label = choice_label(places, item);
 	file->stored_name = xstrdup(item->name);
 	file->shown = xasprintf("snapshot %s", file->label);
-	if (!places_is_own(places, item))
+	file->is_own_backup = places_is_own(places, item);
+	if (!file->is_own_backup)
 		cmd_notify(context, "Warning: %s was saved by another schedule, for a cluster named %s.", file->shown,
 		           item->cluster);
 	cmd_notify(context, "Reading the snapshot from the %s (%s).", item->is_remote ? "remote" : "PVC", contents);
@@ -194,4 +195,13 @@ int source_read(const struct cmd_context *context, bool keep, struct snapshot_fi
 bool source_is_latest(const struct cmd_context *context, const struct snapshot_file *file)
 {
 	return file->label && str_equal(context->words->operands.items[0], SOURCE_LATEST);
+}
+
+const char *source_operand(const struct cmd_context *context, const struct snapshot_file *file)
+{
+	const char *operand = context->words->operands.items[0];
+
+	if (file->label)
+		return file->label;
+	return str_equal(operand, "-") ? NULL : operand;
 }

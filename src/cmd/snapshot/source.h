@@ -18,6 +18,9 @@ int source_read(const struct cmd_context *context, bool keep, struct snapshot_fi
 /* Returns true if source_read has selected the snapshot itself. */
 bool source_is_latest(const struct cmd_context *context, const struct snapshot_file *file);
 
+/* Returns the borrowed operand that selects the same snapshot in a later run, or NULL for standard input. */
+const char *source_operand(const struct cmd_context *context, const struct snapshot_file *file);
+
 /*
  * Adds the current command to err as a hint, and returns -1. If `snapshot` is not NULL, it replaces the operand, because
  * `latest` can stand for another snapshot in the next run. If snapshot_option is not NULL, it replaces --snapshot, and may be empty.

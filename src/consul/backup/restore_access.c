@@ -1,22 +1,18 @@
 #include "consul/backup/restore_access.h"
 
 #include "consul/clients/access.h"
-#include "consul/observe/inventory/token_holders.h"
+#include "consul/model/tokens/acl_merge.h"
 #include "consul/run/poller.h"
+#include "util/format.h"
 
 void restore_access_release(struct restore_access *access)
 {
-	token_record_release(&access->before);
-	token_record_release(&access->after);
-	strv_release(&access->reattached);
-	strv_release(&access->extended);
-	strv_release(&access->recreated);
-	err_release(&access->unread);
-}
-
-bool restore_access_applies(const struct restore_access *access, const struct server *leader)
-{
-	return leader->view.self.acls_enabled > 0 || access->before.tokens;
+	acl_lists_release(&access->lists);
+	strv_release_secret(&access->held);
+	token_record_release(&access->record);
+	strv_release(&access->unchecked);
+	acl_set_release(&access->merged);
+	acl_changes_release(&access->changes);
 }
 
 static struct client_secret cluster_of(const struct acl_caller *caller, const struct cluster_state *state,
@@ -25,88 +21,48 @@ static struct client_secret cluster_of(const struct acl_caller *caller, const st
 	return (struct client_secret){ .caller = caller, .state = state, .progress = progress, .has_token = true };
 }
 
-/* The result borrows from `saved` and `held`. */
-static struct token_snapshot snapshot_of(const struct acl_caller *caller, const struct cluster_state *state,
-                                         struct saved_tokens *saved, struct strv *held)
+int restore_access_read_record(const struct acl_caller *caller, const struct cluster_state *state,
+                               struct restore_access *access, struct err *err)
 {
-	const char *management = caller->access->found;
+	const struct client_secret cluster = { .caller = caller, .state = state };
+	_cleanup_(client_list_release) struct client_list list = { .client = &cluster };
 
-	strv_sort(&saved->accessors);
-	JSON_FOR_EACH (secret, state->inventory.secrets) {
-		_cleanup_secret_ char *stored = token_holders_secret_token(secret);
-
-		JSON_FOR_EACH (token, saved->clients)
-			if (str_equal(json_string_at(token, "SecretID"), stored))
-				strv_add(held, json_string_at(token, "AccessorID"));
-	}
-	return (struct token_snapshot){
-		.accessors = &saved->accessors,
-		.tokens = saved->clients,
-		.held = held,
-		.has_management = management ? fact_of(strv_contains(&saved->secrets, management)) : fact_unknown(NULL),
-	};
-}
-
-static int read_record(const struct client_secret *cluster, struct token_record *ret, struct err *ret_unread,
-                       struct err *err)
-{
-	_cleanup_(client_list_release) struct client_list list = { .client = cluster };
-
+	strv_release_secret(&access->held);
+	strv_release(&access->unchecked);
+	if (acl_lists_read_held(caller, state, &access->held, &access->unchecked, err) < 0)
+		return -1;
 	if (client_list_read_record(&list, err) < 0)
 		return -1;
-	token_record_release(ret);
-	*ret = list.record;
+	if (err_is_set(&list.unread_record))
+		strv_addf(&access->unchecked, "not checked: which tokens were revoked (%s)",
+		          list.unread_record.message);
+	token_record_release(&access->record);
+	access->record = list.record;
 	list.record = (struct token_record){ 0 };
-	if (ret_unread && err_is_set(&list.unread_record))
-		err_move(ret_unread, &list.unread_record);
 	return 0;
 }
 
-static void compare_policies(struct restore_access *access, const cJSON *saved)
+void restore_access_merge(struct restore_access *access, const struct acl_facts *facts, const struct acl_set *current,
+                          const char *own_token, int64_t now_s)
 {
-	const struct token_entry *entry = token_record_find(&access->before, json_string_at(saved, "AccessorID"));
-	_cleanup_free_ char *client = entry ? client_key_text(entry->client) : NULL;
+	const struct acl_merge_request request = { .saved = facts->saved,
+		                                   .current = current,
+		                                   .saved_at = facts->snapshot->saved_at,
+		                                   .record = &access->record,
+		                                   .held = &access->held,
+		                                   .own = own_token };
 
-	if (!entry || !token_plan_survives_restore(&access->before, entry))
-		return;
-	JSON_FOR_EACH (link, json_get(saved, "Policies"))
-		if (!grants_is_attached(entry->listed, json_string_at(link, "Name")))
-			strv_addf(&access->reattached, "%s (policy %s)", client, json_string_at(link, "Name"));
-	JSON_FOR_EACH (link, json_get(entry->listed, "Policies"))
-		if (!grants_is_attached(saved, json_string_at(link, "Name")))
-			strv_add_once(&access->extended, client);
+	acl_merge(&request, &access->merged);
+	acl_changes_list(current, &access->merged, now_s, &access->changes);
 }
 
-int restore_access_read(const struct acl_caller *caller, const struct cluster_state *state, struct saved_tokens *saved,
-                        struct restore_access *access, struct err *err)
-{
-	struct client_secret cluster = cluster_of(caller, state, NULL);
-	_cleanup_strv_ struct strv held = STRV_INIT;
-	const struct token_snapshot snapshot = snapshot_of(caller, state, saved, &held);
-
-	cluster.has_token = !access->lacks_token;
-	if (read_record(&cluster, &access->before, &access->unread, err) < 0)
-		return -1;
-	access->is_of_other_cluster = token_plan_is_other_cluster(&access->before, &snapshot);
-	cJSON_Delete(token_plan_record_restore(&access->before, &snapshot, &access->after));
-	JSON_FOR_EACH (token, saved->clients)
-		compare_policies(access, token);
-	ARRAY_FOR_EACH (entry, access->before.entries, access->before.count)
-		if (token_plan_survives_restore(&access->before, entry) &&
-		    !strv_search(&saved->accessors, entry->accessor))
-			strv_take(&access->recreated, client_key_text(entry->client));
-	return 0;
-}
-
-/* An emergency restore must not depend on the record, so a failure is only a warning. */
+/* An emergency restore must not depend on a write to the record, so a failure is only a warning. */
 int restore_access_prepare(const struct acl_caller *caller, const struct cluster_state *state,
-                           struct saved_tokens *saved, const struct progress *progress, struct err *err)
+                           const struct token_snapshot *snapshot, const struct progress *progress, struct err *err)
 {
 	const struct client_secret cluster = cluster_of(caller, state, progress);
-	_cleanup_strv_ struct strv held = STRV_INIT;
-	const struct token_snapshot snapshot = snapshot_of(caller, state, saved, &held);
 
-	if (client_access_prepare_restore(&cluster, &snapshot, err) == 0)
+	if (client_access_prepare_restore(&cluster, snapshot, err) == 0)
 		return 0;
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
@@ -116,90 +72,139 @@ int restore_access_prepare(const struct acl_caller *caller, const struct cluster
 	return 0;
 }
 
-int restore_access_repair(const struct acl_caller *caller, const struct cluster_state *state,
-                          const struct progress *progress, struct restore_access *access, struct err *err)
+int restore_access_repair(const struct acl_caller *caller, const struct cluster_state *state, bool gives_back,
+                          const struct progress *progress, struct err *err)
 {
 	const struct client_secret cluster = cluster_of(caller, state, progress);
 	struct poller poller = acl_poller(caller, progress, ACL_ELECTION_MS);
 
 	while (poller_next(&poller, err)) {
-		if (client_access_repair(&cluster, err) == 0 && read_record(&cluster, &access->after, NULL, err) == 0)
+		if (client_access_repair(&cluster, gives_back, err) == 0)
 			return 0;
 		if (!poller_retries(&poller, err))
 			break;
 	}
-	return err_wrap(err, "revoked ACL tokens may be valid");
+	return err_wrap(err, "cannot compare the ACL tokens with the record");
 }
 
-/* ---------------------------------------------------------------------------------------------- output */
+/* ------------------------------------------------------------------------------------------------ the plan */
 
-/* The list is never shortened, because it must name every client. */
+struct missing_tokens {
+	size_t revoked, others;
+};
+
+/* Counts the snapshot's tokens that `acls` does not have. A missing login token only means that its pod has stopped. */
+static struct missing_tokens count_missing(const struct restore_access *access, const struct acl_set *saved,
+                                           const struct acl_set *acls, int64_t now_s)
+{
+	struct missing_tokens missing = { 0 };
+
+	ARRAY_FOR_EACH (token, saved->of[ACL_KIND_TOKEN].items, saved->of[ACL_KIND_TOKEN].count) {
+		const struct token_entry *entry;
+
+		if (*token->method || acl_item_is_expired(token, now_s) || str_equal(token->id, ACL_ANONYMOUS_TOKEN) ||
+		    acl_set_find_token(acls, token))
+			continue;
+		entry = token_record_find(&access->record, token->id);
+		if (entry && entry->state == TOKEN_REVOKED)
+			missing.revoked++;
+		else
+			missing.others++;
+	}
+	return missing;
+}
+
+static void describe_kept(const struct restore_access *access, const struct acl_facts *facts, int64_t now_s,
+                          struct strv *lines)
+{
+	const struct missing_tokens missing = count_missing(access, facts->saved, &access->lists.set, now_s);
+	const size_t count = missing.revoked + missing.others;
+
+	strv_add(lines, "The ACLs stay as they are: tokens, policies, roles, auth methods and logins.");
+	if (count == 0 || facts->lost_token)
+		return;
+	if (missing.others == 0)
+		strv_addf(lines, "The snapshot has %zu token%s that the cluster does not have, and that %s revoked.",
+		          count, PLURAL(count), count == 1 ? "was" : "were");
+	else
+		strv_addf(lines,
+		          "The snapshot has %zu token%s that the cluster does not have. To bring back the snapshot's "
+		          "ACLs, add --restore-acls.",
+		          count, PLURAL(count));
+}
+
+/* The list is never shortened, because it must name every token. */
+static void list_tokens(const struct acl_changes *changes, enum acl_change_kind kind, const char *heading,
+                        struct strv *lines)
+{
+	if (acl_changes_count(changes, kind) > 0)
+		strv_add(lines, heading);
+	ARRAY_FOR_EACH (change, changes->items, changes->count)
+		if (change->kind == kind)
+			strv_addf(lines, RESTORE_ITEM_INDENT "%s", change->text);
+}
+
 static void add_sentence(struct strv *lines, const char *text, const struct strv *names)
 {
-	_cleanup_free_ char *list = strv_join(names, ", ", " and ");
+	_cleanup_free_ char *list = list_names(names);
 
 	if (names->count > 0)
 		strv_addf(lines, "%s: %s.", text, list);
 }
 
-void restore_access_describe(const struct restore_access *access, struct strv *lines)
+static void name_objects(const struct acl_changes *changes, enum acl_change_kind kind, const char *text,
+                         struct strv *lines)
 {
-	_cleanup_strv_ struct strv revived = STRV_INIT, outdated = STRV_INIT, returning = STRV_INIT, former = STRV_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	ARRAY_FOR_EACH (entry, access->after.entries, access->after.count) {
-		const struct token_entry *before = token_record_find(&access->before, entry->accessor);
-		const bool returns = token_entry_is_valid(&access->after, entry) && !(before && before->listed);
-		_cleanup_(grants_release) struct grants missing = { 0 };
-		const enum token_difference difference = token_entry_difference(&access->after, entry, &missing);
-		_cleanup_free_ char *client = client_key_text(entry->client);
-		_cleanup_free_ char *options = grants_text(&missing, &(struct grants){ 0 });
-
-		if (difference == TOKEN_REVIVED)
-			strv_add_once(&revived, client);
-		else if (returns && entry->state != TOKEN_CURRENT)
-			strv_add_once(&former, client);
-		else if (returns && !access->lacks_token)
-			strv_add_once(&returning, client);
-		if (difference == TOKEN_OUTDATED)
-			strv_addf(&outdated, "%s (%s)", client, options + 1);
-	}
-	add_sentence(lines, "The snapshot contains revoked tokens of these clients, which will be revoked again",
-	             &revived);
-	add_sentence(lines, "These clients get back recorded permissions that are not in the snapshot", &outdated);
-	add_sentence(lines, "These clients keep the permissions that they were given after the snapshot",
-	             &access->extended);
-	add_sentence(lines, "The snapshot is missing tokens of these clients, which will be recreated",
-	             &access->recreated);
-	add_sentence(lines, "These clients have policies in the snapshot that they do not have now",
-	             &access->reattached);
-	add_sentence(lines, "The tokens of these clients are missing now, and will work again", &returning);
-	add_sentence(
-	    lines,
-	    "The snapshot also contains earlier tokens of these clients, or those of another cluster. They will work "
-	    "until you remove the client with --remove",
-	    &former);
+	ARRAY_FOR_EACH (change, changes->items, changes->count)
+		if (change->kind == kind)
+			strv_add(&names, change->text);
+	add_sentence(lines, text, &names);
 }
 
-static bool needs_new_token(const struct token_record *record, const struct token_entry *entry)
+static void name_kept_methods(const struct acl_set *current, struct strv *lines)
 {
-	return token_entry_difference(record, entry, NULL) == TOKEN_LOST && !client_key_has_secret(entry->client);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	ARRAY_FOR_EACH (method, current->of[ACL_KIND_METHOD].items, current->of[ACL_KIND_METHOD].count)
+		if (method->is_kubernetes)
+			strv_add(&names, method->name);
+	add_sentence(lines, "These auth methods keep their current settings, so that pods can log in", &names);
 }
 
-void restore_access_name_lost(const struct restore_access *access, struct strv *names)
+static void describe_restored(const struct restore_access *access, const struct acl_facts *facts,
+                              const struct acl_choice *choice, int64_t now_s, struct strv *lines)
 {
-	ARRAY_FOR_EACH (entry, access->after.entries, access->after.count)
-		if (needs_new_token(&access->after, entry))
-			strv_take(names, client_key_text(entry->client));
+	const struct acl_changes *changes = &access->changes;
+	const size_t logins = acl_changes_count(changes, ACL_CHANGE_ADDS_LOGIN);
+	const size_t revoked = count_missing(access, facts->saved, &access->merged, now_s).revoked;
+
+	strv_addf(lines, "The snapshot's ACLs are restored%s. The tokens in this installation's Secrets keep working.",
+	          choice->follows_loss ? ", because the cluster has lost its own" : "");
+	if (choice->is_of_other_installation)
+		strv_add(lines, "Warning: the snapshot is of other servers. If they still exist, their tokens will be "
+		                "valid in both clusters.");
+	list_tokens(changes, ACL_CHANGE_ADDS_MANAGEMENT, "These management tokens become valid:", lines);
+	list_tokens(changes, ACL_CHANGE_ADDS_TOKEN, "These tokens become valid:", lines);
+	if (logins > 0)
+		strv_addf(lines, "Tokens from logins that become valid: %zu.", logins);
+	if (revoked > 0)
+		strv_addf(lines, "Tokens that stay revoked: %zu.", revoked);
+	list_tokens(changes, ACL_CHANGE_RELINKS_TOKEN, "These tokens get other permissions:", lines);
+	list_tokens(changes, ACL_CHANGE_REMOVES_TOKEN, "These tokens stop working:", lines);
+	name_objects(changes, ACL_CHANGE_REPLACES_OBJECT, "These objects get their version in the snapshot", lines);
+	name_objects(changes, ACL_CHANGE_ADDS_METHOD, "These objects let more clients log in", lines);
+	name_kept_methods(&access->lists.set, lines);
+	ARRAY_FOR_EACH (sentence, access->unchecked.items, access->unchecked.count)
+		strv_addf(lines, "Warning: %s", *sentence);
 }
 
-void restore_access_add_commands(const struct restore_access *access, struct command_target target,
-                                 struct strv *commands)
+void restore_access_describe(const struct restore_access *access, const struct acl_facts *facts,
+                             const struct acl_choice *choice, int64_t now_s, struct strv *lines)
 {
-	ARRAY_FOR_EACH (entry, access->after.entries, access->after.count) {
-		_cleanup_free_ char *command = client_key_command(entry->client, target);
-
-		if (needs_new_token(&access->after, entry) ||
-		    token_entry_difference(&access->after, entry, NULL) == TOKEN_OUTDATED)
-			strv_add_once(commands, command);
-	}
+	if (choice->way == ACLS_KEPT)
+		describe_kept(access, facts, now_s, lines);
+	else if (choice->way == ACLS_RESTORED)
+		describe_restored(access, facts, choice, now_s, lines);
 }

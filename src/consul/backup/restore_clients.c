@@ -1,6 +1,7 @@
 #include "consul/backup/restore_clients.h"
 
 #include "consul/model/owners/owner_advice.h"
+#include "consul/model/tokens/record.h"
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/plan/agents.h"
 #include "consul/plan/request.h"
@@ -9,110 +10,19 @@
 
 void restore_clients_release(struct restore_clients *clients)
 {
-	restore_access_release(&clients->access);
-	client_tokens_release(&clients->tokens);
 	auth_methods_release(&clients->methods);
 	mesh_ca_release(&clients->mesh);
-	login_tokens_release(&clients->logins);
-	strv_release(&clients->unchecked);
 	*clients = (struct restore_clients){ 0 };
 }
 
-/* --------------------------------------------------------------------------------------------- reading */
-
-/*
- * Predicts how the restore changes the login tokens in clients->logins. A current token that is missing from the
- * snapshot is marked as lost, unless clients->keeps_logins is set. A token that exists only in the snapshot is added to
- * the list.
- */
-static void predict_logins(struct restore_clients *clients)
+int restore_clients_check(const struct acl_caller *caller, struct cluster_state *state, struct restore_clients *clients,
+                          struct err *err)
 {
-	const struct login_tokens *saved = &clients->saved->logins;
-	_cleanup_strv_ struct strv in_file = STRV_INIT, current = STRV_INIT;
-
-	ARRAY_FOR_EACH (token, saved->items, saved->count)
-		strv_add(&in_file, token->accessor);
-	strv_sort(&in_file);
-	ARRAY_FOR_EACH (token, clients->logins.items, clients->logins.count) {
-		token->is_lost = !clients->keeps_logins && !strv_search(&in_file, token->accessor);
-		strv_add(&current, token->accessor);
-	}
-	strv_sort(&current);
-	ARRAY_FOR_EACH (token, saved->items, saved->count)
-		if (!strv_search(&current, token->accessor))
-			*ARRAY_PUSH(clients->logins.items, clients->logins.count) = (struct login_token){
-				.accessor = xstrdup(token->accessor),
-				.owner = xstrdup(token->owner),
-				.component = xstrdup_null(token->component),
-			};
-	login_tokens_sort(&clients->logins);
-	clients->are_logins_known = true;
-}
-
-static int note_unchecked(struct restore_clients *clients, const char *subject, struct err *err)
-{
-	if (err->kind == ERR_INTERRUPTED)
+	if (token_holders_read(caller->client, caller->access, state,
+	                       kube_deadline(caller->client, REQUEST_REQUIRED, caller->deadline_ms), err) < 0)
 		return -1;
-	strv_addf(&clients->unchecked, "not checked: %s (%s)", subject, err->message);
-	err_release(err);
+	clients->state = state;
 	return 0;
-}
-
-static int read_access(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
-{
-	if (restore_access_read(caller, clients->state, clients->saved_tokens, &clients->access, err) < 0 &&
-	    note_unchecked(clients, "which revoked tokens the snapshot contains", err) < 0)
-		return -1;
-	if (err_is_set(&clients->access.unread))
-		strv_addf(&clients->unchecked, "not checked: whether revoked tokens become valid again (%s)",
-		          clients->access.unread.message);
-	return 0;
-}
-
-static int read_acls(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
-{
-	const struct auth_methods_request request = { .saved_methods = clients->saved->methods,
-		                                      .saved_roles = &clients->saved->roles,
-		                                      .logins = &clients->logins,
-		                                      .inventory = &clients->state->inventory };
-	const char *version = caller->server->view.self.version;
-
-	if (client_tokens_read(caller, clients->state, &clients->access.before, &clients->tokens, err) < 0)
-		return -1;
-	strv_add_all(&clients->unchecked, &clients->tokens.unchecked);
-	if (version && strstr(version, "+ent"))
-		strv_add(&clients->unchecked, "not checked: logins in other Consul namespaces and partitions");
-	if (token_holders_list_logins(caller->client, caller->access, caller->server, caller->deadline_ms,
-	                              &clients->logins, err) == 0)
-		predict_logins(clients);
-	else if (note_unchecked(clients, "which pods will lose their login token", err) < 0)
-		return -1;
-	if (auth_methods_read(caller, &request, &clients->methods, err) < 0)
-		return note_unchecked(clients, "whether the auth methods keep working", err);
-	return 0;
-}
-
-int restore_clients_read(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
-{
-	if (mesh_ca_read(caller, clients->saved, &clients->mesh, err) < 0)
-		return -1;
-	if (clients->reads_acls || clients->mesh.is_replaced)
-		inventory_describe_gaps(&clients->state->inventory, &clients->unchecked);
-	if ((clients->reads_acls || clients->access.lacks_token) && read_access(caller, clients, err) < 0)
-		return -1;
-	return clients->reads_acls ? read_acls(caller, clients, err) : 0;
-}
-
-int restore_clients_repair(const struct acl_caller *caller, struct restore_clients *clients,
-                           const struct progress *progress, struct err *err)
-{
-	if (auth_methods_repair(caller, &clients->methods, progress, err) < 0 ||
-	    client_tokens_repair(caller, &clients->tokens, progress, err) < 0)
-		return -1;
-	if (restore_access_applies(&clients->access, caller->server) &&
-	    restore_access_repair(caller, clients->state, progress, &clients->access, err) < 0)
-		return -1;
-	return mesh_ca_check(caller, clients->state, &clients->mesh, progress, err);
 }
 
 /* -------------------------------------------------------------------------------------------- restarts */
@@ -120,10 +30,10 @@ int restore_clients_repair(const struct acl_caller *caller, struct restore_clien
 static bool loses_token(const struct inventory_workload *workload, const void *context)
 {
 	const struct restore_clients *clients = context;
+	const struct token_holders *holders = &clients->state->diagnostics.tokens;
 
-	return clients->are_logins_known &&
-	       (login_tokens_may_lose(&clients->logins, workload) ||
-	        login_tokens_count_lacking(&clients->logins, workload, clients->state->taken_at) > 0);
+	return holders->are_logins_known &&
+	       login_tokens_may_have_lost(&holders->logins, workload, clients->uploaded_at);
 }
 
 /*
@@ -157,15 +67,18 @@ static bool holds_former_certificate(const struct inventory_workload *workload, 
 static bool gets_new_token(const struct inventory_workload *workload, const void *context)
 {
 	const struct restore_clients *clients = context;
+	const struct token_holders *holders = &clients->state->diagnostics.tokens;
 	const char *name = workload->credentials.token.source.name;
 
 	JSON_FOR_EACH (secret, name ? clients->state->inventory.secrets : NULL) {
+		_cleanup_free_ char *place = NULL;
+
 		if (!str_equal(json_string_at(secret, "metadata.name"), name) ||
 		    !str_equal(json_string_at(secret, "metadata.namespace"), workload->namespace_name))
 			continue;
-		ARRAY_FOR_EACH (token, clients->tokens.items, clients->tokens.count)
-			if (token->needs_reissue && str_equal(token->name, name) &&
-			    str_equal(token->namespace_name, workload->namespace_name))
+		place = client_secret_text(secret);
+		ARRAY_FOR_EACH (lost, holders->lost_secrets, holders->lost_secret_count)
+			if (str_equal(lost->place, place))
 				return true;
 	}
 	return false;
@@ -207,9 +120,7 @@ static void add_restarts(const struct restore_clients *clients, restart_test *te
 	if (steps.count == 0)
 		return;
 	name_workloads(clients, loses_token,
-	               "The snapshot does not contain the login tokens of these workloads, which log in only when "
-	               "their pods start",
-	               lines);
+	               "These workloads have no login token, and log in only when their pods start", lines);
 	name_workloads(clients, holds_former_certificate,
 	               "These workloads hold certificates signed by the previous mesh CA", lines);
 	name_workloads(clients, gets_new_token, "These workloads must load a reissued token", lines);
@@ -217,25 +128,18 @@ static void add_restarts(const struct restore_clients *clients, restart_test *te
 	restart_steps_lines(&steps, lines);
 }
 
-static void add_other_logins(const struct restore_clients *clients, struct strv *lines)
-{
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	if (clients->are_logins_known)
-		login_tokens_find_unowned(&clients->logins, &clients->state->inventory, &names);
-	list = list_names(&names);
-	if (names.count > 0)
-		strv_addf(lines,
-		          "The snapshot is missing %zu login token%s for which the plugin found no workload: %s. "
-		          "Restart any client that still uses such a token.",
-		          names.count, PLURAL(names.count), list);
-}
-
 static void add_unchecked(const struct restore_clients *clients, struct strv *lines)
 {
-	ARRAY_FOR_EACH (sentence, clients->unchecked.items, clients->unchecked.count)
+	const struct err *tokens = &clients->state->diagnostics.tokens.err;
+	const struct server *leader = cluster_state_claimed_leader(clients->state);
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
+
+	if (clients->mesh.is_replaced || (leader && leader->view.self.acls_enabled > 0))
+		inventory_describe_gaps(&clients->state->inventory, &gaps);
+	ARRAY_FOR_EACH (sentence, gaps.items, gaps.count)
 		strv_addf(lines, "Warning: %s", *sentence);
+	if (err_is_set(tokens))
+		strv_addf(lines, "Warning: not checked: the clients' tokens (%s)", tokens->message);
 	ARRAY_FOR_EACH (subject, clients->methods.unchecked.items, clients->methods.unchecked.count)
 		strv_addf(lines, "Warning: not checked: %s", *subject);
 	if (err_is_set(&clients->mesh.unchecked))
@@ -244,22 +148,9 @@ static void add_unchecked(const struct restore_clients *clients, struct strv *li
 
 /* -------------------------------------------------------------------------------------------- the plan */
 
-static void describe_tokens(const struct restore_clients *clients, struct strv *lines)
+static void describe_mesh(const struct restore_clients *clients, const char *saved, struct strv *lines)
 {
-	const struct client_tokens *tokens = &clients->tokens;
-	const struct strv *saved = &clients->saved_tokens->secrets;
-	_cleanup_strv_ struct strv kept = STRV_INIT, others = STRV_INIT;
-
-	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
-		strv_add_once(token->json || strv_contains(saved, token->secret) ? &kept : &others, token->place);
-	restore_access_name_lost(&clients->access, &others);
-	add_names(lines, "The tokens of these clients are kept", &kept);
-	add_names(lines, "The tokens of these clients were not found in the snapshot, and must be reissued", &others);
-}
-
-static void describe_mesh(const struct restore_clients *clients, struct strv *lines)
-{
-	const char *current = clients->mesh.trust_domain, *saved = clients->saved->trust_domain;
+	const char *current = clients->mesh.trust_domain;
 
 	if (!clients->mesh.is_replaced)
 		return;
@@ -276,14 +167,10 @@ static void describe_mesh(const struct restore_clients *clients, struct strv *li
 		    "The root certificate of the mesh CA will be replaced, because the snapshot has a different one.");
 }
 
-void restore_clients_describe(const struct restore_clients *clients, struct strv *lines)
+void restore_clients_describe(const struct restore_clients *clients, const struct snapshot_credentials *saved,
+                              struct strv *lines)
 {
-	restore_access_describe(&clients->access, lines);
-	describe_tokens(clients, lines);
-	if (!clients->keeps_logins)
-		auth_methods_describe(&clients->methods, lines);
-	describe_mesh(clients, lines);
-	add_other_logins(clients, lines);
+	describe_mesh(clients, saved->trust_domain, lines);
 	add_unchecked(clients, lines);
 	add_restarts(clients, needs_restart,
 	             "After the restore, you must restart these workloads in this order:", lines);
@@ -355,7 +242,6 @@ static bool needs_later_restart(const struct inventory_workload *workload, const
 	return needs_restart(workload, context) && !(agents_are_in(workload) && agents_need_mesh_ca(context));
 }
 
-/* The state is from before the restore, so a temporary refusal may no longer apply. */
 static void advise_restart(const struct cluster_state *state, struct strv *lines)
 {
 	_cleanup_err_ struct err refusal = ERR_INIT;
@@ -408,14 +294,37 @@ static void conclude_logins(const struct restore_clients *clients, struct strv *
 	}
 }
 
+/* Adds the commands for the recorded clients without a Secret whose token is lost, and for missing permissions. */
+static void add_recorded_clients(const struct cluster_state *state, struct strv *commands)
+{
+	const struct token_holders *holders = &state->diagnostics.tokens;
+	_cleanup_(token_record_release) struct token_record record = {
+		.data = cJSON_Duplicate(holders->record, true),
+		.tokens = cJSON_Duplicate(holders->recorded_tokens, true),
+		.installation = xstrdup_null(state->set.uid),
+		.now_s = state->taken_at,
+	};
+
+	token_record_compare(&record);
+	ARRAY_FOR_EACH (entry, record.entries, record.count) {
+		const enum token_difference difference = token_entry_difference(&record, entry, NULL);
+		_cleanup_free_ char *command = NULL;
+
+		if (difference != TOKEN_OUTDATED && (difference != TOKEN_LOST || client_key_has_secret(entry->client)))
+			continue;
+		command = client_key_command(entry->client, cluster_state_target(state));
+		strv_add_once(commands, command);
+	}
+}
+
 static void conclude_tokens(const struct restore_clients *clients, struct strv *lines)
 {
+	const struct token_holders *holders = &clients->state->diagnostics.tokens;
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
-	ARRAY_FOR_EACH (token, clients->tokens.items, clients->tokens.count)
-		if (token->needs_reissue)
-			strv_add_once(&commands, token->command);
-	restore_access_add_commands(&clients->access, cluster_state_target(clients->state), &commands);
+	ARRAY_FOR_EACH (lost, holders->lost_secrets, holders->lost_secret_count)
+		strv_add_once(&commands, lost->command);
+	add_recorded_clients(clients->state, &commands);
 	if (commands.count > 0)
 		strv_add(lines, "Reissue these tokens. Add any options that the plugin has not recorded:");
 	ARRAY_FOR_EACH (command, commands.items, commands.count)
@@ -433,7 +342,6 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 	conclude_mesh(clients, &steps);
 	add_restarts(clients, needs_later_restart, "Restart these workloads in this order:", &steps);
 	add_unchecked(clients, lines);
-	add_other_logins(clients, lines);
 	if (steps.count == 0)
 		return;
 	strv_add(lines, "Warning: the data is restored, but some clients need the following steps.");

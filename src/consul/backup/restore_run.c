@@ -4,7 +4,9 @@
 #include "consul/model/journal/leftover.h"
 #include "consul/plan/unblock.h"
 #include "consul/run/agents_rejoin.h"
-#include "consul/run/reconcile.h"
+#include "consul/security/acl.h"
+#include "consul/security/owner_token.h"
+#include "consul/snapshot/catalog_repair.h"
 #include "consul/snapshot/lost_services.h"
 #include "consul/snapshot/restore.h"
 #include "util/clock.h"
@@ -18,19 +20,22 @@
 void restore_run_init(struct restore_run *run)
 {
 	*run = (struct restore_run){ .file = SNAPSHOT_FILE_INIT, .state = CLUSTER_STATE_INIT };
-	run->file.visitor =
-	    (struct snapshot_visitor){ .kind = SNAPSHOT_TOKENS, .visit = saved_tokens_collect, .context = &run->saved };
 	run->request.snapshot = &run->file.info;
+	run->target.acls = (struct acl_facts){ .snapshot = &run->file.info,
+		                               .saved = &run->file.credentials.acls,
+		                               .current = &run->access.lists.set,
+		                               .held = &run->access.held };
 }
 
 void restore_run_release(struct restore_run *run)
 {
 	cluster_state_release(&run->state);
-	undo_copy_release(&run->copy);
+	cluster_state_release(&run->later_state);
 	err_release(&run->target.storage.unread);
+	restore_access_release(&run->access);
+	promises_release(&run->access_risks);
 	restore_clients_release(&run->clients);
-	owner_acls_release(&run->owner_acls);
-	saved_tokens_release(&run->saved);
+	free_secret(run->lost_token);
 	snapshot_file_release(&run->file);
 }
 
@@ -48,7 +53,7 @@ static int check_leader(const struct restore_run *run, struct err *err)
 	return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
 }
 
-static struct acl_caller caller_of(const struct restore_run *run)
+struct acl_caller restore_run_caller(const struct restore_run *run)
 {
 	return (struct acl_caller){ run->cluster->client, run->leader, &run->cluster->access, run->deadline_ms,
 		                    lease_check_of(run->cluster) };
@@ -60,11 +65,11 @@ static struct acl_caller caller_of(const struct restore_run *run)
  */
 static bool knows_token_of_file(const struct restore_run *run)
 {
-	const struct acl_caller caller = caller_of(run);
+	const struct acl_caller caller = restore_run_caller(run);
 	_cleanup_err_ struct err unread = ERR_INIT;
 	const char *secret = NULL;
 
-	return saved_tokens_find_working(&caller, &run->saved, &secret, &unread) == 0 && secret;
+	return owner_token_find_working(&caller, run->target.acls.saved, &secret, &unread) == 0 && secret;
 }
 
 /*
@@ -96,6 +101,8 @@ static int read_present(struct restore_run *run, struct err *err)
 	if (!access_is_secured(&run->state.set) && !run->state.owner.is_chart && !knows_token_of_file(run))
 		return -1;
 	run->target.lacks_token = true;
+	if (!run->lost_token)
+		run->target.acls.lost_token = run->lost_token = xstrdup(access->found);
 	err_release(err);
 	return 0;
 }
@@ -129,58 +136,79 @@ static int count_in_snapshot(struct restore_run *run, struct err *err)
 	return 0;
 }
 
-int restore_run_plan(struct restore_run *run, struct err *err)
+static int read_access(struct restore_run *run, struct err *err)
+{
+	const struct acl_caller caller = restore_run_caller(run);
+	struct acl_facts *facts = &run->target.acls;
+	const bool can_list = !run->target.lacks_token && run->leader->view.self.acls_enabled != 0;
+
+	restore_access_release(&run->access);
+	if (can_list && acl_lists_read(&caller, &run->access.lists, err) < 0)
+		return -1;
+	facts->are_enabled = run->target.lacks_token || run->access.lists.are_enabled;
+	facts->is_own_backup = run->file.is_own_backup;
+	if (!restore_acls_are_saved(facts))
+		return 0;
+	return restore_access_read_record(&caller, &run->state, &run->access, err);
+}
+
+static int refuse_undecided(const struct restore_run *run, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "%s %s, so you must choose whose ACLs the cluster will have", run->file.shown,
+	        run->plan.acls.reason);
+	return err_set_cause(err, ERR_CAUSE_OPTION, "restore-acls");
+}
+
+static int check_file(struct restore_run *run, struct err *err)
+{
+	acl_set_sort(&run->file.credentials.acls);
+	if (run->file.info.counted)
+		return 0;
+	err_set(err, ERR_INVALID, "%s has a record that is invalid or incomplete, so its ACLs cannot be found",
+	        run->file.shown);
+	return err_hint(err, "use another snapshot");
+}
+
+static int make_plan(struct restore_run *run, struct err *err)
 {
 	const bool uses_storage = undo_uses_storage(&run->request.undo);
 
 	run->plan = (struct restore_plan){ 0 };
 	run->target.lacks_token = false;
-	if (read_present(run, err) < 0 ||
-	    restore_check_read(&run->state, uses_storage || run->request.is_latest, err) < 0)
+	if (check_file(run, err) < 0 || read_present(run, err) < 0)
+		return -1;
+	if (restore_check_read(&run->state, uses_storage || run->request.is_latest, err) < 0)
 		return -1;
 	if (uses_storage && undo_find_storage(run->cluster, &run->target.storage, err) < 0)
 		return -1;
+	if (read_access(run, err) < 0)
+		return -1;
 	run->plan = restore_plan(&run->state, &run->target, &run->request);
-	if (run->plan.undo == UNDO_IMPOSSIBLE && restore_may_be_new(&run->state, &run->target.counts)) {
+	if (run->plan.undo == UNDO_IMPOSSIBLE &&
+	    restore_may_be_new(&run->state, &run->target.counts, run->plan.acls.way)) {
 		if (count_in_snapshot(run, err) < 0)
 			return -1;
 		run->plan = restore_plan(&run->state, &run->target, &run->request);
 	}
 	if (run->plan.refusal)
 		return refuse_latest(run, err);
+	if (run->plan.acls.way == ACLS_UNDECIDED)
+		return refuse_undecided(run, err);
+	if (run->plan.acls.way == ACLS_RESTORED && !run->plan.only_finishes)
+		restore_access_merge(&run->access, &run->target.acls, run->target.acls.current,
+		                     access_token(&run->cluster->access), run->state.taken_at);
 	return run->plan.undo == UNDO_IMPOSSIBLE ? undo_refuse(&run->target.storage, "the restore", err) : 0;
 }
 
-static int read_credentials(struct restore_run *run, struct err *err)
+int restore_run_plan(struct restore_run *run, struct promises *ret, struct err *err)
 {
-	const struct acl_caller caller = caller_of(run);
-	const bool reads_acls = run->leader->view.self.acls_enabled != 0 && !run->target.lacks_token;
-
-	restore_clients_release(&run->clients);
-	owner_acls_release(&run->owner_acls);
-	if (reads_acls && !access_is_secured(&run->state.set) && access_token(caller.access) &&
-	    (run->leader->view.self.acls_enabled > 0 || run->target.counts.counts[SNAPSHOT_TOKENS] > 0) &&
-	    owner_acls_read(&caller, &run->saved, &run->owner_acls, err) < 0)
-		return err_wrap(err, "cannot determine whether your ACL token would work after the restore");
-	run->clients = (struct restore_clients){ .state = &run->state,
-		                                 .saved = &run->file.credentials,
-		                                 .saved_tokens = &run->saved,
-		                                 .reads_acls = reads_acls,
-		                                 .access.lacks_token = run->target.lacks_token,
-		                                 .keeps_logins = run->owner_acls.is_reinstalled };
-	return restore_clients_read(&caller, &run->clients, err);
-}
-
-static void note_tokens(const struct restore_run *run, struct strv *notes)
-{
-	if (run->leader->view.self.acls_enabled == 0)
-		return;
-	if (!run->owner_acls.is_reinstalled)
-		strv_add(
-		    notes,
-		    "Unless the plugin has recorded them, ACL tokens that were revoked after the snapshot will work "
-		    "again, and newer tokens will stop working.");
-	owner_acls_describe(&run->owner_acls, &run->saved, notes);
+	if (make_plan(run, err) < 0)
+		return -1;
+	promises_release(&run->access_risks);
+	restore_plan_access_risks(&run->access.changes, &run->access_risks);
+	restore_plan_promises(&run->plan, &run->state, &run->target, ret);
+	promises_add_all(ret, &run->access_risks);
+	return 0;
 }
 
 static void note_leftovers(const struct cluster_state *state, struct strv *notes)
@@ -194,132 +222,117 @@ static void note_leftovers(const struct cluster_state *state, struct strv *notes
 		          names);
 }
 
-int restore_run_list_losses(struct restore_run *run, struct strv *notes, struct err *err)
+int restore_run_describe(struct restore_run *run, struct strv *notes, struct err *err)
 {
 	const char *open = restore_open_warning(&run->file.info, &run->leader->view.self);
-	struct acl_caller caller = caller_of(run);
+	_cleanup_(restore_clients_release) struct restore_clients clients = { .state = &run->state };
+	struct acl_caller caller = restore_run_caller(run);
 
 	caller.deadline_ms = clock_sooner(run->deadline_ms, SERVICES_MS);
-	run->file.services.is_cut |= !run->file.info.counted;
-	if (lost_services_find(&caller, &run->file.services, notes, err) < 0 || read_credentials(run, err) < 0)
+	if (lost_services_find(&caller, &run->file.services, notes, err) < 0)
+		return -1;
+	if (mesh_ca_read(&caller, &run->file.credentials, &clients.mesh, err) < 0)
 		return -1;
 	if (run->target.counts.counts[SNAPSHOT_SESSIONS] > 0)
 		strv_add(notes, "Sessions and locks that are newer than the snapshot will be lost.");
-	note_tokens(run, notes);
+	restore_access_describe(&run->access, &run->target.acls, &run->plan.acls, run->state.taken_at, notes);
 	note_leftovers(&run->state, notes);
 	if (open)
 		strv_add(notes, open);
-	restore_clients_describe(&run->clients, notes);
+	restore_clients_describe(&clients, &run->file.credentials, notes);
 	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- changing */
 
-/*
- * Returns how long the restore may go without progress, or 0 if the user passed --timeout. The limit grows with the
- * snapshot's size, because the leader and each follower load the uploaded data without reporting any progress.
- */
-static int64_t idle_ms(const struct restore_run *run)
-{
-	return run->cluster->idle_ms > 0 ? RESTORE_TIMEOUT_MS + RECONCILE_LOAD_MS(run->file.info.bytes) : 0;
-}
-
-static void renew_clock(struct restore_run *run)
-{
-	run->deadline_ms = clock_later(run->deadline_ms, idle_ms(run));
-}
-
 static int revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
 {
-	const struct acl_caller caller = caller_of(run);
+	const struct acl_caller caller = restore_run_caller(run);
 
 	if (!access_is_secured(&run->state.set))
-		return saved_tokens_revive(&caller, &run->saved, err);
+		return owner_token_revive(&caller, run->target.acls.saved, err);
 	return restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err);
 }
 
 int restore_run_revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
 {
-	const enum undo_way promised = run->plan.undo;
+	const struct restore_plan approved = run->plan;
 
 	if (!run->target.lacks_token)
 		return 0;
 	if (revive_token(run, progress, err) < 0)
 		return err_wrap(err, "cannot restore %s", run->file.shown);
 	run->is_token_revived = true;
-	if (restore_run_plan(run, err) < 0)
+	if (make_plan(run, err) < 0)
 		return err_wrap(err, "nothing was restored");
-	if (promised == UNDO_STORAGE && run->plan.undo == UNDO_NEEDLESS)
+	if (run->plan.acls.way != approved.acls.way || run->plan.only_finishes != approved.only_finishes) {
+		err_set(err, ERR_REFUSED, "nothing was restored: the cluster's ACLs differ from what the plan assumed");
+		return err_hint(err, "run this command again to see the new plan");
+	}
+	if (approved.undo == UNDO_STORAGE && run->plan.undo == UNDO_NEEDLESS)
 		progress_notify(progress, "no undo copy is needed, because the cluster has no keys");
 	return 0;
 }
 
-static int prepare_record(struct restore_run *run, const struct progress *progress, struct err *err)
+/* After a loss of data, a token in the Secrets can be missing from both the snapshot and the cluster. */
+static int complete_acls(struct restore_run *run, const struct progress *progress, struct err *err)
 {
-	const struct acl_caller caller = caller_of(run);
+	const struct acl_caller caller = restore_run_caller(run);
 
-	if (!restore_access_applies(&run->clients.access, run->leader))
-		return 0;
-	return restore_access_prepare(&caller, &run->state, &run->saved, progress, err);
-}
-
-int restore_run_send(struct restore_run *run, const struct progress *progress, struct err *err)
-{
-	struct consul_cluster *cluster = run->cluster;
-	struct journal_restore *record = &cluster->journal.run.restore;
-
-	renew_clock(run);
-	if (prepare_record(run, progress, err) < 0)
-		return err_wrap(err, "cannot restore %s", run->file.shown);
-	if (read_credentials(run, err) < 0)
-		return -1;
-	restore_plan_record(&run->plan, &run->state, &run->file.info, run->copy.name, record);
-	if (cluster_write_journal(cluster, err) < 0)
-		return err_wrap(err, "nothing was restored");
-	progress_notify(progress, "Restoring %s. Consul verifies the data and replicates it to all servers.",
-	                run->file.shown);
-	if (restore_send(cluster->client, run->leader, &cluster->access, run->file.fd, run->file.info.bytes,
-	                 run->deadline_ms, idle_ms(run), &run->is_sent, err) == 0) {
-		run->is_sent = true;
-		renew_clock(run);
-		return 0;
+	if (access_is_secured(&run->state.set)) {
+		if (restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms,
+		                        err) < 0)
+			return -1;
+		if (snapshot_token_add(caller.client, &run->state, run->leader, caller.access, &progress->lease,
+		                       run->deadline_ms, err) < 0)
+			return -1;
 	}
-	if (run->is_sent)
-		return err_wrap(err, "Consul did not confirm the restore of %s, but may already have replaced all data",
-		                run->file.shown);
-	replace_string(&record->snapshot, NULL);
-	return err_wrap(err, "cannot restore %s", run->file.shown);
+	if (acl_lists_read(&caller, &run->access.lists, err) < 0)
+		return -1;
+	return auth_methods_test(&caller, &run->access.lists.set, progress, &run->clients.methods, err);
 }
 
-/*
- * Repairs the ACLs and the clients after the restore. The clients are repaired even if the ACL repair fails, because
- * this run is the last chance: it read their tokens before the restore removed them, and a later run cannot read them.
- */
 static int repair(struct restore_run *run, const struct progress *progress, struct err *err)
 {
-	const struct acl_caller caller = caller_of(run);
-	_cleanup_err_ struct err second = ERR_INIT;
-	int status = owner_acls_write(&caller, &run->owner_acls, &run->saved, progress, err);
+	const struct acl_caller caller = restore_run_caller(run);
+	const bool has_acls = run->target.acls.are_enabled, restores_acls = run->plan.acls.way == ACLS_RESTORED;
 
-	run->clients.needs_acl_job = run->is_token_revived && run->state.owner.is_chart;
-	if (status == 0)
-		status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
-		                        run->deadline_ms, err);
-	if (err->kind == ERR_INTERRUPTED ||
-	    restore_clients_repair(&caller, &run->clients, progress, status < 0 ? &second : err) < 0)
+	if (has_acls && restore_access_repair(&caller, &run->state, restores_acls, progress, err) < 0)
 		return -1;
-	if (status < 0 ||
-	    schedule_note_restore(run->cluster, &run->file.info, &run->leader->view, run->deadline_ms, err) < 0)
+	if (has_acls && restores_acls && complete_acls(run, progress, err) < 0)
+		return -1;
+	if (catalog_repair(&caller, &run->state, progress, err) < 0)
+		return -1;
+	if (mesh_ca_check(&caller, &run->state, &run->clients.mesh, progress, err) < 0)
+		return -1;
+	if (schedule_note_restore(run->cluster, &run->file.info, &run->leader->view, run->deadline_ms, err) < 0)
 		return -1;
 	if (!inventory_first(&run->state.inventory, COMPONENT_AGENT))
 		return 0;
 	return agents_rejoin(run->cluster, true, progress, err);
 }
 
-int restore_run_repair(struct restore_run *run, const struct progress *progress, struct err *err)
+static int check_clients(struct restore_run *run, struct err *err)
 {
-	if (repair(run, progress, err) < 0 || cluster_accept_data(run->cluster, err) < 0)
-		return err_wrap(err, "the data was restored, but the repairs after the restore did not finish");
-	run->cluster->journal.run.restore.is_finished = true;
-	return 0;
+	const struct acl_caller caller = restore_run_caller(run);
+
+	if (!run->target.acls.are_enabled)
+		return 0;
+	if (cluster_observe(run->cluster, WANTS | OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &run->later_state, err) < 0)
+		return err_wrap(err, "cannot check the clients");
+	return restore_clients_check(&caller, &run->later_state, &run->clients, err);
+}
+
+int restore_run_finish(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	struct journal_restore *record = &run->cluster->journal.run.restore;
+
+	run->clients.state = &run->state;
+	run->clients.needs_acl_job = record->needs_acl_job;
+	run->clients.mesh.is_enabled = run->leader->view.self.has_mesh;
+	run->clients.mesh.is_replaced = record->replaces_mesh_ca;
+	if (repair(run, progress, err) < 0 || check_clients(run, err) < 0)
+		return err_wrap(err, "the data was restored, but the remaining steps did not finish");
+	record->is_finished = true;
+	return cluster_accept_data(run->cluster, err);
 }

@@ -3,7 +3,6 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/run/token_changes.h"
-#include "consul/security/acl_objects.h"
 #include "util/format.h"
 #include "util/random.h"
 
@@ -34,7 +33,6 @@ static int read_record(void *context, struct token_record **ret_record, struct e
 {
 	struct access_run *run = context;
 	struct client_list *list = &run->list;
-	struct acl_objects objects = { 0 };
 
 	client_list_release(list);
 	*ret_record = &list->record;
@@ -45,9 +43,9 @@ static int read_record(void *context, struct token_record **ret_record, struct e
 	if (list->count == 0 || !run->grant)
 		return 0;
 	list->record.held = xstrdup_null(list->items->held);
-	objects.policies = list->record.policies = cJSON_CreateObject();
+	list->record.policies = cJSON_CreateObject();
 	JSON_FOR_EACH (token, run->grant->given && !run->has_written ? list->items->tokens : NULL)
-		if (acl_objects_add_policies(list->client->caller, token, &objects, err) < 0)
+		if (acl_policy_read_linked(list->client->caller, token, list->record.policies, err) < 0)
 			return -1;
 	return 0;
 }
@@ -432,10 +430,10 @@ int client_access_prepare_restore(const struct client_secret *cluster, const str
 	return 0;
 }
 
-int client_access_repair(const struct client_secret *cluster, struct err *err)
+int client_access_repair(const struct client_secret *cluster, bool gives_back, struct err *err)
 {
 	_cleanup_(access_run_release) struct access_run run = { .list.client = cluster };
 	const struct token_ops ops = ops_of(&run);
 
-	return token_changes_repair(&ops, err);
+	return token_changes_repair(&ops, gives_back, err);
 }

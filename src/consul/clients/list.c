@@ -5,7 +5,6 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/observe/inventory/inventory.h"
 #include "consul/observe/inventory/token_holders.h"
-#include "consul/security/acl_objects.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 
@@ -434,15 +433,15 @@ int client_list_describe(const struct client_list *list, cJSON **ret_json, struc
 {
 	const struct client_secret *client = list->client;
 	const bool has_acls = client->has_token;
-	_cleanup_(acl_objects_release) struct acl_objects objects = { .policies = cJSON_CreateObject() };
+	_cleanup_json_ cJSON *policies = cJSON_CreateObject();
 	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *others = cJSON_CreateArray();
 	int64_t other_count;
 
 	ARRAY_FOR_EACH (entry, list->items, list->count) {
 		JSON_FOR_EACH (token, entry->tokens)
-			if (acl_objects_add_policies(client->caller, token, &objects, err) < 0)
+			if (acl_policy_read_linked(client->caller, token, policies, err) < 0)
 				return -1;
-		cJSON_AddItemToArray(items, describe(entry, objects.policies));
+		cJSON_AddItemToArray(items, describe(entry, policies));
 	}
 	add_others(list, true, others);
 	add_others(list, false, others);

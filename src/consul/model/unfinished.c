@@ -132,6 +132,23 @@ struct unfinished_changes unfinished_changes_of(const cJSON *set)
 	return changes;
 }
 
+/* ----------------------------------------------------------------------------------------------- restores */
+
+void unfinished_observe_restore(struct cluster_state *state)
+{
+	const struct journal_run *run = journal_unfinished_restore(&state->runs, &state->lineage);
+	struct unfinished_change *change = &state->unfinished.of[UNFINISHED_RESTORE];
+
+	*change = (struct unfinished_change){ .kind = UNFINISHED_RESTORE };
+	if (!run)
+		return;
+	change->phase = run->restore.is_uploaded ? UNFINISHED_UPLOADED : UNFINISHED_STARTED;
+	if (run->restore.source)
+		snprintf(change->goal.snapshot, sizeof(change->goal.snapshot), "%s", run->restore.source);
+	if (run->restore.has_acl_option)
+		change->goal.restores_acls = tristate_of(run->restore.restores_acls);
+}
+
 /* ------------------------------------------------------------------------------------------------- tokens */
 
 /* The readiness probe of a follower needs its token. The leader is ready without it (consul/security/acl.h). */

@@ -1,6 +1,7 @@
 /* This file decides what a command may do beside an unfinished change, and how the user resumes that change. */
 #include "consul/model/unfinished.h"
 
+#include "util/format.h"
 #include "util/mem.h"
 
 #define DENY " --acl-default-policy deny"
@@ -100,6 +101,7 @@ enum unfinished_answer unfinished_decide(const struct unfinished_change *change,
 		if (request->kind == REQUESTED_MACHINE)
 			return UNFINISHED_REFUSE;
 		return request->kind == REQUESTED_GOSSIP_KEY ? UNFINISHED_CONTINUE : UNFINISHED_RUN_BESIDE;
+	case UNFINISHED_RESTORE:
 	case UNFINISHED_RESTART:
 	case UNFINISHED_KINDS:
 		break;
@@ -159,6 +161,16 @@ static const char *deploy_arguments(const struct unfinished_change *change)
 	return "deploy" DENY;
 }
 
+char *unfinished_restore_arguments(const char *operand, enum tristate restores_acls)
+{
+	static const char *const options[] = {
+		[TRISTATE_UNSET] = "", [TRISTATE_YES] = " --restore-acls", [TRISTATE_NO] = " --restore-acls=false"
+	};
+	_cleanup_free_ char *word = shell_quote(str_is_empty(operand) ? "FILE" : operand);
+
+	return xasprintf("snapshot restore %s%s%s", *word == '-' ? "./" : "", word, options[restores_acls]);
+}
+
 char *unfinished_resume_arguments(const struct unfinished_change *change)
 {
 	const bool names_pause = owes_pause(change) && change->wants_pause == TRISTATE_YES;
@@ -167,6 +179,8 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 	case UNFINISHED_TOKENS:
 		/* If the followers have no token either, the ACLs probably have never been bootstrapped. */
 		return xstrdup(change->blocks_servers ? "deploy" : "deploy --reset-acls");
+	case UNFINISHED_RESTORE:
+		return unfinished_restore_arguments(change->goal.snapshot, change->goal.restores_acls);
 	case UNFINISHED_DEPLOY:
 		return xstrdup(deploy_arguments(change));
 	case UNFINISHED_RESTART:
@@ -186,11 +200,9 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 char *unfinished_describe(const struct unfinished_change *change)
 {
 	static const char *const subjects[UNFINISHED_KINDS] = {
-		[UNFINISHED_DEPLOY] = "a deploy",
-		[UNFINISHED_RESTART] = "a restart",
-		[UNFINISHED_CERTIFICATE] = "a rotation of the certificates",
-		[UNFINISHED_CA] = "a rotation of the CA",
-		[UNFINISHED_GOSSIP_KEY] = "a rotation of the gossip key",
+		[UNFINISHED_RESTORE] = "a restore",       [UNFINISHED_DEPLOY] = "a deploy",
+		[UNFINISHED_RESTART] = "a restart",       [UNFINISHED_CERTIFICATE] = "a rotation of the certificates",
+		[UNFINISHED_CA] = "a rotation of the CA", [UNFINISHED_GOSSIP_KEY] = "a rotation of the gossip key",
 	};
 	const bool is_paused = change->phase == UNFINISHED_PAUSED;
 

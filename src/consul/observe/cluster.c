@@ -378,6 +378,7 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 			continue;
 		follow_lineage(cluster, wants, observations[i].state);
 		unfinished_observe_tokens(observations[i].state);
+		unfinished_observe_restore(observations[i].state);
 		cluster->workload = observations[i].state->set.workload;
 		if (!cluster->name)
 			cluster->name = xstrdup(observations[i].state->set.name);

@@ -122,12 +122,13 @@ int cluster_write_journal(struct consul_cluster *cluster, struct err *err)
 
 int cluster_accept_data(struct consul_cluster *cluster, struct err *err)
 {
-	if (!cluster->journal.lineage.loss.evidence)
-		return 0;
-	lineage_accept(&cluster->journal.lineage);
-	cluster->journal.has_observed = true;
+	if (cluster->journal.lineage.loss.evidence) {
+		lineage_accept(&cluster->journal.lineage);
+		cluster->journal.has_observed = true;
+	}
+	cluster->journal.run.accepts_data = true;
 	if (cluster_write_journal(cluster, err) < 0)
-		return err_wrap(err, "cannot record in the journal that the data loss is resolved");
+		return err_wrap(err, "cannot record in the journal that the cluster has the wanted data");
 	return 0;
 }
 

@@ -153,14 +153,14 @@ static int give_back(const struct token_ops *ops, const struct token_record *rec
 	return 0;
 }
 
-int token_changes_repair(const struct token_ops *ops, struct err *err)
+int token_changes_repair(const struct token_ops *ops, bool gives_back, struct err *err)
 {
 	struct token_record *record = NULL;
 
 	if (revoke_again(ops, NULL, &record, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (give_back(ops, record, entry, err) < 0)
+		if (gives_back && give_back(ops, record, entry, err) < 0)
 			return -1;
 	return 0;
 }
@@ -170,14 +170,12 @@ int token_changes_prepare_restore(const struct token_ops *ops, const struct toke
 	struct poller poller = ops->poller;
 	bool is_saved = false;
 
-	if (token_changes_repair(ops, err) < 0)
-		return -1;
 	while (!is_saved) {
 		struct token_record *record = NULL;
 
 		if (read_again(ops, &poller, &record, err) < 0)
 			return -1;
-		if (save(ops, record, token_plan_record_restore(record, snapshot, NULL), &is_saved, err) < 0)
+		if (save(ops, record, token_plan_record_restore(record, snapshot), &is_saved, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -475,7 +475,7 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	return word == ACL_RESPONSE_FINE ? take_bootstrap(setup, &call, err) : 0;
 }
 
-int acl_write_reset_file(const struct acl_caller *caller, int64_t index, struct err *err)
+static int write_reset_file(const struct acl_caller *caller, int64_t index, struct err *err)
 {
 	const char *directory = caller->server->view.self.data_dir;
 	_cleanup_free_ char *text = xasprintf("%" PRId64, index);
@@ -498,10 +498,10 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 		               RESETS_MAX);
 	if ((setup->resets++ > 0 && find_leader(setup, err) < 0) || lease_check(&setup->progress.lease, err) < 0)
 		return -1;
-	if (acl_write_reset_file(&(struct acl_caller){ .client = setup->client,
-	                                               .server = setup->leader,
-	                                               .deadline_ms = setup->deadline_ms },
-	                         setup->reset_index, err) < 0)
+	if (write_reset_file(&(struct acl_caller){ .client = setup->client,
+	                                           .server = setup->leader,
+	                                           .deadline_ms = setup->deadline_ms },
+	                     setup->reset_index, err) < 0)
 		return err_wrap(err, "cannot reset the ACL bootstrap in pod %s", setup->leader->name);
 	progress_notify(&setup->progress,
 	                "The ACL bootstrap was reset on the leader %s, because the management token was lost",

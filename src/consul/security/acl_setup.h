@@ -133,12 +133,6 @@ int acl_put(const struct acl_caller *caller, const char *path, cJSON *json, cons
 	__attribute__((warn_unused_result));
 
 /*
- * Writes the reset file that allows ACLs to be bootstrapped again. caller->server must be the leader. index is the
- * reset index from acl_read.
- */
-int acl_write_reset_file(const struct acl_caller *caller, int64_t index, struct err *err) __attribute__((warn_unused_result));
-
-/*
  * Creates a token for clients (ACL_CLIENT or ACL_DATAPLANE) and its policy, unless Consul already knows the token. Also
  * updates outdated policies. The errors are the same as for acl_setup.
  */

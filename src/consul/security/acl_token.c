@@ -85,22 +85,26 @@ static cJSON *copy_members(const cJSON *json, const char *const *names)
 	return copy;
 }
 
-int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct err *err)
-{
-	static const char *const members[] = { "Name", "Description", "Rules", "Datacenters", NULL };
-	const char *name = json_string_at(policy, "Name");
-
-	/* Consul creates these policies itself, and rejects their names as invalid. */
-	if (name && str_starts_with(name, "builtin/"))
-		return 0;
-	return acl_put(caller, "/v1/acl/policy", copy_members(policy, members), "create an ACL policy", err);
-}
-
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
 {
 	_cleanup_free_ char *path = acl_path("policy/name", name);
 
 	return acl_get(caller, path, NULL, ret_json, err);
+}
+
+int acl_policy_read_linked(const struct acl_caller *caller, const cJSON *token, cJSON *policies, struct err *err)
+{
+	JSON_FOR_EACH (link, json_get(token, "Policies")) {
+		const char *name = json_string_at(link, "Name");
+		cJSON *policy = NULL;
+
+		if (!name || json_get(policies, name) || str_equal(json_string_at(link, "ID"), ACL_MANAGEMENT_POLICY))
+			continue;
+		if (acl_policy_read(caller, name, &policy, err) < 0)
+			return -1;
+		json_set(policies, name, policy);
+	}
+	return 0;
 }
 
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)

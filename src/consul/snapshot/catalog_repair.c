@@ -34,22 +34,39 @@ int catalog_repair_find_taken(const char *nodes, size_t length, const struct age
 	return 0;
 }
 
-static int write_catalog(const struct acl_caller *caller, const char *path, const cJSON *request, const char *what,
+/* Sends all items of `requests` through one tunnel. */
+static int write_catalog(const struct acl_caller *caller, const char *path, const cJSON *requests, const char *what,
                          struct err *err)
 {
-	_cleanup_free_ char *body = json_text(request);
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
+	_cleanup_free_ struct agent_call *calls = xcalloc((size_t)cJSON_GetArraySize(requests) + 1, sizeof(*calls));
+	_cleanup_strv_ struct strv bodies = STRV_INIT;
+	int status;
 
-	if (lease_check(&caller->lease, err) < 0 ||
-	    agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
+	JSON_FOR_EACH (request, requests)
+		strv_take(&bodies, json_text(request));
+	for (size_t i = 0; i < bodies.count; i++)
+		calls[i] = (struct agent_call){
+			.server = caller->server, .method = KUBE_PUT, .path = path, .body = bodies.items[i]
+		};
+	if (bodies.count == 0)
+		return 0;
+	if (lease_check(&caller->lease, err) < 0)
 		return -1;
-	return call.http_status == 200 ? 0 : agent_refused(&call, caller->server, what, "node:write", err);
+	status = agent_call_all(caller->client, caller->access, calls, bodies.count, caller->deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < bodies.count; i++) {
+		status = err_move(err, &calls[i].err);
+		if (status == 0 && calls[i].http_status != 200)
+			status = agent_refused(&calls[i], caller->server, what, "node:write", err);
+	}
+	agent_calls_release(calls, bodies.count);
+	return status;
 }
 
 /* Removes outdated catalog nodes whose names are needed by live members. */
 static int free_names(const struct acl_caller *caller, struct strv *ret_names, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = NODES_PATH);
+	_cleanup_json_ cJSON *requests = cJSON_CreateArray();
 
 	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0)
 		return -1;
@@ -58,13 +75,9 @@ static int free_names(const struct acl_caller *caller, struct strv *ret_names, s
 	if (catalog_repair_find_taken(buf_text(&call.answer), call.answer.len, &caller->server->view, ret_names, err) <
 	    0)
 		return -1;
-	for (size_t i = 0; i < ret_names->count; i++) {
-		_cleanup_json_ cJSON *request = json_object("Node", json_string(ret_names->items[i]), NULL);
-
-		if (write_catalog(caller, DEREGISTER_PATH, request, "remove a node from the catalog", err) < 0)
-			return -1;
-	}
-	return 0;
+	ARRAY_FOR_EACH (name, ret_names->items, ret_names->count)
+		cJSON_AddItemToArray(requests, json_object("Node", json_string(*name), NULL));
+	return write_catalog(caller, DEREGISTER_PATH, requests, "remove a node from the catalog", err);
 }
 
 cJSON *catalog_repair_registrations(const cJSON *checks, const struct agent_view *view, int64_t rpc_port)
@@ -103,10 +116,7 @@ static int register_members(const struct acl_caller *caller, int64_t rpc_port, s
 	    agent_json(&list, "list the health checks", "node:read", &checks, err) < 0)
 		return -1;
 	requests = catalog_repair_registrations(checks, &caller->server->view, rpc_port);
-	JSON_FOR_EACH (request, requests)
-		if (write_catalog(caller, REGISTER_PATH, request, "add a node to the catalog", err) < 0)
-			return -1;
-	return 0;
+	return write_catalog(caller, REGISTER_PATH, requests, "add a node to the catalog", err);
 }
 
 int catalog_repair(const struct acl_caller *caller, const struct cluster_state *state, const struct progress *progress,

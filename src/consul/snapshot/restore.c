@@ -3,8 +3,6 @@
 #include "consul/agent/http.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
-#include "consul/security/acl_token.h"
-#include "consul/snapshot/catalog_repair.h"
 #include "util/mem.h"
 
 #define SNAPSHOT_PATH "/v1/snapshot"
@@ -37,19 +35,6 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 
 /* -------------------------------------------------------------------------------------------- repairs */
 
-/*
- * Drops the user's token after a permission error, because the restore may have removed that token. The token from the
- * Secret is then used instead. Returns true if the token was dropped.
- */
-static bool drop_given(struct access *access, struct err *err)
-{
-	if (!access->given || err->kind != ERR_FORBIDDEN)
-		return false;
-	access->given = NULL;
-	err_release(err);
-	return true;
-}
-
 int restore_repair_acls(struct kube_client *client, const struct cluster_state *state, struct access *access,
                         const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
@@ -59,23 +44,10 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
 	while (poller_next(&poller, err)) {
 		if (acl_restore(client, state, access, progress, deadline_ms, err) == 0)
 			return 0;
-		poller.at_once = drop_given(access, err);
-		if (!poller.at_once && !poller_retries(&poller, err))
+		if (!poller_retries(&poller, err))
 			break;
 	}
 	return -1;
-}
-
-int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
-                   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
-{
-	const struct acl_caller caller = { client, leader, access, deadline_ms, progress->lease };
-
-	if (access_is_secured(&state->set) &&
-	    (restore_repair_acls(client, state, access, progress, deadline_ms, err) < 0 ||
-	     snapshot_token_add(client, state, leader, access, &progress->lease, deadline_ms, err) < 0))
-		return -1;
-	return catalog_repair(&caller, state, progress, err);
 }
 
 /*

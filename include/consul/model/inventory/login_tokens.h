@@ -19,21 +19,13 @@ struct login_token {
 	char *owner;     /* "NAMESPACE/POD" of the pod that logged in. Unknown parts are empty, as in "shop/" or "/". */
 	char *component; /* The "component" field of the login's metadata, which names a part of the chart, or NULL. */
 	int64_t created_at; /* 0 if it is not known */
-	bool is_lost;       /* the token works now, but a planned change removes it */
 };
 
 /* This list of login tokens contains no secret IDs. */
 struct login_tokens {
 	struct login_token *items;
 	size_t count;
-	struct strv methods, roles; /* the names of the tokens' auth methods and roles */
 };
-
-/*
- * If description shows that the token comes from a login, adds the token and returns it. Otherwise returns NULL.
- * description may be NULL.
- */
-struct login_token *login_tokens_add(struct login_tokens *tokens, const char *accessor, const char *description);
 
 /* Adds an item of /v1/acl/tokens, if it comes from a login. */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
@@ -44,7 +36,7 @@ void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
  */
 void login_tokens_sort(struct login_tokens *tokens);
 
-/* Returns whether the pod has a token from a login. Tokens that a planned change removes (`is_lost`) do not count. */
+/* Returns whether the pod has a token from a login. */
 struct fact login_tokens_cover(const struct login_tokens *tokens, const struct inventory_workload *workload,
 			       const struct inventory_pod *pod, int64_t now_s);
 
@@ -52,14 +44,12 @@ struct fact login_tokens_cover(const struct login_tokens *tokens, const struct i
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
 				  int64_t now_s);
 
-/* Returns whether a pod of the workload may own a token that a planned change removes (`is_lost`). */
-bool login_tokens_may_lose(const struct login_tokens *tokens, const struct inventory_workload *workload);
-
 /*
- * Adds to `names` the tokens that a planned change removes (`is_lost`) and that match no pod of the inventory. Each
- * token is listed as "NAMESPACE/POD", or by its accessor ID if its metadata names no pod.
+ * Returns whether the workload has a pod without a token that was running at the time removed_at. Unlike
+ * login_tokens_cover, the function also counts a pod that is not ready yet, because that pod may just have logged in.
  */
-void login_tokens_find_unowned(const struct login_tokens *tokens, const struct inventory *inventory, struct strv *names);
+bool login_tokens_may_have_lost(const struct login_tokens *tokens, const struct inventory_workload *workload,
+				int64_t removed_at);
 
 void login_tokens_release(struct login_tokens *tokens);
 

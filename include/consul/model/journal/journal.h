@@ -18,12 +18,23 @@
 #define JOURNAL_BYTES_MAX ((size_t)16 * 1024)
 #define JOURNAL_PAST_BYTES_MAX (JOURNAL_BYTES_MAX / 2)
 
-/* What a run records before it replaces all data with a snapshot. The members are zero in other runs. */
+/*
+ * What a run records before it replaces all data with a snapshot. The members are zero in other runs. A restore has
+ * three phases: the upload may have begun, Consul has confirmed it, and the remaining steps are finished.
+ */
 struct journal_restore {
-	char *snapshot;   /* Identifies the snapshot by its contents. NULL in the entries of earlier releases. */
-	char *copy;       /* The file name of the undo copy from before this restore or its first attempt, or NULL. */
-	int64_t index;    /* The restored data has a higher Raft index than this. */
-	bool is_finished; /* The data was replaced and repaired. */
+	char *snapshot; /* Identifies the snapshot by its contents. NULL in the entries of earlier releases. */
+	char *copy;     /* The file name of the stored undo copy from before this upload, or NULL. */
+	/*
+	 * The operands of `snapshot restore` for the snapshot, for the undo copy, and for the undo copy of an earlier
+	 * upload that Consul did not confirm. Each is NULL if there is none, or if it is too long for the journal.
+	 */
+	char *source, *undo, *earlier_undo;
+	int64_t index; /* The restored data has a higher Raft index than this. */
+	bool restores_acls;
+	bool has_acl_option; /* The user has passed --restore-acls, with either value. */
+	bool replaces_mesh_ca, needs_acl_job;
+	bool is_uploaded, is_finished;
 };
 
 /* One run of the plugin. The struct owns its strings, which never contain secrets. */
@@ -38,6 +49,7 @@ struct journal_run {
 	int64_t term;   /* Raft's term at the run's last observation, or 0. Set only in a run that was read. */
 	struct strv voters; /* The starts of the voters' node IDs at that time. Set only in a run that was read. */
 	struct journal_restore restore;
+	bool accepts_data; /* The user has chosen to continue with the data that the cluster had during this run. */
 };
 
 struct journal_runs {
@@ -48,6 +60,15 @@ struct journal_runs {
 /* Adds the runs in the Lease, oldest first, with strings that are safe to print. */
 void journal_read_runs(const cJSON *lease, struct journal_runs *ret);
 void journal_runs_release(struct journal_runs *runs);
+
+/* Returns the run of the last restore, or NULL. */
+const struct journal_run *journal_last_restore(const struct journal_runs *runs);
+
+/* Returns that run if the restore is unfinished, and its data has since been neither accepted nor lost. Otherwise NULL. */
+const struct journal_run *journal_unfinished_restore(const struct journal_runs *runs, const struct lineage *lineage);
+
+/* Replaces the contents of `to` with a copy of `from`. */
+void journal_restore_copy(struct journal_restore *to, const struct journal_restore *from);
 
 /* Returns a copy of the member "past", or NULL. journal_write_past replaces it, and journal_write must follow. */
 cJSON *journal_read_past(const cJSON *lease) __attribute__((warn_unused_result));

@@ -6,8 +6,8 @@
 #ifndef CONSUL_MODEL_TOKENS_PLAN_H
 #define CONSUL_MODEL_TOKENS_PLAN_H
 
+#include "consul/model/tokens/acl_set.h"
 #include "consul/model/tokens/record.h"
-#include "util/fact.h"
 
 #define TOKEN_START_OVER "run the command with --remove, and then with the options that you want"
 
@@ -77,25 +77,18 @@ cJSON *token_plan_record_revocation(struct token_record *record, const struct to
  */
 const cJSON *token_plan_find_lookalike(const struct token_record *record, const char *client);
 
-/* Describes a snapshot's tokens. All pointers are borrowed. */
+/* Describes a snapshot whose ACLs are about to be restored. All pointers are borrowed. */
 struct token_snapshot {
-	const struct strv *accessors; /* All accessor IDs, sorted. */
-	const cJSON *tokens;          /* At least the tokens that have a client's description or a marked accessor ID. */
-	const struct strv *held;      /* The accessor IDs of the tokens that are in this cluster's client Secrets. */
-	struct fact has_management;   /* Whether the snapshot contains the management token in the cluster's Secret. */
+	const struct acl_set *acls;
+	const struct strv *held; /* The secrets of the tokens in this installation's Secrets, sorted. */
+	bool is_of_other_installation;
 };
 
-bool token_plan_is_other_cluster(const struct token_record *record, const struct token_snapshot *snapshot);
-
-/* Returns whether the plugin recreates this token if the snapshot does not contain it. */
-bool token_plan_survives_restore(const struct token_record *record, const struct token_entry *entry);
-
 /*
- * Records what must be known before the restore replaces Consul's tokens, so that an interrupted restore can be resumed.
- * A token that only the snapshot has does not become current, because it may have been revoked without a record.
- * ret_after receives the record and the tokens as they will be before the differences are repaired, and may be NULL.
+ * Records the snapshot's client tokens before they become valid. A token that only the snapshot has does not become
+ * current, because it may have been revoked without a record.
  */
-cJSON *token_plan_record_restore(struct token_record *record, const struct token_snapshot *snapshot,
-				 struct token_record *ret_after) __attribute__((warn_unused_result));
+cJSON *token_plan_record_restore(struct token_record *record, const struct token_snapshot *snapshot)
+	__attribute__((warn_unused_result));
 
 #endif

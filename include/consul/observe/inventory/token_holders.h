@@ -16,14 +16,6 @@
 char *token_holders_secret_token(const cJSON *secret) __attribute__((warn_unused_result));
 
 /*
- * Adds to `logins` the tokens that were created by a login through an auth method, without sorting them. Consul's token
- * list is streamed, so that thousands of tokens need little memory.
- */
-int token_holders_list_logins(struct kube_client *client, const struct access *access, const struct server *server,
-			      int64_t deadline_ms, struct login_tokens *logins, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
  * Checks the clients' ACL tokens, and stores the results in state->diagnostics.tokens. Call inventory_read_holders
  * first. Sends no request if ACLs are disabled. Fails only when it is interrupted.
  */

@@ -42,6 +42,27 @@ static void check_loss(struct diagnosis *diagnosis)
 		link_lost_tokens(diagnosis, finding);
 }
 
+static void check_restore(struct diagnosis *diagnosis)
+{
+	const struct unfinished_change *change = &diagnosis->state->unfinished.of[UNFINISHED_RESTORE];
+	_cleanup_free_ char *description = NULL, *arguments = NULL;
+	struct finding *finding;
+
+	if (change->phase == UNFINISHED_ABSENT)
+		return;
+	description = unfinished_describe(change);
+	arguments = unfinished_resume_arguments(change);
+	finding = diagnosis_add(diagnosis, FINDING_RESTORE_UNFINISHED, NULL, "%s", description);
+	if (change->phase == UNFINISHED_UPLOADED)
+		finding_set_cause(finding,
+		                  "Consul has replaced the data, but the catalog and the clients were not checked; "
+		                  "the command finishes the restore without another upload");
+	else
+		finding_set_cause(finding, "Consul has not confirmed the upload, so the data may or may not be the "
+		                           "snapshot's; the command replaces the data again");
+	finding_set_command(finding, "kubectl consul %s {set}", arguments);
+}
+
 static void check_foreign_servers(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -80,6 +101,7 @@ static void check_foreign_claims(struct diagnosis *diagnosis)
 
 const struct diagnosis_check lost_data_checks[] = {
 	{ .cluster = check_loss },
+	{ .cluster = check_restore },
 	{ .cluster = check_foreign_servers },
 	{ .cluster = check_foreign_claims },
 	{ 0 },

@@ -33,7 +33,7 @@ static char *owner_of(const char *pod)
 	return xstrdup(pod);
 }
 
-struct login_token *login_tokens_add(struct login_tokens *tokens, const char *accessor, const char *description)
+static struct login_token *add_token(struct login_tokens *tokens, const char *accessor, const char *description)
 {
 	_cleanup_json_ cJSON *meta = NULL;
 	struct login_token *token;
@@ -53,24 +53,14 @@ struct login_token *login_tokens_add(struct login_tokens *tokens, const char *ac
 	return token;
 }
 
-/*
- * A token without the field AuthMethod is accepted too. Restoring a snapshot into a reinstalled Helm release recreates
- * login tokens without that field.
- */
+/* A token without the field AuthMethod is accepted too, because earlier releases recreated login tokens without it. */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json)
 {
 	struct login_token *token =
-	    login_tokens_add(tokens, json_string_at(json, "AccessorID"), json_string_at(json, "Description"));
-	const char *method = json_string_at(json, "AuthMethod");
+	    add_token(tokens, json_string_at(json, "AccessorID"), json_string_at(json, "Description"));
 
-	if (!token)
-		return;
-	token->created_at = json_time_at(json, "CreateTime");
-	if (!str_is_empty(method))
-		strv_add_once(&tokens->methods, method);
-	JSON_FOR_EACH (role, json_get(json, "Roles"))
-		if (json_string_at(role, "Name"))
-			strv_add_once(&tokens->roles, json_string_at(role, "Name"));
+	if (token)
+		token->created_at = json_time_at(json, "CreateTime");
 }
 
 static int compare_tokens(const void *a, const void *b)
@@ -94,8 +84,6 @@ void login_tokens_release(struct login_tokens *tokens)
 		free(token->component);
 	}
 	free(tokens->items);
-	strv_release(&tokens->methods);
-	strv_release(&tokens->roles);
 	*tokens = (struct login_tokens){ 0 };
 }
 
@@ -140,17 +128,6 @@ static bool fits_component(const struct login_token *token, const struct invento
 }
 
 /*
- * Returns true if the token was created too late to belong to this mesh pod. A sidecar logs in before its pod becomes
- * ready, and logs in again only if its container restarts.
- */
-static bool is_after_login(const struct login_token *token, const struct inventory_workload *workload,
-                           const struct inventory_pod *pod)
-{
-	return workload->component == COMPONENT_MESH && pod->ready && pod->restarts == 0 && pod->ready_since_at > 0 &&
-	       token->created_at > pod->ready_since_at + CLOCK_SKEW_S;
-}
-
-/*
  * Returns true if the token could belong to the pod. The caller has already checked that token->owner matches the pod.
  */
 static bool may_own(const struct login_token *token, const struct inventory_workload *workload,
@@ -158,51 +135,42 @@ static bool may_own(const struct login_token *token, const struct inventory_work
 {
 	if (token->created_at > 0 && token->created_at < pod->created_at - CLOCK_SKEW_S)
 		return false;
-	if (token->is_lost && is_after_login(token, workload, pod) && !names_pod(token))
-		return false;
 	if (names_pod(token))
 		return true;
 	return workload->credentials.token.kind == CREDENTIAL_LOGIN && fits_component(token, workload);
 }
 
-/*
- * Returns whether any token might belong to the pod. If is_lost is true, searches only the tokens that a planned change
- * removes. If is_lost is false, searches only the other tokens. `owned` is NULL, or has one flag for each token. The
- * function skips the tokens whose flag is already set, and sets the flag of every other matching token.
- */
-static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
-                        const struct inventory_pod *pod, bool is_lost, bool *owned)
+/* Returns whether any token might belong to the pod. */
+static bool has_token(const struct login_tokens *tokens, const struct inventory_workload *workload,
+                      const struct inventory_pod *pod)
 {
 	_cleanup_free_ char *name = xasprintf("%s/%s", workload->namespace_name, pod->name);
 	_cleanup_free_ char *only_namespace = xasprintf("%s/", workload->namespace_name);
 	_cleanup_free_ char *gateway =
 	    workload->gateway ? xasprintf("gateway %s/%s", workload->namespace_name, workload->gateway) : NULL;
 	const char *const owners[] = { name, gateway ? gateway : only_namespace, "/" };
-	bool is_found = false;
 
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
 		const size_t end = find_bound(tokens, owners[i], true);
 
-		for (size_t at = find_bound(tokens, owners[i], false); at < end; at++) {
-			const struct login_token *token = &tokens->items[at];
-
-			if (token->is_lost != is_lost || (owned && owned[at]) || !may_own(token, workload, pod))
-				continue;
-			if (!owned)
+		for (size_t at = find_bound(tokens, owners[i], false); at < end; at++)
+			if (may_own(&tokens->items[at], workload, pod))
 				return true;
-			owned[at] = true;
-			is_found = true;
-		}
 	}
-	return is_found;
+	return false;
+}
+
+static bool logs_in(const struct inventory_workload *workload)
+{
+	return workload->credentials.token.kind == CREDENTIAL_LOGIN && !fact_is_no(workload->uses_servers);
 }
 
 struct fact login_tokens_cover(const struct login_tokens *tokens, const struct inventory_workload *workload,
                                const struct inventory_pod *pod, int64_t now_s)
 {
-	if (workload->credentials.token.kind != CREDENTIAL_LOGIN || fact_is_no(workload->uses_servers))
+	if (!logs_in(workload))
 		return fact_unknown("the pod does not log in to these servers");
-	if (find_tokens(tokens, workload, pod, false, NULL))
+	if (has_token(tokens, workload, pod))
 		return fact_of(true);
 	if (!pod->ready || pod->deleting || pod->node_lost || now_s - pod->ready_since_at < LOGIN_S)
 		return fact_unknown("the pod is starting or stopping");
@@ -219,25 +187,15 @@ size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struc
 	return count;
 }
 
-bool login_tokens_may_lose(const struct login_tokens *tokens, const struct inventory_workload *workload)
+bool login_tokens_may_have_lost(const struct login_tokens *tokens, const struct inventory_workload *workload,
+                                int64_t removed_at)
 {
-	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-		if (!pod->deleting && find_tokens(tokens, workload, pod, true, NULL))
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		const bool was_running = pod->started_at > 0 && pod->started_at <= removed_at;
+
+		if (logs_in(workload) && was_running && !pod->deleting && !pod->node_lost &&
+		    !has_token(tokens, workload, pod))
 			return true;
-	return false;
-}
-
-void login_tokens_find_unowned(const struct login_tokens *tokens, const struct inventory *inventory, struct strv *names)
-{
-	_cleanup_free_ bool *owned = xcalloc(tokens->count + 1, sizeof(*owned));
-
-	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
-			find_tokens(tokens, workload, pod, true, owned);
-	for (size_t i = 0; i < tokens->count; i++) {
-		const struct login_token *token = &tokens->items[i];
-
-		if (token->is_lost && !owned[i])
-			strv_take(names, str_visible(names_pod(token) ? token->owner : token->accessor, 0));
 	}
+	return false;
 }

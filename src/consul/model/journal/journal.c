@@ -1,5 +1,7 @@
 #include "consul/model/journal/journal.h"
 
+#include "consul/model/journal/stored.h"
+
 /* These are the limits for an ID and for a line of text, in bytes. */
 enum { ID_MAX = 48, TEXT_MAX = 240 };
 
@@ -19,7 +21,16 @@ static const struct json_field run_fields[] = {
 	JSON_FIELD(struct journal_run, restore.snapshot, JSON_STRING, "restore.snapshot", false),
 	JSON_FIELD(struct journal_run, restore.copy, JSON_STRING, "restore.copy", false),
 	JSON_FIELD(struct journal_run, restore.index, JSON_INT, "restore.index", false),
+	JSON_FIELD(struct journal_run, restore.source, JSON_STRING, "restore.source", false),
+	JSON_FIELD(struct journal_run, restore.undo, JSON_STRING, "restore.undo", false),
+	JSON_FIELD(struct journal_run, restore.earlier_undo, JSON_STRING, "restore.earlierUndo", false),
+	JSON_FIELD(struct journal_run, restore.restores_acls, JSON_BOOL, "restore.acls", false),
+	JSON_FIELD(struct journal_run, restore.has_acl_option, JSON_BOOL, "restore.aclOption", false),
+	JSON_FIELD(struct journal_run, restore.replaces_mesh_ca, JSON_BOOL, "restore.meshCA", false),
+	JSON_FIELD(struct journal_run, restore.needs_acl_job, JSON_BOOL, "restore.aclJob", false),
+	JSON_FIELD(struct journal_run, restore.is_uploaded, JSON_BOOL, "restore.uploaded", false),
 	JSON_FIELD(struct journal_run, restore.is_finished, JSON_BOOL, "restore.finished", false),
+	JSON_FIELD(struct journal_run, accepts_data, JSON_BOOL, "accepts", false),
 	{ 0 },
 };
 
@@ -118,6 +129,23 @@ static bool is_untyped_restore(const struct journal_run *run)
 	       str_starts_with(run->command, "snapshot restore ") && !strstr(run->command, " --key");
 }
 
+/* A printed command must have the exact operand, so an operand that cannot be printed as it is counts as unknown. */
+static bool is_printable(const char *operand)
+{
+	_cleanup_free_ char *shown = operand ? str_visible(operand, TEXT_MAX) : NULL;
+
+	return operand && str_equal(shown, operand);
+}
+
+static void drop_unprintable(struct journal_restore *restore)
+{
+	char **const operands[] = { &restore->source, &restore->undo, &restore->earlier_undo };
+
+	for (size_t i = 0; i < ARRAY_SIZE(operands); i++)
+		if (!is_printable(*operands[i]))
+			replace_string(operands[i], NULL);
+}
+
 void journal_read_lineage(const cJSON *lease, struct lineage *ret)
 {
 	_cleanup_json_ cJSON *journal = parse(lease);
@@ -142,6 +170,7 @@ void journal_read_runs(const cJSON *lease, struct journal_runs *ret)
 		replace_string(&run.command, copy_text(json_get(entry, "command"), TEXT_MAX));
 		replace_string(&run.result, copy_text(json_get(entry, "result"), ID_MAX));
 		decode_voters(json_get(entry, "voters"), &run.voters);
+		drop_unprintable(&run.restore);
 		if (is_untyped_restore(&run)) {
 			run.restore.index = number_at(entry, "index");
 			run.restore.is_finished = true;
@@ -156,6 +185,46 @@ void journal_runs_release(struct journal_runs *runs)
 		journal_run_release(run);
 	free(runs->items);
 	*runs = (struct journal_runs){ 0 };
+}
+
+const struct journal_run *journal_last_restore(const struct journal_runs *runs)
+{
+	const struct journal_run *last = NULL;
+
+	ARRAY_FOR_EACH (run, runs->items, runs->count)
+		if (run->restore.snapshot || run->restore.is_finished)
+			last = run;
+	return last;
+}
+
+const struct journal_run *journal_unfinished_restore(const struct journal_runs *runs, const struct lineage *lineage)
+{
+	const struct journal_run *last = journal_last_restore(runs);
+
+	if (!last || last->restore.is_finished)
+		return NULL;
+	for (const struct journal_run *later = last + 1; later < runs->items + runs->count; later++)
+		if (later->accepts_data)
+			return NULL;
+	if (last->restore.is_uploaded && lineage->index < last->restore.index)
+		return NULL;
+	if (last->voters.count > 0 && lineage->voters.count > 0 &&
+	    !stored_shares_server(&last->voters, &lineage->voters))
+		return NULL;
+	return last;
+}
+
+void journal_restore_copy(struct journal_restore *to, const struct journal_restore *from)
+{
+	struct journal_run former = { .restore = *to };
+
+	*to = *from;
+	to->snapshot = xstrdup_null(from->snapshot);
+	to->copy = xstrdup_null(from->copy);
+	to->source = xstrdup_null(from->source);
+	to->undo = xstrdup_null(from->undo);
+	to->earlier_undo = xstrdup_null(from->earlier_undo);
+	journal_run_release(&former);
 }
 
 cJSON *journal_read_past(const cJSON *lease)
@@ -195,6 +264,16 @@ static cJSON *optional_int(int64_t number)
 	return number != 0 ? json_int(number) : NULL;
 }
 
+static cJSON *optional_flag(bool value)
+{
+	return value ? json_bool(true) : NULL;
+}
+
+static cJSON *optional_operand(const char *operand)
+{
+	return is_printable(operand) ? json_string(operand) : NULL;
+}
+
 static cJSON *bounded_string(const char *text, size_t max_bytes)
 {
 	_cleanup_free_ char *shown = text ? str_visible(text, max_bytes) : NULL;
@@ -218,7 +297,7 @@ static cJSON *encode_loss(const struct data_loss *loss)
 		return NULL;
 	return json_object("evidence", json_string(loss->evidence),
 			   "proven", json_bool(loss->is_proven),
-			   "partial", loss->is_partial ? json_bool(true) : NULL,
+			   "partial", optional_flag(loss->is_partial),
 			   "after", json_int(loss->after),
 			   "before", json_int(loss->before),
 			   "newClaims", json_bool(loss->has_new_claims),
@@ -255,6 +334,14 @@ static cJSON *encode_restore(const struct journal_restore *restore)
 	return json_object("snapshot", json_string(restore->snapshot),
 			   "copy", json_string(restore->copy),
 			   "index", json_int(restore->index),
+			   "source", restore->is_finished ? NULL : optional_operand(restore->source),
+			   "undo", restore->is_finished ? NULL : optional_operand(restore->undo),
+			   "earlierUndo", restore->is_finished ? NULL : optional_operand(restore->earlier_undo),
+			   "acls", optional_flag(restore->restores_acls),
+			   "aclOption", optional_flag(restore->has_acl_option),
+			   "meshCA", optional_flag(restore->replaces_mesh_ca),
+			   "aclJob", optional_flag(restore->needs_acl_job),
+			   "uploaded", optional_flag(restore->is_uploaded),
 			   "finished", json_bool(restore->is_finished),
 			   NULL);
 }
@@ -269,6 +356,7 @@ static cJSON *encode_run(const struct journal_run *run)
 			   "result", json_string(run->result),
 			   "values", optional_int(run->values),
 			   "restore", encode_restore(&run->restore),
+			   "accepts", optional_flag(run->accepts_data),
 			   NULL);
 }
 /* clang-format on */

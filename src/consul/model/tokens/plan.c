@@ -1,7 +1,5 @@
 #include "consul/model/tokens/plan.h"
 
-#include "consul/model/acl_summary.h"
-
 enum { LOGGED_OPTIONS_MAX = 240 };
 
 void token_plan_release(struct token_plan *plan)
@@ -285,35 +283,6 @@ const cJSON *token_plan_find_lookalike(const struct token_record *record, const 
 
 /* -------------------------------------------------------------------------------------------- restores */
 
-bool token_plan_is_other_cluster(const struct token_record *record, const struct token_snapshot *snapshot)
-{
-	bool has_copy = false, shares_token = false;
-
-	if (snapshot->accessors->count <= 1 || fact_is_yes(snapshot->has_management))
-		return false;
-	ARRAY_FOR_EACH (entry, record->entries, record->count) {
-		if (!entry->is_recorded || !strv_search(snapshot->accessors, entry->accessor))
-			continue;
-		if (entry->state == TOKEN_CURRENT)
-			return false;
-		has_copy |= entry->state == TOKEN_COPIED;
-	}
-	/* After an earlier restore from the other cluster, the two clusters share tokens. */
-	if (has_copy || fact_is_no(snapshot->has_management))
-		return true;
-	JSON_FOR_EACH (token, record->tokens) {
-		const char *accessor = json_string_at(token, "AccessorID");
-
-		shares_token |= !str_equal(accessor, ACL_ANONYMOUS_TOKEN) && strv_search(snapshot->accessors, accessor);
-	}
-	return !shares_token;
-}
-
-bool token_plan_survives_restore(const struct token_record *record, const struct token_entry *entry)
-{
-	return token_entry_is_valid(record, entry) && (entry->state == TOKEN_CURRENT || entry->state == TOKEN_FORMER);
-}
-
 static bool has_detached_policy(const struct token_record *record, const struct token_entry *entry)
 {
 	_cleanup_(grants_release) struct grants recorded = { 0 }, missing = { 0 };
@@ -326,66 +295,40 @@ static bool has_detached_policy(const struct token_record *record, const struct 
 	return grants_count(&missing) > 0;
 }
 
-static void record_saved_token(struct token_record *record, const struct token_snapshot *snapshot, const cJSON *token,
-                               bool is_of_other_cluster)
+static void record_saved_token(struct token_record *record, const struct token_snapshot *snapshot,
+                               const struct acl_item *token)
 {
-	const char *accessor = json_string_at(token, "AccessorID");
-	_cleanup_free_ char *client = client_key_described(json_string_at(token, "Description"));
-	struct token_entry *entry = token_record_find(record, accessor);
-	const int64_t next_index = json_int_at(token, "ModifyIndex", 0) + 1;
+	_cleanup_free_ char *client = client_key_described(token->name);
+	struct token_entry *entry = *token->method ? NULL : token_record_find(record, token->id);
+	const int64_t next_index = token->index < INT64_MAX ? token->index + 1 : INT64_MAX;
 
-	if (!entry && client) {
-		entry = token_record_add(record, accessor, client);
-		entry->expires_at = json_time_at(token, "ExpirationTime");
+	if (!entry && client && *token->id) {
+		entry = token_record_add(record, token->id, client);
+		entry->expires_at = token->expires_at;
 		/* --remove deletes the Secret, so the token in a Secret was not revoked with the plugin. */
-		if (strv_contains(snapshot->held, accessor) && !token_record_current(record, client)) {
+		if (strv_search(snapshot->held, token->secret) && !token_record_current(record, client)) {
 			entry->state = TOKEN_CURRENT;
 			entry->index = token_record_options(record, client) ? next_index : 0;
 		}
 	}
 	if (!entry)
 		return;
-	if (is_of_other_cluster && !entry->is_recorded)
+	/* An unrecorded token that Consul already has is this installation's own. */
+	if (snapshot->is_of_other_installation && !entry->is_recorded && !entry->listed)
 		entry->state = TOKEN_COPIED;
 	/* Indexes start over after a loss of data, so the snapshot's index can be higher than the recorded one. */
 	if (entry->index > 0 && entry->index < next_index)
 		entry->index = next_index;
 }
 
-/* Returns the token as it will be after the restore, or NULL if it will not exist. */
-static cJSON *predict_token(const struct token_record *record, const struct token_snapshot *snapshot,
-                            const struct token_entry *entry)
+cJSON *token_plan_record_restore(struct token_record *record, const struct token_snapshot *snapshot)
 {
-	if (token_plan_survives_restore(record, entry))
-		return cJSON_Duplicate(entry->listed, true);
-	JSON_FOR_EACH (token, snapshot->tokens)
-		if (str_equal(json_string_at(token, "AccessorID"), entry->accessor))
-			return cJSON_Duplicate(token, true);
-	if (strv_search(snapshot->accessors, entry->accessor))
-		return json_object("AccessorID", json_string(entry->accessor), NULL);
-	return NULL;
-}
-
-cJSON *token_plan_record_restore(struct token_record *record, const struct token_snapshot *snapshot,
-                                 struct token_record *ret_after)
-{
-	const bool is_of_other_cluster = token_plan_is_other_cluster(record, snapshot);
-	cJSON *data;
+	const struct acl_list *tokens = &snapshot->acls->of[ACL_KIND_TOKEN];
 
 	ARRAY_FOR_EACH (entry, record->entries, record->count)
 		if (has_detached_policy(record, entry))
 			entry->index = 0;
-	JSON_FOR_EACH (token, snapshot->tokens)
-		record_saved_token(record, snapshot, token, is_of_other_cluster);
-	data = token_record_encode(record);
-	if (!ret_after)
-		return data;
-	*ret_after = (struct token_record){ .data = cJSON_Duplicate(data, true),
-		                            .tokens = cJSON_CreateArray(),
-		                            .installation = xstrdup_null(record->installation),
-		                            .now_s = record->now_s };
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		cJSON_AddItemToArray(ret_after->tokens, predict_token(record, snapshot, entry));
-	token_record_compare(ret_after);
-	return data;
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		record_saved_token(record, snapshot, token);
+	return token_record_encode(record);
 }

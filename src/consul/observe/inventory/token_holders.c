@@ -172,16 +172,6 @@ static int list_tokens(struct holders_check *check, struct err *err)
 	return json_stream_finish(&stream, err);
 }
 
-int token_holders_list_logins(struct kube_client *client, const struct access *access, const struct server *server,
-                              int64_t deadline_ms, struct login_tokens *logins, struct err *err)
-{
-	struct holders_check check = {
-		.client = client, .access = access, .server = server, .deadline_ms = deadline_ms, .logins = logins
-	};
-
-	return list_tokens(&check, err);
-}
-
 /*
  * Checks whether Consul knows the stored tokens that were not found in its token list. Tokens are matched by secret ID,
  * and the list hides the secret IDs unless the caller has acl:write. A token that was not found may therefore still

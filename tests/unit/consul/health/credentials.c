@@ -59,14 +59,16 @@ static struct inventory_workload *add_workload(enum component component, const c
 	return workload;
 }
 
-static void add_token(const char *meta, int64_t created_at, bool is_lost)
+static void add_token(const char *meta, int64_t created_at)
 {
-	_cleanup_free_ char *description = xasprintf("token created via login%s%s", *meta ? ": " : "", meta);
-	struct login_token *token = login_tokens_add(logins, "accessor", description);
+	_cleanup_free_ char *time = clock_format_rfc3339(created_at);
+	_cleanup_json_ cJSON *token =
+	    json_object("AccessorID", json_string("accessor"), "CreateTime", json_string(time), "Description",
+	                json_stringf("token created via login%s%s", *meta ? ": " : "", meta), NULL);
+	const size_t count = logins->count;
 
-	cr_assert_not_null(token);
-	token->created_at = created_at;
-	token->is_lost = is_lost;
+	login_tokens_take(logins, token);
+	cr_assert_eq(logins->count, count + 1);
 	login_tokens_sort(logins);
 }
 
@@ -88,12 +90,12 @@ Test(credentials, warns_until_the_pod_has_a_token)
 	const struct finding *finding;
 
 	add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-2");
-	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-1\"}", HOUR_AGO, false);
+	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-1\"}", HOUR_AGO);
 	finding = find("login-token-lost");
 	cr_assert_not_null(finding);
 	cr_expect_str_eq(finding->command, "kubectl rollout restart deployment/injector -n shop");
 	cr_expect(finding_has_class(finding, CLASS_CLIENT_FAULT));
-	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-2\"}", HOUR_AGO, false);
+	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-2\"}", HOUR_AGO);
 	cr_expect_null(find("login-token-lost"));
 }
 
@@ -151,7 +153,7 @@ Test(credentials, accepts_a_token_that_names_no_pod)
 	add_workload(COMPONENT_SYNC, "deployment/sync", "sync-1");
 	for (size_t i = 0; i < ARRAY_SIZE(metas); i++) {
 		login_tokens_release(logins);
-		add_token(metas[i], HOUR_AGO, false);
+		add_token(metas[i], HOUR_AGO);
 		cr_expect_null(find("login-token-lost"), "%s", metas[i]);
 	}
 }
@@ -159,10 +161,10 @@ Test(credentials, accepts_a_token_that_names_no_pod)
 Test(credentials, ignores_tokens_that_cannot_belong_to_the_pod)
 {
 	add_workload(COMPONENT_MESH, "statefulset/db", "db-0");
-	add_token("{\"pod\":\"shop/db-0\"}", HOUR_AGO - 3600, false);
-	add_token("{\"pod\":\"shop/\"}", HOUR_AGO - 3600, false);
-	add_token("{\"pod\":\"other/\"}", HOUR_AGO, false);
-	add_token("{\"component\":\"sync-catalog\",\"pod\":\"$(NAMESPACE)/$(POD_NAME)\"}", HOUR_AGO, false);
+	add_token("{\"pod\":\"shop/db-0\"}", HOUR_AGO - 3600);
+	add_token("{\"pod\":\"shop/\"}", HOUR_AGO - 3600);
+	add_token("{\"pod\":\"other/\"}", HOUR_AGO);
+	add_token("{\"component\":\"sync-catalog\",\"pod\":\"$(NAMESPACE)/$(POD_NAME)\"}", HOUR_AGO);
 	cr_expect_not_null(find("login-token-lost"));
 }
 
@@ -177,21 +179,16 @@ Test(credentials, does_not_judge_a_starting_pod_or_an_unread_list)
 	cr_expect_null(find("login-token-lost"));
 }
 
-Test(credentials, predicts_which_workloads_lose_a_token)
+Test(credentials, a_pod_that_was_running_during_an_upload_may_have_lost_its_login)
 {
-	_cleanup_strv_ struct strv unowned = STRV_INIT;
-	const struct inventory_workload *workloads;
+	struct inventory_workload *workload = add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-2");
 
-	add_workload(COMPONENT_MESH, "deployment/new", "new-1");
-	add_workload(COMPONENT_MESH, "deployment/old", "old-1")->pods->ready_since_at = HOUR_AGO - 3600;
-	workloads = state.inventory.workloads;
-	add_token("{\"pod\":\"shop/\"}", HOUR_AGO, true);
-	add_token("{\"pod\":\"jobs/report-1\"}", HOUR_AGO, true);
-	cr_expect(login_tokens_may_lose(logins, &workloads[0]));
-	cr_expect_not(login_tokens_may_lose(logins, &workloads[1]));
-	login_tokens_find_unowned(logins, &state.inventory, &unowned);
-	cr_assert_eq(unowned.count, 1);
-	cr_expect_str_eq(unowned.items[0], "jobs/report-1");
+	workload->pods[0].started_at = SAMPLE_NOW - 3;
+	workload->pods[0].ready = false;
+	cr_expect(login_tokens_may_have_lost(logins, workload, SAMPLE_NOW - 2));
+	cr_expect_not(login_tokens_may_have_lost(logins, workload, SAMPLE_NOW - 4));
+	add_token("{\"pod\":\"shop/injector-2\"}", SAMPLE_NOW - 1);
+	cr_expect_not(login_tokens_may_have_lost(logins, workload, SAMPLE_NOW - 2));
 }
 
 Test(credentials, finds_an_agent_without_token_from_its_log_alone)
@@ -261,7 +258,7 @@ Test(credentials, gives_the_token_of_an_api_gateway_only_to_that_gateway)
 
 	add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-1");
 	add_workload(COMPONENT_GATEWAY, "deployment/edge", "edge-1")->gateway = xstrdup("edge");
-	add_token("{\"gateway\":\"shop/edge\"}", HOUR_AGO, false);
+	add_token("{\"gateway\":\"shop/edge\"}", HOUR_AGO);
 	finding = find("login-token-lost");
 	cr_assert(finding && finding_has_client(finding, "shop", "deployment/injector"));
 	cr_expect_eq(findings_count_client_faults(&assessment.findings), 1);
@@ -275,7 +272,7 @@ Test(credentials, stops_reporting_failed_logins_after_a_login_has_succeeded)
 	               "[ERROR] agent.grpc-api.acl.login: failed to validate login: request_id=1 error=Unauthorized");
 	state.taken_at += 30;
 	cr_expect_not_null(find("logins-fail"));
-	add_token("", SAMPLE_NOW + 5, false);
+	add_token("", SAMPLE_NOW + 5);
 	cr_expect_null(find("logins-fail"));
 }
 

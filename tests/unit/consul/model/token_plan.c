@@ -128,45 +128,20 @@ Test(token_plan, the_record_is_bounded_and_keeps_current_tokens_and_the_newest_r
 Test(token_plan, a_token_that_only_the_snapshot_has_is_not_handed_out)
 {
 	for (int is_ours = 0; is_ours < 2; is_ours++) {
-		_cleanup_record_ struct token_record record = empty_record(), after = { 0 };
+		_cleanup_record_ struct token_record record = empty_record(), after = empty_record();
 		_cleanup_plan_ struct token_plan plan = { 0 };
-		_cleanup_json_ cJSON *saved = cJSON_CreateArray();
-		_cleanup_strv_ struct strv accessors = STRV_INIT, held = STRV_INIT;
-		const struct token_snapshot snapshot = { &accessors, saved, &held, fact_of(is_ours) };
+		_cleanup_(acl_set_release) struct acl_set saved = { 0 };
+		const struct token_snapshot snapshot = { &saved, &(struct strv){ 0 }, !is_ours };
 
-		strv_split(&accessors, "anonymous,management,unknown", ',');
-		add_token(saved, "unknown", 0);
+		acl_set_add_listed(&saved, ACL_KIND_TOKEN, add_token(after.tokens, "unknown", 0));
 		json_set(record.data, CI, json_string(WRITES));
 		token_record_compare(&record);
-		cr_expect_neq(token_plan_is_other_cluster(&record, &snapshot), is_ours);
-		cJSON_Delete(token_plan_record_restore(&record, &snapshot, &after));
+		cJSON_Delete(after.data);
+		after.data = token_plan_record_restore(&record, &snapshot);
+		token_record_compare(&after);
 		cr_expect_eq(token_record_find(&after, "unknown")->state, is_ours ? TOKEN_FORMER : TOKEN_COPIED);
 		cr_assert_eq(plan_grant(&after, (struct grants){ 0 }, &plan), 0);
 		cr_expect(plan.is_new && plan.grants.of[GRANT_WRITE].count == 1);
-	}
-}
-
-Test(token_plan, without_the_management_token_shared_tokens_show_the_cluster_unless_they_are_copies)
-{
-	static const struct {
-		const char *live, *state;
-		bool is_other;
-	} rows[] = { { "shared", NULL, false },
-		     { "own", NULL, true },
-		     { "shared", "copied", true },
-		     { "own", "current", false } };
-
-	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
-		_cleanup_record_ struct token_record record = empty_record();
-		_cleanup_strv_ struct strv accessors = STRV_INIT;
-
-		strv_split(&accessors, "recorded,shared", ',');
-		add_token(record.tokens, row->live, 0);
-		if (row->state)
-			add_entry(&record, "recorded", row->state, 1);
-		token_record_compare(&record);
-		cr_expect_eq(token_plan_is_other_cluster(&record, &(struct token_snapshot){ .accessors = &accessors }),
-		             row->is_other, "row %td", row - rows);
 	}
 }
 
@@ -205,5 +180,5 @@ Test(token_plan, the_ui_always_gets_a_new_token_and_only_its_lasting_tokens_are_
 
 	record.now_s += 24 * HOUR_S;
 	cr_expect_eq(token_entry_difference(&record, token_record_find(&record, "new"), NULL), TOKEN_AGREES);
-	cr_expect_not(token_plan_survives_restore(&record, token_record_find(&record, "recent")));
+	cr_expect_not(token_entry_is_valid(&record, token_record_find(&record, "recent")));
 }

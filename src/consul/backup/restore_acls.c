@@ -1,0 +1,98 @@
+#include "consul/backup/restore_acls.h"
+
+#include "consul/model/journal/stored.h"
+
+bool restore_acls_are_saved(const struct acl_facts *facts)
+{
+	const bool has_anonymous = acl_set_find(facts->saved, ACL_KIND_TOKEN, ACL_ANONYMOUS_TOKEN) != NULL;
+
+	return facts->snapshot->counts[SNAPSHOT_TOKENS] > (has_anonymous ? 1 : 0);
+}
+
+static bool is_of_current_servers(const struct cluster_state *state, const struct strv *servers)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	_cleanup_strv_ struct strv peers = STRV_INIT;
+
+	/* The lineage still has the lost voters if the leader cannot be read. */
+	if (!state->lineage.loss.is_provisional)
+		strv_add_all(&peers, &state->lineage.voters);
+	for (size_t i = 0; leader && i < leader->view.peer_count; i++)
+		if (leader->view.peers[i].id)
+			strv_add(&peers, leader->view.peers[i].id);
+	return stored_shares_server(servers, &peers);
+}
+
+/* The journal remembers the voters of earlier runs, and the voters that had any lost data. */
+static bool is_of_known_servers(const struct cluster_state *state, const struct strv *servers, bool is_own_backup)
+{
+	const struct lineage *lineage = &state->lineage;
+
+	ARRAY_FOR_EACH (run, state->runs.items, state->runs.count)
+		if (stored_shares_server(servers, &run->voters))
+			return true;
+	if (stored_shares_server(servers, &lineage->voters) || stored_shares_server(servers, &lineage->loss.voters))
+		return true;
+	return is_own_backup && lineage->loss.voters.count == 0;
+}
+
+/* A suspected loss counts only if the tokens confirm it. */
+static bool has_recorded_loss(const struct data_loss *loss, bool shares_token)
+{
+	return loss->evidence && !loss->is_partial && (loss->is_proven || !shares_token);
+}
+
+/*
+ * Returns whether a token in this installation's Secrets exists in the snapshot, but not in the cluster. The Secrets
+ * outlive the volumes, so they record a loss even without a journal.
+ */
+static bool holds_lost_token(const struct acl_facts *facts)
+{
+	if (acl_set_find_secret(facts->saved, facts->lost_token))
+		return true;
+	if (facts->current->secret_count == 0)
+		return false;
+	ARRAY_FOR_EACH (secret, facts->held->items, facts->held->count)
+		if (acl_set_find_secret(facts->saved, *secret) && !acl_set_find_secret(facts->current, *secret))
+			return true;
+	return false;
+}
+
+/* Enterprise tokens belong to namespaces and partitions, which the restore replaces with the rest of the data. */
+static bool is_enterprise(const struct cluster_state *state, const struct acl_facts *facts)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	const char *version = leader ? leader->view.self.version : NULL;
+
+	return facts->snapshot->has_enterprise_records || (version && strstr(version, "+ent"));
+}
+
+struct acl_choice restore_acls_choose(const struct cluster_state *state, const struct acl_facts *facts)
+{
+	const bool shares_token = acl_set_shares_token(facts->current, facts->saved);
+	_cleanup_strv_ struct strv servers = STRV_INIT;
+	struct acl_choice choice = { .way = ACLS_UNDECIDED };
+	bool is_current, is_known, is_lost;
+
+	if (!restore_acls_are_saved(facts))
+		return (struct acl_choice){ .way = facts->are_enabled ? ACLS_KEPT : ACLS_ABSENT };
+	snapshot_list_servers(facts->snapshot, &servers);
+	is_current = is_of_current_servers(state, &servers);
+	is_known = is_current || is_of_known_servers(state, &servers, facts->is_own_backup);
+	is_lost = is_known && has_recorded_loss(&state->lineage.loss, shares_token);
+	if (!is_current && !shares_token && holds_lost_token(facts))
+		is_lost = true;
+	choice.is_of_other_installation = !is_known && !is_lost;
+
+	if (facts->request != TRISTATE_UNSET)
+		choice.way = facts->request == TRISTATE_YES ? ACLS_RESTORED : ACLS_KEPT;
+	else if (is_lost)
+		choice = (struct acl_choice){ .way = ACLS_RESTORED, .follows_loss = true };
+	else if (is_enterprise(state, facts))
+		choice.reason = "has the ACLs of Consul Enterprise";
+	else if (is_current || (is_known && shares_token))
+		choice.way = ACLS_KEPT;
+	else
+		choice.reason = "is of other servers";
+	return choice;
+}
