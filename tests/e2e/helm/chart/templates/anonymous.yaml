@@ -4,7 +4,8 @@
 {{- $method := include "authMethod" . }}
 # A stand-in for the chart's ACL job. Helm waits for it, and it waits for a leader.
 # Requests without a token may read nodes and services, so that DNS works. They see the members, but not raft.
-# Each server gets its agent token through the API, and stores it on its volume.
+# Each server gets its agent token through the API, and stores it on its volume. The word 'agent' is quoted in that
+# command, because the plugin would otherwise take this pod for a client agent.
 # The auth method gets the current reviewer JWT in each run.
 apiVersion: v1
 kind: Pod
@@ -48,7 +49,7 @@ spec:
       done
       {{- range until (int .Values.server.replicas) }}
       address={{ ternary "https" "http" $tls }}://{{ $.Release.Name }}-consul-server-{{ . }}.{{ $host }}:{{ ternary 8501 8500 $tls }}
-      until consul acl set-agent-token -http-addr $address -tls-server-name {{ $host }} agent $secret; do sleep 2; done
+      until consul acl set-agent-token -http-addr $address -tls-server-name {{ $host }} 'agent' $secret; do sleep 2; done
       {{- end }}
       {{- if $method }}
       {{- $role := print .Release.Name "-consul-connect-inject-acl-role" }}

@@ -26,13 +26,15 @@ spec:
         env: [{name: CONSUL_ADDRESSES, value: {{ $host }}}]
         {{- else }}
         # It tries to log in until that succeeds, and is not ready before. It never logs in again, and logs out when it stops.
+        # A test can delay the login with the file /tmp/hold.
         command:
         - /bin/sh
         - -c
         - |
           export CONSUL_HTTP_ADDR={{ ternary "https" "http" $tls }}://$CONSUL_ADDRESSES:{{ ternary 8501 8500 $tls }} CONSUL_CACERT=$CONSUL_CACERT_FILE
           trap 'consul logout -token-file /tmp/token; exit' TERM
-          until consul login -method "$CONSUL_LOGIN_AUTH_METHOD" -meta "${CONSUL_LOGIN_META%,*}" -meta "${CONSUL_LOGIN_META#*,}" \
+          until [ ! -e /tmp/hold ] &&
+            consul login -method "$CONSUL_LOGIN_AUTH_METHOD" -meta "${CONSUL_LOGIN_META%,*}" -meta "${CONSUL_LOGIN_META#*,}" \
             -bearer-token-file /var/run/secrets/kubernetes.io/serviceaccount/token -token-sink-file /tmp/token
           do sleep 2; done
           echo '[INFO]  consul-server-connection-manager: ACL auth method login succeeded'
