@@ -133,62 +133,15 @@ static void replace_data(struct year_access *access, const struct acl_data *snap
 	access_rules_data_replaced(access);
 }
 
-/* This stands in for consul/security/client_tokens.h, which writes the surviving tokens back. */
-static void write_back(struct year_access *access, const struct token_record *record, const struct acl_data *before)
-{
-	ARRAY_FOR_EACH (entry, record->entries, record->count) {
-		const int token = access_token_number(entry->accessor);
-		struct acl_version *version = &access->consul.tokens[token];
-
-		if (!token_plan_survives_restore(record, entry))
-			continue;
-		if (!version->exists) {
-			*version = before->tokens[token];
-			version->create_index = version->modify_index = ++access->consul.index;
-		} else if (before->tokens[token].permissions & ~version->permissions) {
-			version->permissions |= before->tokens[token].permissions;
-			version->modify_index = ++access->consul.index;
-		}
-	}
-}
-
-static int run_restore(struct access_run *run, const struct acl_data *data, bool is_foreign, struct err *err)
-{
-	struct year_access *access = run->access;
-	_cleanup_json_ cJSON *tokens = access_list(access, data);
-	_cleanup_strv_ struct strv accessors = STRV_INIT, held = STRV_INIT;
-	const struct token_snapshot snapshot = { &accessors, tokens, &held, fact_of(!is_foreign) };
-	const struct token_ops ops = access_ops(run);
-	struct token_record *record = NULL;
-	struct acl_data before;
-
-	strv_add(&accessors, "anonymous");
-	strv_add(&accessors, "management");
-	JSON_FOR_EACH (token, tokens)
-		strv_add(&accessors, json_string_at(token, "AccessorID"));
-	strv_sort(&accessors);
-	if (data->tokens[access->held].exists)
-		strv_take(&held, access_accessor(access, access->held));
-	if (token_changes_prepare_restore(&ops, &snapshot, err) < 0 || ops.read(run, &record, err) < 0)
-		return -1;
-	before = access->consul;
-	replace_data(access, data);
-	for (int token = 1; is_foreign && token <= access->token_count; token++)
-		access->truth[token].is_known |= data->tokens[token].exists;
-	if (chance(access, KILL_PERMILLE))
-		return err_set(err, ERR_INTERRUPTED, "killed after the upload");
-	write_back(access, record, &before);
-	return token_changes_repair(&ops, err);
-}
-
-static void restore_with_plugin(struct year_access *access, const struct acl_data *data, bool is_foreign)
+/* A restore keeps the cluster's ACLs. */
+static void restore_with_plugin(struct year_access *access)
 {
 	do {
 		_cleanup_(access_run_release) struct access_run run = begin_run(access, -1);
 		_cleanup_err_ struct err err = ERR_INIT;
+		const struct token_ops ops = access_ops(&run);
 
-		trace(access->model, "access: restore the snapshot of %s cluster", is_foreign ? "another" : "this");
-		if (run_restore(&run, data, is_foreign, &err) == 0) {
+		if (token_changes_repair(&ops, true, &err) == 0) {
 			access_rules_restored(access);
 			return;
 		}
@@ -204,7 +157,7 @@ void year_access_save(struct year_access *access)
 
 void year_access_restore(struct year_access *access)
 {
-	restore_with_plugin(access, &access->snapshots[any(access, 0, 1)], false);
+	restore_with_plugin(access);
 }
 
 /* The manual says to repeat the `client` command with its options. The rule "access" then checks the token. */
@@ -238,7 +191,7 @@ static void restore_other_cluster(struct year_access *access)
 		              (struct token_truth){ .client = client, .is_marked = is_marked, .is_foreign = true },
 		              WRITES_A);
 	if (chance(access, 700))
-		restore_with_plugin(access, &data, true);
+		restore_with_plugin(access);
 	else
 		replace_data(access, &data);
 }

@@ -173,7 +173,10 @@ struct restore_run {
 
 static void make_plan(struct restore_run *run, const struct backup_file *file)
 {
+	static const struct acl_set none;
+
 	run->request.snapshot = &file->info;
+	run->target.acls = (struct acl_facts){ .snapshot = &file->info, .saved = &none, .current = &none };
 	run->plan = restore_plan(run->state, &run->target, &run->request);
 }
 
@@ -214,7 +217,7 @@ static void save_copy(struct restore_run *run)
 	struct year_backups *backups = run->year->backups;
 	struct backup_file *copy = take_snapshot(run->year, backups->writes);
 	const struct undo_request request = { .state = run->state,
-		                              .first_copy = run->plan.first_copy,
+		                              .first_copy = run->plan.unfinished ? run->plan.unfinished->copy : NULL,
 		                              .source = backups->source->name };
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
@@ -260,12 +263,10 @@ static bool replace_data(struct restore_run *run, struct journal_run *entry)
 		save_copy(run);
 	if (is_killed(run, "before its journal entry"))
 		return false;
-	restore_plan_record(&run->plan, run->state, &backups->source->info, run->copy ? run->copy->name : NULL,
+	restore_plan_record(&run->plan, run->state, &run->request, run->copy ? run->copy->name : NULL, NULL,
 	                    &entry->restore);
 	sim_journal_write_run(&year->journal, entry);
-	if (!backups->has_begun)
-		backups->writes_before = backups->writes;
-	backups->has_begun = true;
+	backups->writes_before = backups->writes;
 	if (is_killed(run, "before the upload"))
 		return false;
 	backups_load(year, backups->source);
@@ -308,6 +309,5 @@ bool backups_restore(struct year *year, struct cluster_state *state)
 	if (backups->is_unfinished)
 		return false;
 	backups->source = NULL;
-	backups->has_begun = false;
 	return true;
 }

@@ -60,8 +60,7 @@ struct year_backups {
 	/* The restore in progress. */
 	const struct backup_file *source; /* NULL for `latest`. */
 	bool is_counted, is_unfinished;
-	uint64_t writes_before;           /* Before its first attempt that has reached the journal. */
-	bool has_begun;
+	uint64_t writes_before;           /* Before its last upload. */
 };
 
 /* --------------------------------------------------------------------------------------- year_backups.c */
