@@ -219,6 +219,18 @@ static int write_token(void *context, const char *client, struct token_plan *pla
 	return 0;
 }
 
+static int extend_tokens(void *context, struct token_addition *additions, size_t count, struct err *err)
+{
+	ARRAY_FOR_EACH (addition, additions, count) {
+		struct token_plan plan = { .accessor = addition->entry->accessor, .grants = addition->missing };
+
+		if (write_token(context, addition->entry->client, &plan, &addition->err) < 0 &&
+		    addition->err.kind == ERR_INTERRUPTED)
+			return err_move(err, &addition->err);
+	}
+	return 0;
+}
+
 static int delete_token(void *context, const char *accessor, struct err *err)
 {
 	struct access_run *run = context;
@@ -261,6 +273,7 @@ struct token_ops access_ops(struct access_run *run)
 		.read = read_record,
 		.save = save_record,
 		.write = write_token,
+		.extend = extend_tokens,
 		.revoke = delete_token,
 	};
 }

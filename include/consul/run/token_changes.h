@@ -23,6 +23,8 @@ struct token_ops {
 	int (*save)(void *context, const cJSON *data, struct err *err);
 	/* Creates the plan's token, or attaches its policies. For a new token, sets plan->accessor first. */
 	int (*write)(void *context, const char *client, struct token_plan *plan, struct err *err);
+	/* Attaches policies to existing tokens, and sets the error of each addition that Consul refuses. */
+	int (*extend)(void *context, struct token_addition *additions, size_t count, struct err *err);
 	/* Deletes a token. It is not an error if the token does not exist. */
 	int (*revoke)(void *context, const char *accessor, struct err *err);
 };

@@ -3,6 +3,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/run/token_changes.h"
+#include "consul/security/acl_additions.h"
 #include "util/format.h"
 #include "util/random.h"
 
@@ -68,6 +69,13 @@ static int save_record(void *context, const cJSON *data, struct err *err)
 	err_wrap(err, "cannot update configmap/%s" CLIENTS_SUFFIX, client->state->set.name);
 	err_move(&run->unsaved, err);
 	return 0;
+}
+
+static int extend_tokens(void *context, struct token_addition *additions, size_t count, struct err *err)
+{
+	const struct access_run *run = context;
+
+	return acl_additions_write(run->list.client->caller, additions, count, err);
 }
 
 static int delete_token(void *context, const char *accessor, struct err *err)
@@ -144,7 +152,7 @@ static int write_token(void *context, const char *key, struct token_plan *plan, 
 	_cleanup_free_ struct acl_grant *policies = grants_policies(&plan->grants, &strings);
 	_cleanup_secret_ char *token = NULL;
 	struct client_secret wanted = *run->list.client;
-	const bool is_first = grant && !run->has_written;
+	const bool is_first = !run->has_written;
 
 	wanted.kind = parts.kind;
 	wanted.grant.service = parts.name;
@@ -184,6 +192,7 @@ static struct token_ops ops_of(struct access_run *run)
 		.read = read_record,
 		.save = save_record,
 		.write = write_token,
+		.extend = extend_tokens,
 		.revoke = delete_token,
 	};
 

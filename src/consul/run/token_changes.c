@@ -133,24 +133,37 @@ int token_changes_revoke(const struct token_ops *ops, const struct token_request
 	return 0;
 }
 
-static int give_back(const struct token_ops *ops, const struct token_record *record, const struct token_entry *entry,
-                     struct err *err)
+static void report_addition(const struct token_ops *ops, const struct token_addition *addition)
 {
-	_cleanup_(token_plan_release) struct token_plan plan = { .uses_record = true };
-	_cleanup_free_ char *text = client_key_text(entry->client);
+	_cleanup_free_ char *text = client_key_text(addition->entry->client);
 
-	if (token_entry_difference(record, entry, &plan.grants) != TOKEN_OUTDATED)
-		return 0;
-	plan.accessor = xstrdup(entry->accessor);
-	if (ops->write(ops->context, entry->client, &plan, err) == 0) {
+	if (err_is_set(&addition->err))
+		progress_notify(ops->progress, "Warning: %s did not get its recorded permissions back: %s", text,
+		                addition->err.message);
+	else
 		progress_notify(ops->progress, "recorded permissions of %s restored", text);
-		return 0;
+}
+
+static int give_back(const struct token_ops *ops, const struct token_record *record, struct err *err)
+{
+	_cleanup_free_ struct token_addition *additions = NULL;
+	size_t count = 0;
+	int status;
+
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		struct token_addition addition = { .entry = entry };
+
+		if (token_entry_difference(record, entry, &addition.missing) == TOKEN_OUTDATED)
+			*ARRAY_PUSH(additions, count) = addition;
 	}
-	if (err->kind == ERR_INTERRUPTED || err_is_transient(err))
-		return -1;
-	progress_notify(ops->progress, "Warning: %s did not get its recorded permissions back: %s", text, err->message);
-	err_release(err);
-	return 0;
+	status = count > 0 ? ops->extend(ops->context, additions, count, err) : 0;
+	ARRAY_FOR_EACH (addition, additions, count) {
+		if (status == 0)
+			report_addition(ops, addition);
+		grants_release(&addition->missing);
+		err_release(&addition->err);
+	}
+	return status;
 }
 
 int token_changes_repair(const struct token_ops *ops, bool gives_back, struct err *err)
@@ -159,10 +172,7 @@ int token_changes_repair(const struct token_ops *ops, bool gives_back, struct er
 
 	if (revoke_again(ops, NULL, &record, err) < 0)
 		return -1;
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (gives_back && give_back(ops, record, entry, err) < 0)
-			return -1;
-	return 0;
+	return gives_back ? give_back(ops, record, err) : 0;
 }
 
 int token_changes_prepare_restore(const struct token_ops *ops, const struct token_snapshot *snapshot, struct err *err)

@@ -63,6 +63,9 @@ char *acl_policy_update(int which, const char *text, size_t length, char **ret_p
 /* Returns the path of an ACL object, such as "/v1/acl/token/ID", as a new string. The name is URL-escaped. */
 char *acl_path(const char *kind, const char *name) __attribute__((warn_unused_result));
 
+/* Returns the request that creates the policy of a grant, as a new object. */
+cJSON *acl_policy_json(const struct acl_grant *grant) __attribute__((warn_unused_result));
+
 /* These functions return request bodies as new strings. Free the bodies that contain a token with free_secret. */
 char *acl_policy_body(int which) __attribute__((warn_unused_result));
 char *acl_token_body(int which, const char *secret) __attribute__((warn_unused_result));

@@ -67,12 +67,15 @@ int acl_put(const struct acl_caller *caller, const char *path, cJSON *json, cons
 	return ask(caller, &call, ACL_RESPONSE_TAKEN, what, err);
 }
 
+cJSON *acl_policy_json(const struct acl_grant *grant)
+{
+	return json_object("Name", json_string(grant->policy), "Description", json_string("made by kubectl-consul"),
+	                   "Rules", json_string(grant->rules), NULL);
+}
+
 int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
-	return acl_put(caller, "/v1/acl/policy",
-	               json_object("Name", json_string(grant->policy), "Description",
-	                           json_string("made by kubectl-consul"), "Rules", json_string(grant->rules), NULL),
-	               "create an ACL policy", err);
+	return acl_put(caller, "/v1/acl/policy", acl_policy_json(grant), "create an ACL policy", err);
 }
 
 /* Returns a new object with copies of the listed members of json. The list of names is terminated by NULL. */

@@ -77,6 +77,13 @@ cJSON *token_plan_record_revocation(struct token_record *record, const struct to
  */
 const cJSON *token_plan_find_lookalike(const struct token_record *record, const char *client);
 
+/* The recorded permissions that a restored token is missing. The struct owns `missing` and `err`. */
+struct token_addition {
+	const struct token_entry *entry;
+	struct grants missing;
+	struct err err; /* Why the token did not get them. */
+};
+
 /* Describes a snapshot whose ACLs are about to be restored. All pointers are borrowed. */
 struct token_snapshot {
 	const struct acl_set *acls;
