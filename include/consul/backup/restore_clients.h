@@ -1,6 +1,6 @@
 /*
  * consul/backup/restore_clients.h - checks and reports the effects of a restore on running clients: their tokens,
- * logins and mesh certificates.
+ * logins, CAs and mesh certificates.
  *
  * Functions with a `caller` parameter send requests and block. Output lines that start with RESTART_COMMAND_INDENT must
  * not be wrapped.
@@ -8,6 +8,7 @@
 #ifndef CONSUL_BACKUP_RESTORE_CLIENTS_H
 #define CONSUL_BACKUP_RESTORE_CLIENTS_H
 
+#include "consul/backup/restore_ca.h"
 #include "consul/model/inventory/restarts.h"
 #include "consul/security/auth_methods.h"
 #include "consul/snapshot/mesh_ca.h"
@@ -21,11 +22,12 @@ struct restore_clients {
 	const struct cluster_state *state;
 	bool needs_acl_job; /* Whether the tokens that the chart's ACL job creates may be missing. */
 	struct mesh_ca mesh;
+	struct restore_ca ca;
 	struct auth_methods methods;
 	int64_t uploaded_at; /* By the API server's clock, a time shortly after the upload. */
 };
 
-/* Adds the lines that describe the effects on clients, for the plan. The caller has filled clients->mesh. */
+/* Adds the lines that describe the effects on clients, for the plan. The caller has filled `mesh` and `ca`. */
 void restore_clients_describe(const struct restore_clients *clients, const struct snapshot_credentials *saved,
 			      struct strv *lines);
 

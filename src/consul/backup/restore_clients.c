@@ -12,6 +12,7 @@ void restore_clients_release(struct restore_clients *clients)
 {
 	auth_methods_release(&clients->methods);
 	mesh_ca_release(&clients->mesh);
+	restore_ca_release(&clients->ca);
 	*clients = (struct restore_clients){ 0 };
 }
 
@@ -84,10 +85,23 @@ static bool gets_new_token(const struct inventory_workload *workload, const void
 	return false;
 }
 
+static bool holds_former_ca(const struct inventory_workload *workload, const void *context)
+{
+	const struct restore_clients *clients = context;
+
+	return restore_ca_needs_restart(&clients->ca, workload);
+}
+
+/* An application cannot connect until it has loaded the CA, and its new pods need neither an injector nor a mesh CA. */
+static bool restarts_first(const struct inventory_workload *workload, const void *context)
+{
+	return workload->component == COMPONENT_APPLICATION && holds_former_ca(workload, context);
+}
+
 static bool needs_restart(const struct inventory_workload *workload, const void *context)
 {
-	return holds_former_certificate(workload, context) || loses_token(workload, context) ||
-	       gets_new_token(workload, context);
+	return holds_former_ca(workload, context) || holds_former_certificate(workload, context) ||
+	       loses_token(workload, context) || gets_new_token(workload, context);
 }
 
 static void add_names(struct strv *lines, const char *text, const struct strv *names)
@@ -170,6 +184,7 @@ static void describe_mesh(const struct restore_clients *clients, const char *sav
 void restore_clients_describe(const struct restore_clients *clients, const struct snapshot_credentials *saved,
                               struct strv *lines)
 {
+	restore_ca_describe(&clients->ca, lines);
 	describe_mesh(clients, saved->trust_domain, lines);
 	add_unchecked(clients, lines);
 	add_restarts(clients, needs_restart,
@@ -204,13 +219,16 @@ static void conclude_acl_job(const struct restore_clients *clients, struct strv 
 	strv_addf(lines, RESTART_COMMAND_INDENT "%s", upgrade ? upgrade : "kubectl consul explain CON615");
 }
 
-/* Returns whether the agents must restart to load the restored mesh CA. */
+/* Returns whether the agents that `restart --agents` accepts must restart to load the restored mesh CA. */
 static bool agents_need_mesh_ca(const struct restore_clients *clients)
 {
+	const struct inventory *inventory = &clients->state->inventory;
 	const struct mesh_ca *mesh = &clients->mesh;
+	bool has_daemon_set = false;
 
-	return inventory_first(&clients->state->inventory, COMPONENT_AGENT) &&
-	       (mesh->stale_servers.count > 0 || (mesh->is_replaced && !err_is_set(&mesh->failure)));
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		has_daemon_set |= agents_are_in(workload);
+	return has_daemon_set && (mesh->stale_servers.count > 0 || (mesh->is_replaced && !err_is_set(&mesh->failure)));
 }
 
 /*
@@ -237,8 +255,24 @@ static void conclude_agents(const struct restore_clients *clients, struct strv *
 	add_command(lines, clients->state, "restart --agents");
 }
 
+static void conclude_ca(const struct restore_clients *clients, struct strv *lines)
+{
+	const struct cluster_state *state = clients->state;
+	_cleanup_restart_steps_ struct restart_steps steps =
+	    restart_steps_of(&state->inventory, restarts_first, clients, cluster_state_target(state));
+
+	restore_ca_conclude(&clients->ca, lines);
+	if (steps.count == 0)
+		return;
+	strv_add(lines, "The servers have a new CA. Restart the applications that still use the previous CA:");
+	ARRAY_FOR_EACH (step, steps.items, steps.count)
+		restart_step_lines(step, lines);
+}
+
 static bool needs_later_restart(const struct inventory_workload *workload, const void *context)
 {
+	if (restarts_first(workload, context))
+		return false;
 	return needs_restart(workload, context) && !(agents_are_in(workload) && agents_need_mesh_ca(context));
 }
 
@@ -338,6 +372,7 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 	conclude_acl_job(clients, &steps);
 	conclude_logins(clients, &steps);
 	conclude_tokens(clients, &steps);
+	conclude_ca(clients, &steps);
 	conclude_agents(clients, &steps);
 	conclude_mesh(clients, &steps);
 	add_restarts(clients, needs_later_restart, "Restart these workloads in this order:", &steps);

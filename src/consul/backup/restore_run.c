@@ -233,6 +233,7 @@ int restore_run_describe(struct restore_run *run, struct strv *notes, struct err
 		return -1;
 	if (mesh_ca_read(&caller, &run->file.credentials, &clients.mesh, err) < 0)
 		return -1;
+	restore_ca_find(&run->state, run->leader, &clients.ca);
 	if (run->target.counts.counts[SNAPSHOT_SESSIONS] > 0)
 		strv_add(notes, "Sessions and locks that are newer than the snapshot will be lost.");
 	restore_access_describe(&run->access, &run->target.acls, &run->plan.acls, run->state.taken_at, notes);
@@ -323,6 +324,15 @@ static int check_clients(struct restore_run *run, struct err *err)
 	return restore_clients_check(&caller, &run->later_state, &run->clients, err);
 }
 
+/* This is the last step, because a resumed restore would not know which applications had an outdated CA. */
+static int update_ca(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct acl_caller caller = restore_run_caller(run);
+
+	restore_ca_find(run->clients.state, run->leader, &run->clients.ca);
+	return restore_ca_write(&caller, run->clients.state, &run->clients.ca, progress, err);
+}
+
 int restore_run_finish(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	struct journal_restore *record = &run->cluster->journal.run.restore;
@@ -331,7 +341,7 @@ int restore_run_finish(struct restore_run *run, const struct progress *progress,
 	run->clients.needs_acl_job = record->needs_acl_job;
 	run->clients.mesh.is_enabled = run->leader->view.self.has_mesh;
 	run->clients.mesh.is_replaced = record->replaces_mesh_ca;
-	if (repair(run, progress, err) < 0 || check_clients(run, err) < 0)
+	if (repair(run, progress, err) < 0 || check_clients(run, err) < 0 || update_ca(run, progress, err) < 0)
 		return err_wrap(err, "the data was restored, but the remaining steps did not finish");
 	record->is_finished = true;
 	return cluster_accept_data(run->cluster, err);

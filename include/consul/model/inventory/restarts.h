@@ -39,6 +39,9 @@ struct restart_step *restart_steps_titled(struct restart_steps *steps, const cha
 /* restart_steps_lines indents commands with this prefix. A line with this prefix must not be wrapped. */
 #define RESTART_COMMAND_INDENT "   "
 
+/* Adds the indented commands and notes of one step, without its title. They are safe to print. */
+void restart_step_lines(const struct restart_step *step, struct strv *lines);
+
 /* Adds the steps as lines that are safe to print: "1. TITLE:", followed by the indented commands and notes. */
 void restart_steps_lines(const struct restart_steps *steps, struct strv *lines);
 

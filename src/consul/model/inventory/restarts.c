@@ -174,14 +174,19 @@ static void add_indented(struct strv *lines, const struct strv *texts)
 	}
 }
 
+void restart_step_lines(const struct restart_step *step, struct strv *lines)
+{
+	add_indented(lines, &step->commands);
+	add_indented(lines, &step->notes);
+}
+
 void restart_steps_lines(const struct restart_steps *steps, struct strv *lines)
 {
 	for (size_t i = 0; i < steps->count; i++) {
 		_cleanup_free_ char *title = str_visible(steps->items[i].title, 0);
 
 		strv_addf(lines, "%zu. %s:", i + 1, title);
-		add_indented(lines, &steps->items[i].commands);
-		add_indented(lines, &steps->items[i].notes);
+		restart_step_lines(&steps->items[i], lines);
 	}
 }
 
