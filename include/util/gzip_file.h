@@ -4,8 +4,8 @@
  * The start and the end of the data can be replaced without compressing the middle again. The start is the head, whose
  * size is fixed and whose content is supplied last. The end is everything that was written after the mark.
  *
- * Speed matters more than size: data that does not shrink is stored, and the data after it is only sampled. The
- * functions that return an int return -1 and set errno if the file cannot be written.
+ * Speed matters more than size. Samples of the data decide how it is compressed, and data that hardly shrinks is stored.
+ * The functions that return an int return -1 and set errno if the file cannot be written.
  */
 #ifndef UTIL_GZIP_FILE_H
 #define UTIL_GZIP_FILE_H

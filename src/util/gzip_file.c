@@ -22,9 +22,12 @@
 
 enum {
 	DEFLATE_MEMORY = 8,
-	SAVING_DIVISOR = 16, /* Compression must save this fraction of a chunk. */
-	PAUSE_MAX = 32,      /* The maximum number of chunks that are stored without an attempt to compress them. */
+	SAVING_DIVISOR = 16, /* A slower method must save this fraction of a chunk. */
+	RUN_MAX = 32,        /* The maximum number of chunks for which a method is chosen at once. */
 };
+
+/* The methods are ordered by speed. Searching for matches is slowest on data that has none, such as base64 of keys. */
+enum method { METHOD_STORE, METHOD_HUFFMAN, METHOD_MATCH };
 
 /* The magic number, the method deflate, no flags, no time, and an unknown operating system. */
 static const unsigned char gzip_header[] = { 0x1f, 0x8b, Z_DEFLATED, 0, 0, 0, 0, 0, 0, 0xff };
@@ -39,13 +42,20 @@ struct gzip_file {
 	int fd;
 	size_t head_size;
 	struct position end, mark;
-	z_stream zlib;
-	unsigned pause;      /* The number of chunks to store after the next chunk that does not shrink. */
-	unsigned pause_left; /* The number of chunks to store before the next attempt. */
+	z_stream huffman, match;
+	enum method method;
+	unsigned run, run_left; /* The number of chunks for which the method was chosen, and how many of them remain. */
 	size_t filled;
 	unsigned char chunk[CHUNK_BYTES];
 	unsigned char compressed[CHUNK_BYTES];
 };
+
+static void init_zlib(z_stream *zlib, int strategy)
+{
+	/* A negative window size selects raw deflate. This call fails only if memory is exhausted. */
+	if (deflateInit2(zlib, Z_BEST_SPEED, Z_DEFLATED, -MAX_WBITS, DEFLATE_MEMORY, strategy) != Z_OK)
+		abort();
+}
 
 struct gzip_file *gzip_file_new(int fd, size_t head_size)
 {
@@ -56,9 +66,8 @@ struct gzip_file *gzip_file_new(int fd, size_t head_size)
 	file->head_size = head_size;
 	file->end.offset = sizeof(gzip_header) + STORED_HEAD_BYTES + head_size;
 	file->mark = file->end;
-	/* A negative window size selects raw deflate. This call fails only if memory is exhausted. */
-	if (deflateInit2(&file->zlib, Z_BEST_SPEED, Z_DEFLATED, -MAX_WBITS, DEFLATE_MEMORY, Z_DEFAULT_STRATEGY) != Z_OK)
-		abort();
+	init_zlib(&file->huffman, Z_HUFFMAN_ONLY);
+	init_zlib(&file->match, Z_DEFAULT_STRATEGY);
 	return file;
 }
 
@@ -66,7 +75,8 @@ void gzip_file_free(struct gzip_file *file)
 {
 	if (!file)
 		return;
-	deflateEnd(&file->zlib);
+	deflateEnd(&file->huffman);
+	deflateEnd(&file->match);
 	mem_wipe(file, sizeof(*file));
 	free(file);
 }
@@ -112,43 +122,46 @@ static int store_chunk(struct gzip_file *file)
 	return 0;
 }
 
-/* Returns the size of the compressed chunk, or 0 if compression does not save enough. */
-static size_t deflate_chunk(struct gzip_file *file)
+/* Fills file->compressed, and returns its length. Returns the length of the chunk if the chunk is to be stored. */
+static size_t compress_chunk(struct gzip_file *file, enum method method)
 {
-	const size_t room = file->filled - file->filled / SAVING_DIVISOR;
-	z_stream *zlib = &file->zlib;
+	z_stream *zlib = method == METHOD_HUFFMAN ? &file->huffman : &file->match;
 
+	if (method == METHOD_STORE)
+		return file->filled;
 	deflateReset(zlib);
 	zlib->next_in = file->chunk;
 	zlib->avail_in = (uInt)file->filled;
 	zlib->next_out = file->compressed;
-	zlib->avail_out = (uInt)room;
-	if (deflate(zlib, Z_SYNC_FLUSH) != Z_OK || zlib->avail_out == 0)
-		return 0;
-	return room - zlib->avail_out;
+	zlib->avail_out = (uInt)file->filled;
+	if (deflate(zlib, Z_SYNC_FLUSH) != Z_OK)
+		return file->filled;
+	return file->filled - zlib->avail_out;
 }
 
-/*
- * Works like deflate_chunk, but pauses after each failure, because zlib is slowest on data that does not shrink. The
- * pause doubles, so it is never longer than the data that caused it.
- */
-static size_t compress_chunk(struct gzip_file *file)
+/* Returns the fastest method whose result for the current chunk is close to the smallest result. */
+static enum method best_method(struct gzip_file *file)
 {
-	size_t size;
+	const size_t acceptable = compress_chunk(file, METHOD_MATCH) + file->filled / SAVING_DIVISOR;
 
-	if (file->pause_left > 0) {
-		file->pause_left--;
-		return 0;
-	}
-	size = deflate_chunk(file);
-	if (size > 0) {
-		file->pause = 0;
-		return size;
-	}
-	file->pause_left = file->pause;
-	if (file->pause < PAUSE_MAX)
-		file->pause = file->pause ? 2 * file->pause : 1;
-	return 0;
+	if (file->filled <= acceptable)
+		return METHOD_STORE;
+	if (compress_chunk(file, METHOD_HUFFMAN) <= acceptable)
+		return METHOD_HUFFMAN;
+	return METHOD_MATCH;
+}
+
+/* A run doubles while the choice stays the same, so a wrong method is never used for much longer than it was right. */
+static void begin_run(struct gzip_file *file)
+{
+	const enum method method = best_method(file);
+
+	if (method != file->method || file->run == 0)
+		file->run = 1;
+	else if (file->run < RUN_MAX)
+		file->run *= 2;
+	file->method = method;
+	file->run_left = file->run;
 }
 
 static int flush_chunk(struct gzip_file *file)
@@ -158,8 +171,11 @@ static int flush_chunk(struct gzip_file *file)
 
 	if (file->filled == 0)
 		return 0;
-	size = compress_chunk(file);
-	status = size > 0 ? put(file->fd, &file->end.offset, file->compressed, size) : store_chunk(file);
+	if (file->run_left == 0)
+		begin_run(file);
+	file->run_left--;
+	size = compress_chunk(file, file->method);
+	status = size < file->filled ? put(file->fd, &file->end.offset, file->compressed, size) : store_chunk(file);
 	file->end.crc = (uint32_t)crc32(file->end.crc, file->chunk, (uInt)file->filled);
 	file->end.length += file->filled;
 	file->filled = 0;
@@ -197,8 +213,8 @@ void gzip_file_rewind(struct gzip_file *file)
 {
 	file->end = file->mark;
 	file->filled = 0;
-	file->pause = 0;
-	file->pause_left = 0;
+	file->run = 0;
+	file->run_left = 0;
 }
 
 static int put_head(const struct gzip_file *file, const void *head)
