@@ -135,4 +135,19 @@ static inline void archive_gzip(struct buf *out, const void *in, size_t length, 
 	deflateEnd(&stream);
 }
 
+/* Appends a complete snapshot archive, with its files in Consul's order. */
+static inline void archive_pack(struct buf *out, const void *meta, size_t meta_length, const void *state,
+				size_t state_length, int level)
+{
+	_cleanup_buf_ struct buf tar = BUF_INIT(ARCHIVE_MAX), sums = BUF_TEXT;
+
+	archive_add(&tar, "meta.json", meta, meta_length);
+	archive_add(&tar, "state.bin", state, state_length);
+	archive_add_sum(&sums, "meta.json", meta, meta_length);
+	archive_add_sum(&sums, "state.bin", state, state_length);
+	archive_add(&tar, "SHA256SUMS", buf_text(&sums), sums.len);
+	archive_end(&tar);
+	archive_gzip(out, buf_text(&tar), tar.len, level);
+}
+
 #endif

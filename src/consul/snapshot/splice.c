@@ -91,6 +91,11 @@ static int fail_to_digest(struct err *err)
 	return err_set(err, ERR_FAILED, "OpenSSL cannot compute a SHA-256 checksum");
 }
 
+static int explain_damage(const struct snapshot_file *file, struct err *err)
+{
+	return err->kind == ERR_INVALID ? err_wrap(err, "%s is damaged", file->shown) : -1;
+}
+
 static int copy_bytes(void *context, const void *data, size_t length, struct err *err)
 {
 	struct splice *splice = context;
@@ -114,7 +119,7 @@ static int copy_data(struct splice *splice, const struct snapshot_file *source, 
 	struct snapshot_info info;
 
 	if (snapshot_file_read_again(source, options, lease, interrupt_fd, &info, err) < 0)
-		return -1;
+		return explain_damage(source, err);
 	if (!info.counted) {
 		err_set(err, ERR_INVALID,
 		        "cannot restore %s: its " ARCHIVE_STATE " has an invalid or incomplete record", source->shown);
@@ -230,7 +235,7 @@ static int verify(const struct splice *splice, const struct lease_check *lease, 
 
 	if (snapshot_file_read_again(&result, (struct snapshot_check_options){ 0 }, lease, interrupt_fd, &info, err) <
 	    0)
-		return err->kind == ERR_INVALID ? err_wrap(err, "%s is damaged", shown) : -1;
+		return explain_damage(&result, err);
 	if (!info.counted)
 		return err_set(err, ERR_INVALID, "%s has an invalid or incomplete record", shown);
 	return 0;

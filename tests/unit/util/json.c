@@ -224,3 +224,23 @@ Test(json, deeply_nested_objects_are_compared)
 	cr_expect_not(json_equal(one, other));
 	cr_expect_not(json_equal(one, NULL));
 }
+
+Test(json, replacing_a_member_in_text_keeps_all_other_bytes)
+{
+	static const char *const cases[][2] = {
+		{ "{}", "{}" },
+		{ "{\"a\":1}", "{\"a\":42}" },
+		{ " {\n\"a\" :\t[1, {}] , \"b\": 1e3 }\n", " {\n\"a\" :\t42 , \"b\": 1e3 }\n" },
+		{ "{\"b\":{\"c\":0,\"a\":1},\"A\":\",\\\"a\\\":1\"}",
+		  "{\"b\":{\"c\":0,\"a\":1},\"A\":\",\\\"a\\\":1\"}" },
+		{ "{\"\\u0061\":1,\"b\":18446744073709551615,\"a\":2}",
+		  "{\"\\u0061\":42,\"b\":18446744073709551615,\"a\":42}" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		_cleanup_buf_ struct buf out = BUF_TEXT;
+
+		json_replace_in_text(cases[i][0], strlen(cases[i][0]), "a", "42", &out);
+		cr_expect_str_eq(buf_text(&out), cases[i][1]);
+	}
+}

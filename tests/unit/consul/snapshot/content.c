@@ -16,15 +16,8 @@ TestSuite(backup_content, .timeout = 300);
 static void pack(const char *state, size_t length, struct buf *packed)
 {
 	static const char meta[] = "{\"Version\":1,\"ID\":\"2-5-1000\",\"Index\":5,\"Term\":2}";
-	_cleanup_buf_ struct buf tar = BUF_INIT(ARCHIVE_MAX), sums = BUF_TEXT;
 
-	archive_add(&tar, "meta.json", meta, strlen(meta));
-	archive_add(&tar, "state.bin", state, length);
-	archive_add_sum(&sums, "meta.json", meta, strlen(meta));
-	archive_add_sum(&sums, "state.bin", state, length);
-	archive_add(&tar, "SHA256SUMS", buf_text(&sums), sums.len);
-	archive_end(&tar);
-	archive_gzip(packed, buf_text(&tar), tar.len, 0);
+	archive_pack(packed, meta, strlen(meta), state, length, 0);
 }
 
 static struct snapshot_info inspect(const char *state, size_t length, size_t step, struct snapshot_services *services)
@@ -143,4 +136,38 @@ Test(backup_content, services_belong_to_an_agent_if_their_node_has_its_check)
 	cr_expect_str_eq(external, "sql");
 	strv_release(&services.of_agents);
 	strv_release(&services.external);
+}
+
+Test(backup_content, only_the_types_64_to_127_are_enterprise_records)
+{
+	char state[] = HEADER "?\x80\x02\x80";
+
+	for (int type = 0; type <= UINT8_MAX; type++) {
+		state[strlen(HEADER)] = (char)type;
+		cr_expect_eq(inspect(state, sizeof(state) - 1, 1000, NULL).has_enterprise_records, type >> 6 == 1, "%d",
+		             type);
+	}
+}
+
+Test(backup_content, lists_all_peers_that_have_a_node_id)
+{
+	struct snapshot_check *check = snapshot_check_new((struct snapshot_check_options){ 0 });
+	_cleanup_buf_ struct buf meta = BUF_TEXT, packed = BUF_INIT(ARCHIVE_MAX);
+	_cleanup_(strv_release) struct strv servers = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct snapshot_info info = { 0 };
+
+	buf_adds(&meta, "{\"Index\":5,\"Term\":2,\"Configuration\":{\"Servers\":[{\"ID\":\"10.0.0.1:8300\"}");
+	for (int i = 1; i <= LINEAGE_ITEMS_MAX + 1; i++)
+		buf_addf(&meta, ",{\"ID\":\"%06xff-0000\"}", (unsigned)i);
+	buf_adds(&meta, "]}}");
+	archive_pack(&packed, meta.data, meta.len, HEADER, strlen(HEADER), 0);
+	cr_assert_eq(snapshot_check_feed(check, packed.data, packed.len, &err), 0, "%s", err.message);
+	cr_assert_eq(snapshot_check_finish(check, &info, &err), 0, "%s", err.message);
+	snapshot_check_free(check);
+	snapshot_list_servers(&info, &servers);
+	cr_expect_str_eq(info.servers, "000001000002000003");
+	cr_assert_eq(servers.count, LINEAGE_ITEMS_MAX);
+	cr_expect_str_eq(servers.items[0], "000001");
+	cr_expect_str_eq(servers.items[LINEAGE_ITEMS_MAX - 1], "000040");
 }

@@ -433,6 +433,21 @@ Test(backup, begins_again_by_exec)
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 1);
 }
 
+Test(backup, replaces_the_credentials_and_services_of_an_earlier_attempt)
+{
+	_cleanup_(snapshot_credentials_release) struct snapshot_credentials credentials = { 0 };
+	_cleanup_(snapshot_services_release) struct snapshot_services services = { 0 };
+	const struct snapshot_target target = { .path = path, .credentials = &credentials, .services = &services };
+
+	strv_add(&credentials.root_ids, "earlier");
+	strv_add(&services.external, "earlier");
+	apiserver_add(world.server, tunnel_whole, NULL, NULL);
+	expect_saved(fetch_within(&target, VIA_NONE, LONG_MS));
+	cr_expect_not(strv_contains(&credentials.root_ids, "earlier"));
+	cr_expect_not(strv_contains(&services.external, "earlier"));
+	cr_expect(strv_contains(&services.of_agents, "consul"));
+}
+
 /* ------------------------------------------------------------------------------------------ the file */
 
 static void replace_path(char *other)

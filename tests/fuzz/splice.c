@@ -1,0 +1,102 @@
+/*
+ * The input is the state.bin of a snapshot, or its meta.json if the input starts with "{". The splice must accept
+ * exactly the snapshots that consist of whole records. Its result must have all records other than access records,
+ * followed by the new ones.
+ */
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "support/archive.h"
+#include "consul/snapshot/splice.h"
+#include "util/file.h"
+#include "util/gzip.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char good_meta[] = "{\"Index\":1,\"Term\":1}\n";
+static const char good_state[] = "\x81\xa9LastIndex\x05\x13\x80";
+static const char new_token[] = "\x11\x81\xa8SecretID\xa3new";
+static const struct lease_check no_lease;
+
+/* Filters the records in memory, without the streaming reader. Returns false if they are not whole. */
+static bool keep_data(const uint8_t *state, size_t size, struct buf *kept)
+{
+	size_t at = msgpack_size((struct msgpack){ state, size });
+
+	if (at == 0)
+		return false;
+	archive_append(kept, state, at);
+	while (at < size) {
+		struct msgpack value = { state + at + 1, size - at - 1 };
+
+		value.length = msgpack_size(value);
+		if (value.length == 0)
+			return false;
+		if (!splice_is_access(state[at], value))
+			archive_append(kept, state + at, 1 + value.length);
+		at += 1 + value.length;
+	}
+	return true;
+}
+
+static void expect_state(int fd, size_t size, const struct buf *wanted)
+{
+	_cleanup_free_ char *packed = xmalloc(size);
+	_cleanup_buf_ struct buf tar = BUF_INIT(ARCHIVE_MAX);
+
+	if (pread(fd, packed, size, 0) != (ssize_t)size || gzip_decompress(packed, size, &tar) < 0)
+		abort();
+	if (strtoull(tar.data + 124, NULL, 8) != wanted->len)
+		abort();
+	if (memcmp(tar.data + ARCHIVE_BLOCK, wanted->data, wanted->len) != 0)
+		abort();
+}
+
+/* splice_finish verifies the archive, and must succeed for every source that splice_begin has accepted. */
+static void check_splice(const struct snapshot_file *source, const void *state, size_t state_size)
+{
+	_cleanup_buf_ struct buf wanted = BUF_INIT(ARCHIVE_MAX), records = BUF_TEXT;
+	_cleanup_splice_ struct splice *built = NULL;
+	_cleanup_err_ struct err err = ERR_INIT;
+	const bool is_whole = keep_data(state, state_size, &wanted);
+	uint64_t size;
+	int fd;
+
+	if ((splice_begin(source, &no_lease, -1, &built, &err) == 0) != is_whole)
+		abort();
+	if (!is_whole)
+		return;
+	buf_adds(&records, new_token);
+	archive_append(&wanted, records.data, records.len);
+	if (splice_finish(built, &records, &no_lease, -1, &fd, &size, &err) < 0)
+		abort();
+	expect_state(fd, size, &wanted);
+}
+
+static void check(const void *meta, size_t meta_size, const void *state, size_t state_size)
+{
+	_cleanup_(snapshot_file_release) struct snapshot_file source = SNAPSHOT_FILE_INIT;
+	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
+	_cleanup_err_ struct err err = ERR_INIT;
+	FILE *file = tmpfile();
+
+	archive_pack(&packed, meta, meta_size, state, state_size, 0);
+	if (!file || file_write_all(fileno(file), packed.data, packed.len) < 0)
+		abort();
+	source.shown = xstrdup("the input");
+	source.fd = dup(fileno(file));
+	fclose(file);
+	if (snapshot_file_verify(&source, true, -1, &err) == 0)
+		check_splice(&source, state, state_size);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	if (size > 0 && data[0] == '{')
+		check(data, size, good_state, strlen(good_state));
+	else
+		check(good_meta, strlen(good_meta), data, size);
+	return 0;
+}
