@@ -1,7 +1,7 @@
 /*
- * The input is the state.bin of a snapshot, or its meta.json if the input starts with "{". The splice must accept
- * exactly the snapshots that consist of whole records. Its result must have all records other than access records,
- * followed by the new ones.
+ * The input is the state.bin of a snapshot, or its meta.json if the input starts with "{". The reader must accept
+ * exactly the snapshots that consist of whole records, in chunks of any size. The splice of an accepted snapshot must
+ * have all records other than access records, followed by the new ones.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -10,6 +10,7 @@
 
 #include "support/archive.h"
 #include "consul/snapshot/splice.h"
+#include "consul/snapshot/state_bin.h"
 #include "util/file.h"
 #include "util/gzip.h"
 
@@ -41,6 +42,29 @@ static bool keep_data(const uint8_t *state, size_t size, struct buf *kept)
 	return true;
 }
 
+static int collect(void *out, const void *data, size_t length, struct err *err)
+{
+	(void)err;
+	return buf_add(out, data, length);
+}
+
+static void check_reader(const uint8_t *state, size_t size, bool is_whole, const struct buf *wanted)
+{
+	_cleanup_(state_bin_release) struct state_bin reader = STATE_BIN_INIT;
+	_cleanup_buf_ struct buf copy = BUF_INIT(ARCHIVE_MAX);
+	_cleanup_err_ struct err err = ERR_INIT;
+	const size_t step = size % 23 + 1;
+
+	reader.filter = (struct snapshot_filter){ splice_may_be_access, splice_is_access, collect, &copy };
+	for (size_t at = 0; at < size; at += step)
+		if (state_bin_feed(&reader, state + at, size - at < step ? size - at : step, &err) < 0)
+			abort();
+	if (state_bin_is_whole(&reader) != is_whole)
+		abort();
+	if (is_whole && (copy.len != wanted->len || memcmp(buf_text(&copy), buf_text(wanted), copy.len) != 0))
+		abort();
+}
+
 static void expect_state(int fd, size_t size, const struct buf *wanted)
 {
 	_cleanup_free_ char *packed = xmalloc(size);
@@ -54,34 +78,36 @@ static void expect_state(int fd, size_t size, const struct buf *wanted)
 		abort();
 }
 
-/* splice_finish verifies the archive, and must succeed for every source that splice_begin has accepted. */
-static void check_splice(const struct snapshot_file *source, const void *state, size_t state_size)
+/* splice_finish verifies the archive, so both steps must succeed. */
+static void check_splice(const struct snapshot_file *source, struct buf *wanted)
 {
-	_cleanup_buf_ struct buf wanted = BUF_INIT(ARCHIVE_MAX), records = BUF_TEXT;
+	_cleanup_buf_ struct buf records = BUF_TEXT;
 	_cleanup_splice_ struct splice *built = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
-	const bool is_whole = keep_data(state, state_size, &wanted);
 	uint64_t size;
 	int fd;
 
-	if ((splice_begin(source, &no_lease, -1, &built, &err) == 0) != is_whole)
+	if (splice_begin(source, &no_lease, -1, &built, &err) < 0)
 		abort();
-	if (!is_whole)
-		return;
 	buf_adds(&records, new_token);
-	archive_append(&wanted, records.data, records.len);
+	archive_append(wanted, records.data, records.len);
 	if (splice_finish(built, &records, &no_lease, -1, &fd, &size, &err) < 0)
 		abort();
-	expect_state(fd, size, &wanted);
+	expect_state(fd, size, wanted);
 }
 
 static void check(const void *meta, size_t meta_size, const void *state, size_t state_size)
 {
 	_cleanup_(snapshot_file_release) struct snapshot_file source = SNAPSHOT_FILE_INIT;
-	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
+	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX), wanted = BUF_INIT(ARCHIVE_MAX);
 	_cleanup_err_ struct err err = ERR_INIT;
-	FILE *file = tmpfile();
+	const bool is_whole = keep_data(state, state_size, &wanted);
+	FILE *file;
 
+	check_reader(state, state_size, is_whole, &wanted);
+	if (!is_whole)
+		return;
+	file = tmpfile();
 	archive_pack(&packed, meta, meta_size, state, state_size, 0);
 	if (!file || file_write_all(fileno(file), packed.data, packed.len) < 0)
 		abort();
@@ -89,7 +115,7 @@ static void check(const void *meta, size_t meta_size, const void *state, size_t 
 	source.fd = dup(fileno(file));
 	fclose(file);
 	if (snapshot_file_verify(&source, true, -1, &err) == 0)
-		check_splice(&source, state, state_size);
+		check_splice(&source, &wanted);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
