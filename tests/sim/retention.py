@@ -361,22 +361,42 @@ class LossAfterRelease(History):
 
 
 class UndoCopies(History):
-    """Restores have left undo copies in both places. The PVC has room for the backups only without them."""
+    """Restores have left undo copies in both places, and the PVC becomes too small for them."""
+
+    def add_copy(self, days_ago, changes):
+        time = self.time - datetime.timedelta(days=days_ago)
+        name = f"consul-{time:%Y-%m-%dT%H%M%SZ}-1a2b3c4d.k900-s5-t5-i9000-cffffff-n{changes}.undo.snap"
+        for place in self.places:
+            (self.root / place / name).write_bytes(bytes(600_000))
+        return name
+
+    def left(self, place):
+        return {path.name for path in (self.root / place).glob("*.undo.snap")}
+
+    def store_into_full_claim(self, shell):
+        self.capacity = sum(path.stat().st_size for path in (self.root / "claim").iterdir()) + 100_000
+        return self.store_next(shell, hours=1)
 
     def run(self, shell):
-        self.is_ordinary, self.capacity, self.limits, self.places = True, 900_000, {"KEEP": 3}, ["claim", "remote"]
-        names = [f"consul-2020-01-0{day}T000000Z-1a2b3c4d.k900-s5-t5-i9000-cffffff.undo.snap" for day in (1, 2)]
-        for name in names:
-            for place in self.places:
-                (self.root / place / name).write_bytes(bytes(300_000))
-        backups = []
-        for _ in range(4):
-            backup, message = self.store_next(shell, days=1)
-            backups.append(backup)
-            require(not message, f"a job takes an undo copy for a backup: {message}")
-            require(all(map(self.is_everywhere, backups[-3:])), "an undo copy has displaced a backup")
-            require(len(backups) > 1 or (self.root / "claim" / names[0]).exists(), "an undo copy was removed without need")
-        require(all((self.root / "remote" / name).exists() for name in names), "a job has removed an undo copy from the remote")
+        self.is_ordinary, self.capacity, self.limits, self.places = True, 10**9, {"KEEP": 9}, ["claim", "remote"]
+        old, most, few, newest, repeat = copies = [self.add_copy(*copy) for copy in ((40, 900), (4, 100), (3, 1), (2, 1), (1, 0))]
+        for _ in range(3):
+            _, message = self.store_next(shell, hours=1)
+            require(not message and len(self.left("claim")) == 5, f"a job with enough room minds the undo copies: {message}")
+        for copy in (repeat, old):
+            copies_before, backups_before = self.left("claim"), self.stored("claim")
+            self.store_into_full_claim(shell)
+            require(copies_before - self.left("claim") == {copy}, f"{copy} was not the next undo copy to be removed")
+            require(backups_before < self.stored("claim"), "an old or unchanged undo copy has displaced a backup")
+        _, message = self.store_into_full_claim(shell)
+        require(self.left("claim") == {most, few, newest}, "a recent undo copy was removed before the spare backups")
+        require("the PVC has room for" in message, f"the job does not tell that backups are displaced: {message}")
+        for backup in sorted((self.root / "claim").glob("*.verified.snap"))[:-1]:
+            backup.unlink()
+        _, message = self.store_into_full_claim(shell)
+        require(self.left("claim") == {most, newest}, "the job has not removed the least important undo copy")
+        require(f"removed {few}" in message, f"the job does not tell of a removed undo copy: {message}")
+        require(self.left("remote") == set(copies), "a job has removed an undo copy from the remote")
         seen["undo copies"] += 1
 
 

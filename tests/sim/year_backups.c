@@ -30,15 +30,29 @@ void year_backups_free(struct year_backups *backups)
 
 /* ------------------------------------------------------------------------------------------------- keys */
 
+static bool can_write(const struct year *year)
+{
+	return year->backups->write_count < FOREIGN_WRITE && raft_leader(year->model) >= 0;
+}
+
+void backups_write_keys(struct year *year, int keys)
+{
+	struct year_backups *backups = year->backups;
+
+	if (!can_write(year))
+		return;
+	backups->keys[backups->write_count] = keys;
+	trace(year->model, "data: write %d creates %d keys", backups->write_count, keys);
+	backups->written_at[backups->write_count] = year->model->acknowledged.last;
+	backups->writes |= (uint64_t)1 << backups->write_count++;
+}
+
 void backups_write(struct year *year)
 {
 	struct year_backups *backups = year->backups;
 
-	if (backups->write_count == FOREIGN_WRITE || raft_leader(year->model) < 0)
-		return;
-	backups->keys[backups->write_count] = random_int(&backups->random, 1, chance(backups, 500) ? 5 : 100);
-	trace(year->model, "data: write %d creates %d keys", backups->write_count, backups->keys[backups->write_count]);
-	backups->writes |= (uint64_t)1 << backups->write_count++;
+	if (can_write(year))
+		backups_write_keys(year, random_int(&backups->random, 1, chance(backups, 500) ? 5 : 100));
 }
 
 void backups_delete_keys(struct year *year)
@@ -83,7 +97,7 @@ static void name_backup(struct year_backups *backups, struct backup_file *file)
 {
 	const int64_t numbers[] = { (int64_t)file->info.counts[SNAPSHOT_KEYS], 0, 0, (int64_t)file->info.index };
 	_cleanup_free_ char *name =
-	    stored_copy_name("consul", NULL, file->info.saved_at, numbers, &file->servers, NULL);
+	    stored_copy_name("consul", NULL, file->info.saved_at, numbers, &file->servers, NULL, -1);
 
 	file->name = xasprintf("%.*s.snap", (int)(strlen(name) - strlen(".undo.snap")), name);
 	memcpy(file->cluster_id, file->servers.items[0], STORED_ID_LENGTH);
@@ -167,6 +181,7 @@ struct restore_run {
 	struct restore_target target;
 	struct restore_request request;
 	struct restore_plan plan;
+	struct promises promises;
 	const struct backup_file *copy;
 	uint64_t recoverable;
 };
@@ -177,7 +192,10 @@ static void make_plan(struct restore_run *run, const struct backup_file *file)
 
 	run->request.snapshot = &file->info;
 	run->target.acls = (struct acl_facts){ .snapshot = &file->info, .saved = &none, .current = &none };
+	run->request.stored_name = file->name;
 	run->plan = restore_plan(run->state, &run->target, &run->request);
+	promises_release(&run->promises);
+	restore_plan_promises(&run->plan, run->state, &run->target, &run->promises);
 }
 
 /* Returns one of the snapshots for which the refusal prints a command. */
@@ -212,28 +230,58 @@ static bool select_source(struct restore_run *run)
 	return !backups->is_hectic || chance(backups, 700);
 }
 
+static uint64_t writes_after(const struct year_backups *backups, uint64_t index)
+{
+	uint64_t writes = 0;
+
+	for (int i = 0; i < WRITES_MAX; i++)
+		writes |= (uint64_t)(index == 0 || backups->written_at[i] > index) << i;
+	return writes & backups->writes;
+}
+
 static void save_copy(struct restore_run *run)
 {
 	struct year_backups *backups = run->year->backups;
 	struct backup_file *copy = take_snapshot(run->year, backups->writes);
-	const struct undo_request request = { .state = run->state,
-		                              .first_copy = run->plan.unfinished ? run->plan.unfinished->copy : NULL,
-		                              .source = backups->source->name };
-	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	copy->is_copy = true;
-	copy->name = undo_copy_name(&run->places, &request, &copy->info);
+	copy->info.changes = count_keys(backups, writes_after(backups, undo_unchanged_index(run->state)));
+	copy->name = undo_copy_name(&run->places, &(struct undo_request){ .state = run->state }, &copy->info);
 	trace(run->year->model, "data: %s has the writes %#llx", copy->name, (unsigned long long)copy->writes);
 	run->copy = copy;
 	run->year->story->totals->undo_copies++;
 	list_files(backups, &run->places);
-	undo_list_surplus(&run->places, false, &request, copy->name, &names);
-	ARRAY_FOR_EACH (old, backups->files, backups->file_count) {
-		if (old->is_removed || !strv_contains(&names, old->name))
-			continue;
-		run->recoverable &= ~restore_rules_removal(run->year, old);
+}
+
+static void read_surplus(struct restore_run *run)
+{
+	_cleanup_free_ char *listing = journal_read_surplus(run->year->journal.lease);
+
+	stored_list_add(&run->target.storage.surplus, listing, false);
+}
+
+static void record_surplus(const struct restore_run *run)
+{
+	_cleanup_free_ char *listing = undo_select_surplus(&(struct undo_location){ .list = &run->places.list });
+
+	journal_write_surplus(run->year->journal.lease, listing);
+}
+
+static void prune(struct restore_run *run)
+{
+	struct year_backups *backups = run->year->backups;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	undo_list_removals(&(struct undo_location){ .list = &run->places.list }, &run->promises, &names);
+	ARRAY_FOR_EACH (name, names.items, names.count) {
+		struct backup_file *old = find_file(backups, *name);
+
+		trace(run->year->model, "data: %s is removed", old->name);
+		run->recoverable &= ~restore_rules_removal(&run->promises, old);
 		old->is_removed = true;
 	}
+	list_files(backups, &run->places);
+	record_surplus(run);
 }
 
 static bool is_killed(struct restore_run *run, const char *when)
@@ -266,6 +314,8 @@ static bool replace_data(struct restore_run *run, struct journal_run *entry)
 	restore_plan_record(&run->plan, run->state, &run->request, run->copy ? run->copy->name : NULL, NULL,
 	                    &entry->restore);
 	sim_journal_write_run(&year->journal, entry);
+	if (run->copy)
+		record_surplus(run);
 	backups->writes_before = backups->writes;
 	if (is_killed(run, "before the upload"))
 		return false;
@@ -273,6 +323,8 @@ static bool replace_data(struct restore_run *run, struct journal_run *entry)
 	year->story->totals->restores++;
 	if (is_killed(run, "after the upload"))
 		return false;
+	if (run->copy)
+		prune(run);
 	year_access_restore(year->access);
 	entry->restore.is_finished = true;
 	sim_journal_write_run(&year->journal, entry);
@@ -301,11 +353,14 @@ bool backups_restore(struct year *year, struct cluster_state *state)
 	if (!backups->is_counted)
 		run.target.counts = (struct live_counts){ 0 };
 	list_files(backups, &run.places);
+	read_surplus(&run);
 	if (!backups->source && !backups->schedule.exists)
 		backups->source = backups_choose(year);
 	backups->is_unfinished = (backups->source || select_source(&run)) && !replace_data(&run, &entry);
 	restore_rules_end(year, run.recoverable);
 	stored_list_release(&run.places.list);
+	undo_storage_release(&run.target.storage);
+	promises_release(&run.promises);
 	if (backups->is_unfinished)
 		return false;
 	backups->source = NULL;

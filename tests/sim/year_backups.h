@@ -6,7 +6,8 @@
  * The jobs and the transfers are stand-ins, and the jobs neither hold nor remove snapshots. These rules know only the
  * truth:
  *   recoverable  Following the plugin's advice never makes a write unrecoverable that was recoverable before, except
- *                by removing an undo copy beyond the stated limit.
+ *                by removing an undo copy that the plan has named.
+ *   retries      A script that repeats a restore leaves the newest writes recoverable, and no copy beyond the limit.
  *   undo         The printed undo copy has the data from before the restore, also if the restore was resumed.
  *   latest       `latest` never replaces data with a part of that data while a loss is reported, never skips a backup
  *                that has the same data and more, and never prefers another installation's backup to the servers' own.
@@ -52,6 +53,7 @@ struct year_backups {
 
 	uint64_t writes; /* What the cluster has. */
 	int keys[WRITES_MAX], write_count;
+	uint64_t written_at[WRITES_MAX]; /* Raft's index. */
 	uint64_t saved_by_user; /* With --snapshot FILE. */
 	struct backup_file files[FILES_MAX];
 	int file_count;
@@ -69,6 +71,7 @@ struct year_backups *year_backups_new(uint64_t seed, bool has_schedule);
 void year_backups_free(struct year_backups *backups);
 
 void backups_write(struct year *year);
+void backups_write_keys(struct year *year, int keys);
 void backups_delete_keys(struct year *year);
 
 /* Stands in for a job or for `snapshot save`. A foreign snapshot is of another installation with the same series. */
@@ -94,7 +97,8 @@ uint64_t restore_rules_recoverable(const struct year_backups *backups);
 void restore_rules_latest(struct year *year, const struct cluster_state *state, const struct backup_file *selected);
 
 /* Returns the writes that the removal of this copy may make unrecoverable. */
-uint64_t restore_rules_removal(struct year *year, const struct backup_file *copy);
+uint64_t restore_rules_removal(const struct promises *approved, const struct backup_file *copy);
+void restore_rules_retries(struct year *year, uint64_t newest_writes);
 void restore_rules_undo(struct year *year, const struct backup_file *copy);
 void restore_rules_end(struct year *year, uint64_t recoverable_before);
 

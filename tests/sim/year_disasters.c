@@ -1,7 +1,7 @@
 /* See year_backups.h: the disasters and rescues at the end of a year. */
 #include "year_backups.h"
 
-enum { ROUNDS = 2, EVENTS_PER_ROUND = 4, ATTEMPTS_MAX = 8 };
+enum { ROUNDS = 2, EVENTS_PER_ROUND = 4, ATTEMPTS_MAX = 8, RETRIES_MAX = 20 };
 
 #define chance(year_, permille_) random_chance(&(year_)->backups->random, permille_)
 
@@ -130,6 +130,31 @@ static void undo(struct year *year)
 		restore(year);
 }
 
+/* An application may write between the runs, but less than the user has written before them. */
+static void retry_in_script(struct year *year)
+{
+	struct year_backups *backups = year->backups;
+	const struct backup_file *source = backups_choose(year);
+	const int runs = random_int(&backups->random, UNDO_COPIES_MAX + 1, RETRIES_MAX);
+	const bool has_writer = chance(year, 500);
+	const int newest = backups->write_count;
+
+	if (!source || !backups->schedule.exists || newest + runs >= FOREIGN_WRITE)
+		return;
+	trace(year->model, "EVENT a script restores %d times", runs);
+	backups->kill_permille = 0;
+	backups_write_keys(year, has_writer ? 100000 : 1);
+	for (int run = 0; run < runs && works(year); run++) {
+		backups->source = source;
+		year_restore(year);
+		year_settle(year);
+		if (has_writer)
+			backups_write_keys(year, 1);
+	}
+	if (works(year))
+		restore_rules_retries(year, (uint64_t)1 << newest);
+}
+
 static void follow_health(struct year *year)
 {
 	year_health(year);
@@ -183,4 +208,6 @@ void year_disasters(struct year *year)
 		if (works(year) && (round == ROUNDS - 1 || chance(year, 500)))
 			follow_health(year);
 	}
+	if (works(year) && chance(year, 200))
+		retry_in_script(year);
 }

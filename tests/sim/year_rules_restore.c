@@ -37,19 +37,22 @@ void restore_rules_latest(struct year *year, const struct cluster_state *state, 
 	}
 }
 
-uint64_t restore_rules_removal(struct year *year, const struct backup_file *copy)
+uint64_t restore_rules_removal(const struct promises *approved, const struct backup_file *copy)
+{
+	return copy->is_copy && promises_have(approved, RISK_DELETES, copy->name) ? copy->writes : 0;
+}
+
+void restore_rules_retries(struct year *year, uint64_t newest_writes)
 {
 	const struct year_backups *backups = year->backups;
-	int others = 0, older = 0;
+	int copies = 0;
 
-	ARRAY_FOR_EACH (file, backups->files, backups->file_count) {
-		if (!file->is_copy || file->is_removed || file == copy)
-			continue;
-		others++;
-		older += file < copy;
-	}
-	/* The copy that is being restored and the first copy of a resumed restore can be older. */
-	return copy->is_copy && others >= UNDO_COPIES_MAX && older <= 2 ? copy->writes : 0;
+	ARRAY_FOR_EACH (file, backups->files, backups->file_count)
+		copies += file->is_copy && !file->is_removed;
+	if (copies > UNDO_COPIES_MAX)
+		rules_violation(year->model->rules, "retries", "%d undo copies remain", copies);
+	if (newest_writes & ~restore_rules_recoverable(backups))
+		rules_violation(year->model->rules, "retries", "the only copy of the newest writes was removed");
 }
 
 void restore_rules_undo(struct year *year, const struct backup_file *copy)

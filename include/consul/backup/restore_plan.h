@@ -17,11 +17,12 @@
 struct restore_request {
 	const struct snapshot_info *snapshot;
 	const char *operand; /* Names the snapshot in a later run. NULL for standard input. */
+	const char *stored_name; /* Its file name beside the schedule, or NULL. */
 	bool is_latest;      /* The user did not name the snapshot. */
 	struct undo_options undo;
 };
 
-/* Describes the data that a restore would replace. The struct owns storage.unread. */
+/* Describes the data that a restore would replace. The struct owns `storage`. */
 struct restore_target {
 	struct live_counts counts;
 	bool lacks_token; /* Consul does not recognize the token in the cluster's Secret, so nothing was counted. */
@@ -37,6 +38,7 @@ struct restore_plan {
 	struct acl_choice acls;
 	const struct journal_restore *unfinished; /* The interrupted restore of any snapshot, or NULL. */
 	bool only_finishes;                       /* That restore has uploaded this snapshot, so nothing is uploaded. */
+	const char *source;   /* The request's stored_name. */
 	const char *last_run; /* The ID of the last run that has replaced the data or begun to, or NULL. */
 };
 

@@ -42,7 +42,8 @@ struct restore_run {
 	struct restore_target target;
 	struct restore_plan plan;
 	struct restore_access access;
-	struct promises access_risks; /* Of the approved plan. */
+	struct promises approved;     /* The promises of the approved plan. */
+	struct promises access_risks; /* The part of `approved` that concerns tokens. */
 	struct restore_clients clients;
 	char *lost_token; /* The management token, if Consul did not recognize it. */
 	bool is_token_revived;

@@ -1,37 +1,30 @@
 /*
  * consul/backup/undo.h - saves the cluster's current data beside its scheduled snapshots, so that a restore or an upgrade
- * can be undone. consul/plan/undo.h decides when to do that.
+ * can be undone. consul/plan/undo.h decides when to do that, and undo_surplus.h beside it which copies are removed.
  *
  * The copy goes to the schedule's PVC, or else to its remote. It passes through a temporary file without a name, so
- * nothing remains on the workstation. The jobs ignore copies, except that they remove them from a full PVC.
+ * nothing remains on the workstation. The jobs ignore copies, unless the PVC is full (judge_copies in store.sh).
  */
 #ifndef CONSUL_BACKUP_UNDO_H
 #define CONSUL_BACKUP_UNDO_H
 
 #include "consul/backup/places.h"
 #include "consul/plan/undo.h"
+#include "consul/plan/undo_surplus.h"
 #include "consul/run/progress.h"
-
-/*
- * A location keeps this many undo copies of one schedule. In addition, it keeps the last copy from each Consul version
- * that was replaced, because that version may be unable to read any later copy.
- */
-enum { UNDO_COPIES_MAX = 5 };
 
 /* The struct owns its members. */
 struct undo_copy {
 	char *name;
-	char *label;       /* What the user passes to `snapshot restore` (choice_label). */
-	char *first_label; /* The label of request->first_copy, or NULL if that copy was not found. */
+	char *label; /* What the user passes to `snapshot restore` (choice_label). */
 };
 
 struct undo_request {
 	const struct cluster_state *state;
 	const struct server *leader; /* The source of the copy. It is another server if the leader is damaged. */
 	bool precedes_upgrade;
-	const char *first_copy; /* The copy from before the first attempt of a resumed restore, or NULL. */
-	const char *source;     /* The stored snapshot that is being restored, or NULL. */
-	int64_t deadline_ms;    /* Progress extends the deadline by cluster->idle_ms. */
+	const struct promises *approved; /* No earlier run's copy is removed unless this plan has named it. */
+	int64_t deadline_ms;             /* Progress extends the deadline by cluster->idle_ms. */
 };
 
 /*
@@ -61,7 +54,10 @@ int undo_store_add(struct undo_store *store, const struct undo_request *request,
                    const struct progress *progress, struct undo_copy *ret, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Removes the superseded and the surplus copies, if a copy was added. A failure is only reported to `progress`. */
+/*
+ * If a copy was added, removes the superseded copies and the ones that the plan has named. Call this function before the
+ * Lease is released. A failure is only reported to `progress`.
+ */
 void undo_store_prune(struct undo_store *store, const struct undo_request *request, const struct progress *progress);
 void undo_store_release(struct undo_store *store); /* Also deletes the pod. */
 
@@ -77,12 +73,5 @@ void undo_copy_release(struct undo_copy *copy);
 /* Returns the file name for a copy that was just taken. Sends no requests. The caller frees the string. */
 char *undo_copy_name(const struct places *places, const struct undo_request *request, const struct snapshot_info *copy)
 	__attribute__((warn_unused_result));
-
-/*
- * Adds the names of the copies in one location that exceed the limit, oldest first. It spares this run's `copy`, the
- * files in `request`, and the copies of other schedules. Sends no requests.
- */
-void undo_list_surplus(const struct places *places, bool is_remote, const struct undo_request *request, const char *copy,
-                       struct strv *ret_names);
 
 #endif

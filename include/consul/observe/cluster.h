@@ -63,6 +63,7 @@ struct consul_cluster {
 		struct journal_run run; /* The caller describes the run before cluster_lock. */
 		struct lineage lineage;
 		cJSON *past;       /* The summary from history_save while the Lease is held, or NULL. */
+		char *surplus;     /* The new argument of journal_write_surplus while the Lease is held, or NULL. */
 		bool is_open;      /* Each observation updates `lineage`. */
 		bool has_locked;   /* The run has held the Lease. */
 		bool has_observed; /* `lineage` is newer than the one that the run has read. */

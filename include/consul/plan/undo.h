@@ -7,6 +7,7 @@
 #ifndef CONSUL_PLAN_UNDO_H
 #define CONSUL_PLAN_UNDO_H
 
+#include "consul/model/journal/stored.h"
 #include "util/err.h"
 
 struct undo_options {
@@ -14,11 +15,14 @@ struct undo_options {
 	bool is_waived;   /* --no-undo */
 };
 
-/* The PVC or remote of a snapshot schedule is present, absent or unread. The struct owns its error. */
+/* The PVC or remote of a snapshot schedule is present, absent or unread. The struct owns its members. */
 struct undo_storage {
 	bool exists;
 	struct err unread; /* The request that failed, if it is unknown whether the storage exists. */
+	struct stored_list surplus; /* The copies that may make room for a new one (consul/plan/undo_surplus.h). */
 };
+
+void undo_storage_release(struct undo_storage *storage);
 
 enum undo_way {
 	UNDO_NEEDLESS,

@@ -66,6 +66,7 @@ struct snapshot_info {
 	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
 	bool has_enterprise_records; /* Whether a record has a type that only Consul Enterprise can restore. */
 	uint64_t counts[SNAPSHOT_KINDS];
+	uint64_t changes; /* The keys, config entries, intentions and queries written after visitor.unchanged_index. */
 	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, not escaped for display. Empty if unknown. */
 	char servers[SNAPSHOT_SERVERS_MAX * SNAPSHOT_ID_DIGITS + 1]; /* The first items of `peers`, concatenated. */
 	char peers[LINEAGE_ITEMS_MAX][SNAPSHOT_ID_DIGITS + 1]; /* The start of each Raft peer's node ID. */
@@ -109,6 +110,7 @@ struct snapshot_visitor {
 	snapshot_visit_fn *visit;
 	snapshot_measure_fn *measure;
 	void *context;
+	uint64_t unchanged_index; /* See snapshot_info.changes. */
 };
 
 /*

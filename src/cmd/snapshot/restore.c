@@ -244,6 +244,7 @@ static int restore_all(const struct cmd_context *context, int *ret_exit_code, st
 	run.request.undo = options->undo;
 	if (source_read(context, true, &run.file, err) < 0)
 		return err_wrap(err, "nothing was restored");
+	run.request.stored_name = run.file.stored_name;
 	run.request.is_latest = source_is_latest(context, &run.file);
 	run.request.operand = source_operand(context, &run.file);
 	if (connect_open(context, &run.cluster, err) < 0)

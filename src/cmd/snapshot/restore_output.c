@@ -70,9 +70,8 @@ static char *describe_undo(const struct restore_run *run)
 		return xasprintf("The current data will be saved to %s first.", run->request.undo.file);
 	case UNDO_STORAGE:
 		return xasprintf(
-		    "An undo copy of the current data will be saved beside the scheduled snapshots first%s. "
-		    "The newest %d copies are kept.",
-		    is_counted ? "" : ", unless the cluster has no keys", UNDO_COPIES_MAX);
+		    "An undo copy of the current data will be saved beside the scheduled snapshots first%s.",
+		    is_counted ? "" : ", unless the cluster has no keys");
 	case UNDO_NEEDLESS:
 		return xasprintf("%s To save a copy first, add --snapshot FILE.",
 		                 is_counted
@@ -86,6 +85,19 @@ static char *describe_undo(const struct restore_run *run)
 	return NULL;
 }
 
+static void add_removals(const struct cmd_context *context, const struct restore_run *run, struct buf *out)
+{
+	_cleanup_promises_ struct promises removals = { 0 };
+
+	if (run->plan.undo == UNDO_STORAGE)
+		undo_promise_removals(&run->target.storage.surplus, run->plan.source, run->plan.unfinished, &removals);
+	ARRAY_FOR_EACH (removal, removals.items, removals.count) {
+		_cleanup_free_ char *text = xasprintf("Afterward, %s.", removal->text);
+
+		cmd_add_line(out, &context->output_term, text, "");
+	}
+}
+
 static void add_undo(const struct cmd_context *context, const struct restore_run *run, struct buf *out)
 {
 	_cleanup_free_ char *text = run->plan.acls.way == ACLS_UNDECIDED ? NULL : describe_undo(run);
@@ -93,6 +105,7 @@ static void add_undo(const struct cmd_context *context, const struct restore_run
 	buf_addc(out, '\n');
 	if (text)
 		cmd_add_line(out, &context->output_term, text, "");
+	add_removals(context, run, out);
 }
 
 static bool is_acl_kind(enum snapshot_kind kind)

@@ -4,6 +4,7 @@
 
 #include "consul/model/access.h"
 #include "consul/model/journal/stored.h"
+#include "consul/plan/undo_surplus.h"
 
 /* The ACL bootstrap leaves this many tokens, and as many policies. `deploy` adds one each for the agent and probe. */
 enum { BOOTSTRAP_ACLS = 2, DEPLOY_ACLS = 4 };
@@ -117,6 +118,7 @@ struct restore_plan restore_plan(const struct cluster_state *state, const struct
 	_cleanup_free_ char *snapshot = identify(request->snapshot);
 	const bool is_repeated = unfinished && str_equal(unfinished->restore.snapshot, snapshot);
 	struct restore_plan plan = { .unfinished = unfinished ? &unfinished->restore : NULL,
+		                     .source = request->stored_name,
 		                     .last_run = last ? last->id : NULL };
 
 	if (is_repeated && plan.unfinished->is_uploaded && !wants_other_acls(plan.unfinished, &target->acls)) {
@@ -159,6 +161,8 @@ void restore_plan_promises(const struct restore_plan *plan, const struct cluster
 		promises_add(ret, PROMISE_TARGET, "loss", "the cluster has lost its data");
 	if (plan->undo != UNDO_WAIVED)
 		promises_add(ret, PROMISE_SAVES_COPY, NULL, "any current data is saved first");
+	if (plan->undo == UNDO_STORAGE)
+		undo_promise_removals(&target->storage.surplus, plan->source, plan->unfinished, ret);
 	promises_add(ret, RISK_REPLACES, "data", "all data is replaced");
 	if (plan->acls.way == ACLS_RESTORED)
 		promises_add(ret, RISK_REPLACES, "ACLs", "the snapshot's ACLs are restored");

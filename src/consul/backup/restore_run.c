@@ -31,8 +31,9 @@ void restore_run_release(struct restore_run *run)
 {
 	cluster_state_release(&run->state);
 	cluster_state_release(&run->later_state);
-	err_release(&run->target.storage.unread);
+	undo_storage_release(&run->target.storage);
 	restore_access_release(&run->access);
+	promises_release(&run->approved);
 	promises_release(&run->access_risks);
 	restore_clients_release(&run->clients);
 	free_secret(run->lost_token);
@@ -208,6 +209,8 @@ int restore_run_plan(struct restore_run *run, struct promises *ret, struct err *
 	restore_plan_access_risks(&run->access.changes, &run->access_risks);
 	restore_plan_promises(&run->plan, &run->state, &run->target, ret);
 	promises_add_all(ret, &run->access_risks);
+	promises_release(&run->approved);
+	promises_add_all(&run->approved, ret);
 	return 0;
 }
 

@@ -275,8 +275,7 @@ int restore_run_upload(struct restore_run *run, const struct progress *progress,
 		.progress = progress,
 		.request = { .state = &run->state,
 		             .leader = snapshot_source_for(&run->state, run->leader),
-		             .first_copy = run->plan.unfinished ? run->plan.unfinished->copy : NULL,
-		             .source = run->file.stored_name,
+		             .approved = &run->approved,
 		             .deadline_ms = run->deadline_ms },
 		.copy = SNAPSHOT_FILE_INIT,
 		.fd = run->file.fd,
@@ -293,6 +292,9 @@ int restore_run_upload(struct restore_run *run, const struct progress *progress,
 	status = get_ready(&upload, err) < 0 ? err_wrap(err, "nothing was restored") : send_archive(&upload, err);
 	if (!run->is_sent)
 		replace_string(&record->snapshot, NULL);
+	/* A script that repeats a failing restore must not fill the storage. */
+	if (status < 0 && err->kind != ERR_INTERRUPTED)
+		undo_store_prune(&upload.store, &upload.request, progress);
 	if (status < 0)
 		return -1;
 	record->is_uploaded = true;

@@ -5,6 +5,7 @@
 #include "consul/snapshot/live_counts.h"
 #include "consul/snapshot/reader.h"
 #include "kube/rest/batch.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 
 /* A restore is urgent, so it waits only this long for a pod that may never start. */
@@ -25,6 +26,21 @@ static void take_failure(struct kube_call *call, const char *kind, struct undo_s
 	err_wrap(&storage->unread, "cannot read %s/%s", kind, strrchr(call->path, '/') + 1);
 }
 
+static struct kube_call *get_lease(const struct consul_cluster *cluster, struct kube_batch *batch)
+{
+	_cleanup_free_ char *name = cluster_lease_name(cluster);
+
+	return kube_batch_get(batch, kube_object_path(KUBE_LEASES, cluster->namespace_name, name));
+}
+
+/* If the Lease is unread, the plan names no copy, and so none is removed. */
+static void read_surplus(const struct kube_call *lease, struct undo_storage *storage)
+{
+	_cleanup_free_ char *listing = journal_read_surplus(lease->json);
+
+	stored_list_add(&storage->surplus, listing, false);
+}
+
 int undo_find_storage(const struct consul_cluster *cluster, struct undo_storage *ret, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
@@ -32,12 +48,13 @@ int undo_find_storage(const struct consul_cluster *cluster, struct undo_storage 
 	struct kube_call *cron_job = kube_batch_get(&batch, schedule_object_path(cluster, KUBE_CRONJOBS));
 	struct kube_call *kept = kube_batch_get(&batch, schedule_object_path(cluster, KUBE_CONFIGMAPS));
 	struct kube_call *claim = kube_batch_get(&batch, schedule_object_path(cluster, KUBE_CLAIMS));
+	struct kube_call *lease = get_lease(cluster, &batch);
 	bool has_claim;
 
-	err_release(&ret->unread);
-	ret->exists = false;
+	undo_storage_release(ret);
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
+	read_surplus(lease, ret);
 	/* The CronJob says where the snapshots are, so no other object can stand in for an unread one. */
 	take_failure(cron_job, "cronjob.batch", ret);
 	if (err_is_set(&ret->unread))
@@ -58,51 +75,13 @@ char *undo_copy_name(const struct places *places, const struct undo_request *req
 	const struct live_counts counts = live_counts_of_snapshot(copy);
 	const struct stored_snapshot stored = live_counts_as_stored(&counts, (int64_t)copy->index);
 	const int64_t saved_at = copy->saved_at > 0 ? copy->saved_at : request->state->taken_at;
+	const int64_t changes = copy->counted ? (int64_t)copy->changes : -1;
 	const char *version = NULL;
 
 	if (request->precedes_upgrade)
 		version = request->leader->view.self.version ? request->leader->view.self.version : "";
 	return stored_copy_name(cluster_name(places->cluster), places->settings.series, saved_at, stored.numbers,
-	                        &request->state->lineage.voters, version);
-}
-
-static bool is_own_in(const struct places *places, bool is_remote, const struct stored_snapshot *copy)
-{
-	return copy->is_remote == is_remote && places_is_own(places, copy);
-}
-
-/* Returns false for the last copy from a Consul version that was replaced. */
-static bool counts_toward_limit(const struct places *places, bool is_remote, const struct stored_snapshot *copy)
-{
-	const struct stored_snapshot *end = places->list.copies + places->list.copy_count;
-
-	if (!is_own_in(places, is_remote, copy))
-		return false;
-	for (const struct stored_snapshot *later = copy + 1; copy->version && later < end; later++)
-		if (is_own_in(places, is_remote, later) && str_equal(later->version, copy->version))
-			return true;
-	return !copy->version;
-}
-
-void undo_list_surplus(const struct places *places, bool is_remote, const struct undo_request *request,
-                       const char *copy, struct strv *ret_names)
-{
-	const struct stored_list *list = &places->list;
-	size_t count = 0;
-
-	if (is_remote && places->settings.spares_remote)
-		return;
-	ARRAY_FOR_EACH (item, list->copies, list->copy_count)
-		count += counts_toward_limit(places, is_remote, item);
-	ARRAY_FOR_EACH (item, list->copies, list->copy_count) {
-		const bool is_needed = str_equal(item->name, copy) || str_equal(item->name, request->first_copy) ||
-		                       str_equal(item->name, request->source);
-
-		if (count <= UNDO_COPIES_MAX || is_needed || !counts_toward_limit(places, is_remote, item))
-			continue;
-		strv_add(ret_names, item->name);
-		count--;
-	}
+	                        &request->state->lineage.voters, version, changes);
 }
 
 /* ----------------------------------------------------------------------------------------------- saving */
@@ -113,11 +92,35 @@ int undo_download(struct consul_cluster *cluster, const struct undo_request *req
 	struct snapshot_target target;
 
 	ret->shown = xstrdup("the copy");
+	ret->visitor.unchanged_index = undo_unchanged_index(request->state);
 	if (snapshot_file_receive(ret, &target, err) < 0)
 		return -1;
 	target.idle_ms = cluster->idle_ms;
 	return snapshot_download(cluster->client, request->leader, &cluster->access, &target,
 	                         clock_later(request->deadline_ms, cluster->idle_ms), &ret->info, err);
+}
+
+static struct undo_location location_of(const struct undo_store *store)
+{
+	return (struct undo_location){ .list = &store->places.list,
+		                       .is_remote = store->is_remote,
+		                       .series = store->is_remote ? store->places.settings.series : NULL };
+}
+
+static bool may_remove(const struct undo_store *store)
+{
+	return !store->is_remote || !store->places.settings.spares_remote;
+}
+
+/* The next write of the Lease stores the record. */
+static void record_surplus(const struct undo_store *store)
+{
+	const struct undo_location location = location_of(store);
+	struct consul_cluster *cluster = store->places.cluster;
+
+	if (cluster->lease)
+		replace_string(&cluster->journal.surplus,
+		               may_remove(store) ? undo_select_surplus(&location) : xstrdup(""));
 }
 
 static int open_location(struct undo_store *store, bool is_remote, struct err *err)
@@ -175,8 +178,7 @@ static int store_copy(struct undo_store *store, const struct undo_request *reque
 
 static char *label_of(const struct places *places, const char *name)
 {
-	const struct stored_snapshot *copy =
-	    name ? choice_newest(places, (struct choice_filter){ .name = name }) : NULL;
+	const struct stored_snapshot *copy = choice_newest(places, (struct choice_filter){ .name = name });
 
 	return copy ? choice_label(places, copy) : NULL;
 }
@@ -187,10 +189,10 @@ int undo_store_add(struct undo_store *store, const struct undo_request *request,
 	while (store_copy(store, request, copy, err) < 0)
 		if (fall_back_to_remote(store, progress, err) < 0)
 			return -1;
+	record_surplus(store);
 	undo_copy_release(ret);
 	ret->name = xstrdup(store->newest);
 	ret->label = label_of(&store->places, store->newest);
-	ret->first_label = label_of(&store->places, request->first_copy);
 	return 0;
 }
 
@@ -203,20 +205,20 @@ static void remove_superseded(struct undo_store *store, const struct progress *p
 		    choice_newest(&store->places, (struct choice_filter){ .name = *name });
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		if (copy && places_remove_copy(&store->places, copy->is_remote, *name, &err) < 0)
+		if (!copy || (copy->is_remote && store->places.settings.spares_remote))
+			continue;
+		if (places_remove_copy(&store->places, copy->is_remote, *name, &err) < 0)
 			progress_notify(progress, "cannot remove the superseded undo copy %s: %s", *name, err.message);
 	}
 	strv_release(&store->superseded);
 }
 
-void undo_store_prune(struct undo_store *store, const struct undo_request *request, const struct progress *progress)
+static void remove_named(struct undo_store *store, const struct promises *approved, const struct progress *progress)
 {
+	const struct undo_location location = location_of(store);
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	if (!store->newest)
-		return;
-	remove_superseded(store, progress);
-	undo_list_surplus(&store->places, store->is_remote, request, store->newest, &names);
+	undo_list_removals(&location, approved, &names);
 	ARRAY_FOR_EACH (name, names.items, names.count) {
 		_cleanup_err_ struct err err = ERR_INIT;
 
@@ -225,6 +227,16 @@ void undo_store_prune(struct undo_store *store, const struct undo_request *reque
 		else
 			progress_notify(progress, "removed the old undo copy %s", *name);
 	}
+}
+
+void undo_store_prune(struct undo_store *store, const struct undo_request *request, const struct progress *progress)
+{
+	if (!store->newest)
+		return;
+	remove_superseded(store, progress);
+	if (may_remove(store))
+		remove_named(store, request->approved, progress);
+	record_surplus(store);
 }
 
 void undo_store_release(struct undo_store *store)
@@ -256,6 +268,5 @@ void undo_copy_release(struct undo_copy *copy)
 {
 	free(copy->name);
 	free(copy->label);
-	free(copy->first_label);
 	*copy = (struct undo_copy){ 0 };
 }

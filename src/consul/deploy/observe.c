@@ -17,7 +17,7 @@ void deploy_round_release(struct deploy_round *round)
 	volumes_plan_release(&observed->volumes);
 	start_blockers_release(&observed->new_volumes);
 	err_release(&observed->new_volumes_err);
-	err_release(&observed->storage.unread);
+	undo_storage_release(&observed->storage);
 	*round = (struct deploy_round){ 0 };
 }
 

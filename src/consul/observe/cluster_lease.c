@@ -22,6 +22,8 @@ static void write_journal(void *context, cJSON *lease)
 
 	if (cluster->journal.past)
 		journal_write_past(lease, cluster->journal.past);
+	if (cluster->journal.surplus)
+		journal_write_surplus(lease, cluster->journal.surplus);
 	journal_write(lease, &cluster->journal.run, cluster->journal.has_observed ? &cluster->journal.lineage : NULL);
 }
 
@@ -77,6 +79,7 @@ void cluster_unlock(struct consul_cluster *cluster)
 	kube_lease_release(cluster->lease, kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER));
 	kube_lease_free(TAKE(cluster->lease));
 	cJSON_Delete(TAKE(cluster->journal.past));
+	free(TAKE(cluster->journal.surplus));
 	loop_set_interrupt(loop, interrupt_fd);
 }
 

@@ -1,5 +1,12 @@
 #include "consul/plan/undo.h"
 
+void undo_storage_release(struct undo_storage *storage)
+{
+	err_release(&storage->unread);
+	stored_list_release(&storage->surplus);
+	storage->exists = false;
+}
+
 enum undo_way undo_decide(const struct undo_options *options, const struct undo_storage *storage, bool is_irreversible)
 {
 	if (options->file)

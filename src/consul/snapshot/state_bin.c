@@ -76,6 +76,39 @@ static enum snapshot_kind read_registration(struct state_bin *state, struct msgp
 	return SNAPSHOT_NODES;
 }
 
+/* ----------------------------------------------------------------------------------------- changes */
+
+/* Agents and logins rewrite the other kinds after every restore. */
+static bool is_written_by_users(enum snapshot_kind kind)
+{
+	return kind == SNAPSHOT_KEYS || kind == SNAPSHOT_CONFIG || kind == SNAPSHOT_INTENTIONS ||
+	       kind == SNAPSHOT_QUERIES;
+}
+
+/* The record is a string that contains the entry's kind and then a request. See ConfigEntryRequest.MarshalBinary. */
+static struct msgpack config_entry_of(struct msgpack record)
+{
+	const struct msgpack content = msgpack_bytes(record);
+	const size_t kind_size = msgpack_size(content);
+
+	return msgpack_member((struct msgpack){ content.data + kind_size, content.length - kind_size }, "Entry");
+}
+
+/* A record whose index cannot be read counts as a change. */
+static bool is_change(const struct state_bin *state, struct msgpack record)
+{
+	uint64_t index;
+
+	if (!is_written_by_users(state->kind))
+		return false;
+	if (state->visitor.unchanged_index == 0)
+		return true;
+	if (state->kind == SNAPSHOT_CONFIG)
+		record = config_entry_of(record);
+	index = msgpack_unsigned(msgpack_member(record, "ModifyIndex"));
+	return index == 0 || index > state->visitor.unchanged_index;
+}
+
 /* ------------------------------------------------------------------------------------------ filter */
 
 static bool is_filtered_by_value(const struct state_bin *state)
@@ -127,9 +160,10 @@ static bool is_needed(const struct state_bin *state)
 {
 	const bool is_measured =
 	    state->visitor.measure && (state->kind == SNAPSHOT_KEYS || state->kind == SNAPSHOT_TOKENS);
+	const bool may_be_unchanged = state->visitor.unchanged_index > 0 && is_written_by_users(state->kind);
 
-	return state->kind == SNAPSHOT_NODES || is_measured || is_visited(state) || is_credential(state) ||
-	       is_filtered_by_value(state);
+	return state->kind == SNAPSHOT_NODES || is_measured || may_be_unchanged || is_visited(state) ||
+	       is_credential(state) || is_filtered_by_value(state);
 }
 
 static void begin_record(struct state_bin *state, unsigned char type)
@@ -153,6 +187,7 @@ static int end_record(struct state_bin *state, struct msgpack value, struct err 
 		state->kind = read_registration(state, value);
 	if (state->kind < SNAPSHOT_KINDS)
 		state->counts[state->kind]++;
+	state->changes += is_change(state, value);
 	if (is_credential(state))
 		snapshot_credentials_take(state->credentials, (unsigned char)state->type, value);
 	if (visitor->measure)

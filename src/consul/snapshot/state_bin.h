@@ -27,6 +27,7 @@ struct state_bin {
 	struct snapshot_filter filter;
 	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
+	uint64_t changes;
 	bool has_enterprise_records;
 
 	/*

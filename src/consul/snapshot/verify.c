@@ -275,6 +275,7 @@ static int64_t saved_at(const cJSON *meta)
 static void copy_content(const struct state_bin *state, struct snapshot_info *info)
 {
 	info->counted = state_bin_is_whole(state);
+	info->changes = state->changes;
 	info->has_enterprise_records = state->has_enterprise_records;
 	memcpy(info->datacenter, state->datacenter, sizeof(info->datacenter));
 	memcpy(info->counts, state->counts, sizeof(info->counts));

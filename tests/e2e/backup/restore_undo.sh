@@ -7,6 +7,12 @@ export_keys() { consul_in consul-0 kv export; }
 has_keys() { export_keys | cmp - "$scratch/$1"; } # EXPORT
 listed() { succeeds snapshot list -o json && jq -e "$1" <<<"$out"; } # FILTER
 follow_undo() { has_hint_after 'To undo the restore' 'consul snapshot restore' && follow; }
+saved_copy() { sed -n 's/^undo copy saved: //p' <<<"$out"; }
+restore_file() { succeeds snapshot restore "$scratch/backup.snap" --yes; }
+
+write_entry() { # PROTOCOL
+	kube exec -i consul-0 -- consul config write - <<<"{\"Kind\": \"service-defaults\", \"Name\": \"web\", \"Protocol\": \"$1\"}"
+}
 
 write_keys() { # PREFIX COUNT
 	consul_in consul-0 kv import "$(jq -cn "[range($2) | {key: \"$1/\(.)\", value: (\"$1-\(.)\" | @base64)}]")"
@@ -52,7 +58,7 @@ undo_after_kills() { # PLACE
 	expect "$1: the resumed restore names both copies" 0 'The undo copy .*Z has the data' 'To undo the restore, including'
 	local newer_copy
 	# shellcheck disable=SC2034 # eval uses it
-	newer_copy=$(sed -n 's/^undo copy saved: //p' <<<"$out")
+	newer_copy=$(saved_copy)
 	check "$1: latest is the backup, and not a copy" has_keys saved
 	check "$1: the printed command undoes the restore" eval 'follow_undo && has_keys all'
 	check "$1: a write between the attempts can be restored" \
@@ -81,6 +87,38 @@ in_remote() {
 	given write_secret right
 	prepare --to "$remote" --remote-secret backup
 	undo_after_kills remote
+}
+
+# The copies differ from the backup in one record, and have as many keys as the backup.
+retries() {
+	local value_copy entry_copy named run
+	given deploy_ours --replicas 1 --no-tls
+	given eventually write_keys saved 20
+	given write_entry tcp
+	given succeeds snapshot save "$scratch/backup.snap"
+	given succeeds snapshot schedule --schedule '0 0 1 1 *' --verify=false --storage-size 100Mi
+	given restore_file
+	given consul_in consul-0 kv put saved/1 overwritten
+	export_keys >"$scratch/overwritten"
+	given restore_file
+	value_copy=$(saved_copy)
+	given write_entry http
+	given restore_file
+	entry_copy=$(saved_copy)
+	for run in 4 5; do given restore_file; done
+	for run in 6 7 8; do
+		given succeeds snapshot restore "$scratch/backup.snap" --dry-run
+		named=$(tr '\n' ' ' <<<"$out" | sed -n 's/.* the old undo copy \([^ ]*\) .*/\1/p')
+		given restore_file
+		expect "restore $run removes the copy that its dry run has named" 0 "removed the old undo copy consul-${named//:/}\\."
+	done
+	check 'five copies remain, and two of them have no changes' \
+		listed '[.undoCopies[].name | capture("-n(?<n>[0-9]+)").n] == ["21", "1", "1", "0", "0"]'
+	given succeeds snapshot restore "$value_copy" --yes
+	check 'the overwritten value has survived' has_keys overwritten
+	given succeeds snapshot restore "$entry_copy" --yes
+	consul_in consul-0 config read -kind service-defaults -name web >"$scratch/entry"
+	check 'the changed config entry has survived' grep -F '"http"' "$scratch/entry"
 }
 
 # Binds a new PVC to the retained volume.
@@ -129,5 +167,5 @@ rescues() {
 	check 'its copy has the writes after the other restore' eval 'follow_undo && has_keys all'
 }
 
-[ $# -gt 0 ] || set -- in_volume in_remote rescues
+[ $# -gt 0 ] || set -- in_volume in_remote retries rescues
 run_parts "$@"

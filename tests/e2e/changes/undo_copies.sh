@@ -33,6 +33,26 @@ way_back() {
 		eval 'follow_way_back "$copy" && runs "${old##*:}" && has_value yes && eventually succeeds health'
 }
 
+removal() {
+	local named
+	given deploy_ours --replicas 1 --no-tls --image "$old"
+	given succeeds snapshot schedule --schedule '0 0 1 1 *' --verify=false --storage-size 100Mi
+	given write_key
+	given succeeds snapshot save "$scratch/key.snap"
+	for _ in 1 2 3 4 5; do given succeeds snapshot restore "$scratch/key.snap" --yes; done
+	given kube delete lease consul-kubectl-consul
+	ours snapshot restore "$scratch/key.snap" --yes
+	check 'without the journal, a restore names and removes no copy' eval '[ "$code" = 0 ] && ! grep "old undo copy" <<<"$out$err"'
+	given succeeds deploy -o yaml
+	printf '%s\n' "${out//:${old##*:}/:1.10.12}" >"$scratch/next.yaml"
+	ours deploy -f "$scratch/next.yaml"
+	expect 'a file names the copy, and needs a confirmation' 1 'the old undo copy' 'cannot ask for confirmation'
+	ours upgrade 1.10.12 --dry-run
+	named=$(grep -oE 'the old undo copy [-0-9T:]+Z' <<<"$out" | awk '{ print $NF }' | tr -d : | paste -sd '|')
+	ours upgrade 1.10.12 --yes
+	expect 'an upgrade removes a copy that its dry run has named' 0 "removed the old undo copy consul-($named)\\."
+}
+
 without_schedule() {
 	given deploy_ours --replicas 1 --no-tls --image "$old"
 	given succeeds snapshot save "$scratch/empty.snap"
@@ -75,5 +95,5 @@ without_schedule() {
 	check 'the refused upgrade runs without a copy' eval 'follow_refusal "without a copy:" none && runs 1.12.9 && has_value yes'
 }
 
-[ $# -gt 0 ] || set -- way_back without_schedule
+[ $# -gt 0 ] || set -- way_back removal without_schedule
 run_parts "$@"

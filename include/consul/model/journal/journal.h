@@ -3,8 +3,9 @@
  *
  * The journal is a JSON object in the annotation JOURNAL_ANNOTATION of the cluster's Lease. Its member "runs" lists the
  * newest runs, oldest first, and its member "data" is the lineage. Their times are in seconds since 1970. Its member
- * "past" summarizes the incidents in logs that were deleted (consul/history/summary.c). Unknown members of
- * the journal and of other runs are preserved. A missing or damaged part means "unknown", and is never an error.
+ * "past" summarizes the incidents in logs that were deleted (consul/history/summary.c), and "surplusCopies" lists the
+ * undo copies that the next run may remove (consul/plan/undo_surplus.h). Unknown members of the journal and of other runs
+ * are preserved. A missing or damaged part means "unknown", and is never an error.
  */
 #ifndef CONSUL_MODEL_JOURNAL_JOURNAL_H
 #define CONSUL_MODEL_JOURNAL_JOURNAL_H
@@ -73,6 +74,10 @@ void journal_restore_copy(struct journal_restore *to, const struct journal_resto
 /* Returns a copy of the member "past", or NULL. journal_write_past replaces it, and journal_write must follow. */
 cJSON *journal_read_past(const cJSON *lease) __attribute__((warn_unused_result));
 void journal_write_past(cJSON *lease, const cJSON *past);
+
+/* Both functions handle the member "surplusCopies", a listing for stored_list_add. The caller frees the string. */
+char *journal_read_surplus(const cJSON *lease) __attribute__((warn_unused_result));
+void journal_write_surplus(cJSON *lease, const char *listing);
 
 /* Returns when the last period without a leader in the member "past" ended, in seconds since 1970, or 0. */
 int64_t journal_last_outage(const cJSON *lease);

@@ -12,6 +12,7 @@
  *   - the numbers of keys, service instances and ACL tokens, and the Raft index
  *   - the IDs of the cluster and of up to three servers, with six digits each
  *   - in an undo copy from before a version change, the Consul version that wrote it, such as "-v1-14-11"
+ *   - in any other undo copy, the number of changes since the previous restore, such as "-n12"
  *   - ".verified" if a test restore succeeded, or ".undo" for an undo copy (consul/plan/undo.h)
  * Each number is optional, and so is the whole part with the numbers and IDs.
  *
@@ -41,6 +42,7 @@ struct stored_snapshot {
 	int64_t named_at; /* The time in the file name. */
 	uint64_t bytes;
 	int64_t numbers[STORED_NUMBERS]; /* Each is -1 if it is unknown. */
+	int64_t changes;                 /* See consul/plan/undo_surplus.h. -1 if it is unknown. */
 	struct strv servers;             /* The IDs in the name, each of which is the start of a node ID. */
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *version;                   /* Set only in a copy from before a version change. Empty if it was unknown. */
@@ -73,9 +75,12 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 void stored_list_remove_copy(struct stored_list *list, const char *name, bool is_remote);
 void stored_list_release(struct stored_list *list);
 
-/* Returns the file name for an undo copy with these members. `version` may be NULL. The caller frees the string. */
+/*
+ * Returns the file name for an undo copy with these members. `version` may be NULL, and otherwise takes the place of
+ * `changes`. The caller frees the string.
+ */
 char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at, const int64_t *numbers,
-		       const struct strv *servers, const char *version) __attribute__((warn_unused_result));
+		       const struct strv *servers, const char *version, int64_t changes) __attribute__((warn_unused_result));
 
 /* Returns true if the two list entries are copies of one snapshot in the PVC and in the remote. */
 bool stored_is_same_file(const struct stored_snapshot *a, const struct stored_snapshot *b);

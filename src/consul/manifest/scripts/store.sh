@@ -13,6 +13,27 @@ claim_files() {
 # Prints the undo copies of `snapshot restore` in the PVC, oldest first.
 claim_copies() { (cd "$CLAIM" && stat -c '%s %n' "$CLUSTER"-[0-9]*.undo.snap 2>/dev/null) || true; }
 
+# Prints "PRICE BYTES NAME VERDICT" for each undo copy, as judge does for a full PVC. A copy without changes since the
+# previous restore is surplus. Any other copy may have data that no backup has, so for 30 days it is "recent", and has a
+# price between the spare and the held snapshots. The newest of these, and the one with the most changes, go last.
+judge_copies() {
+	claim_copies | awk -v recent="$CLUSTER-$(name_time $(($(date +%s) - 30 * 86400)))" '
+	$2 ~ /-n0\.undo\.snap$/ { print 0, $0, "surplus"; next }
+	$2 < recent { print 1, $0, "spare"; next }
+	{
+		line[++count] = $0
+		changes = match($2, /-n[0-9]+\.undo\.snap$/) ? substr($2, RSTART + 2) + 0 : 1
+		if (changes > most) {
+			most = changes
+			best = count
+		}
+	}
+	END {
+		for (copy = 1; copy <= count; copy++)
+			print (copy == best || copy == count ? "1.75" : "1.5"), line[copy], "recent"
+	}'
+}
+
 # The additional lines "saved NAME SECONDS" show the time that is stored in each file, because earlier releases named a
 # file after the time when its download finished.
 list_claim() {
@@ -57,7 +78,7 @@ wait_for_other_jobs() {
 	[ -z "$others" ] || echo "$others" | remove_listed
 }
 
-# Removes old snapshots after a write has failed because the PVC is full. df does not show every kind of quota, so the
+# Removes old files after a write has failed because the PVC is full. df does not show every kind of quota, so the
 # free space is assumed to be the number of bytes that were written. The margin of 8192 bytes allows for the file
 # system's block size.
 make_room() {
@@ -66,12 +87,13 @@ make_room() {
 	if [ "$free" -ge "$bytes" ] || [ $((free / 1024)) -gt "$(free_kib)" ]; then
 		free=0
 	fi
-	{ claim_files && echo "$bytes $name"; } | judge "$name" pending | sort -k 1,1n -k 3,3 |
+	{ { claim_files && echo "$bytes $name"; } | judge "$name" pending && judge_copies; } | sort -k 1,1n -k 3,3 |
 		awk -v lacking=$((bytes + 8192 - free)) 'lacking > 0 { lacking -= $2; print $3, $4 } END { exit lacking > 0 }' \
 			>"$TMPDIR/victims" || fail 'the PVC has no room for a new snapshot in addition to the snapshots that must be kept'
-	while read -r old _; do
+	while read -r old verdict; do
 		rm -f "$CLAIM/$old"
 		echo "removed $old to make room"
+		[ "$verdict" != recent ] || warn "the PVC is too small for the undo copies: removed $old to make room. Enlarge the PVC"
 	done <"$TMPDIR/victims"
 	given_up=$(grep -c ' held$' "$TMPDIR/victims") || return 0
 	warn "the PVC is too small for the held snapshots: removed $given_up to make room. Enlarge the PVC, or release the holds"
@@ -95,12 +117,8 @@ copy_to_claim() {
 		*'o space left on device'* | *'uota exceeded'*) ;;
 		*) rm -f "$partial" && fail "cannot write to the PVC: $said" ;;
 		esac
-		copy=$(claim_copies | sed -n '1s/.* //p')
 		if [ -n "$(other_partials)" ]; then
 			wait_for_other_jobs
-		elif [ -n "$copy" ]; then
-			rm "$CLAIM/$copy"
-			echo "removed the undo copy $copy to make room"
 		else
 			make_room
 		fi
@@ -120,7 +138,8 @@ prune_claim() {
 	done
 	ls -l "$CLAIM" 2>/dev/null || true
 	size=$((bytes / 1024 + 1)) wanted=$((KEEP + ${KEEP_DAILY:-0} + ${KEEP_WEEKLY:-0} + ${KEEP_MONTHLY:-0}))
-	room=$({ claim_files && claim_copies; } | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
+	room=$({ claim_files && judge_copies | awk '$4 != "recent" { print $2 }'; } |
+		awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
 	[ $((room / size)) -ge $wanted ] || warn "the PVC has room for $((room / size)) snapshots of $size KiB, not for $wanted"
 }
 

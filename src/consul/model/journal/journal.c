@@ -234,6 +234,14 @@ cJSON *journal_read_past(const cJSON *lease)
 	return cJSON_DetachItemFromObjectCaseSensitive(journal, "past");
 }
 
+char *journal_read_surplus(const cJSON *lease)
+{
+	_cleanup_json_ cJSON *journal = parse(lease);
+	const char *listing = json_string_at(journal, "surplusCopies");
+
+	return xstrdup(listing ? listing : "");
+}
+
 int64_t journal_last_outage(const cJSON *lease)
 {
 	_cleanup_json_ cJSON *past = journal_read_past(lease);
@@ -407,14 +415,25 @@ static void annotate(cJSON *lease, const char *text)
 	json_set(json_member(metadata, "annotations"), JOURNAL_ANNOTATION, json_string(text));
 }
 
-void journal_write_past(cJSON *lease, const cJSON *past)
+/* Takes ownership of `value`. */
+static void write_member(cJSON *lease, const char *name, cJSON *value)
 {
 	_cleanup_json_ cJSON *journal = parse(lease);
 	_cleanup_free_ char *text = NULL;
 
-	json_set(journal, "past", cJSON_Duplicate(past, true));
+	json_set(journal, name, value);
 	text = json_text(journal);
 	annotate(lease, text);
+}
+
+void journal_write_past(cJSON *lease, const cJSON *past)
+{
+	write_member(lease, "past", cJSON_Duplicate(past, true));
+}
+
+void journal_write_surplus(cJSON *lease, const char *listing)
+{
+	write_member(lease, "surplusCopies", *listing ? json_string(listing) : NULL);
 }
 
 void journal_write(cJSON *lease, const struct journal_run *run, const struct lineage *lineage)

@@ -11,7 +11,7 @@
 
 #define TIME_LENGTH (sizeof("2026-01-31T030000Z") - 1)
 
-enum { NAMED_SERVERS_MAX = 3, VERSION_FIELD = STORED_NUMBERS + 1 };
+enum { NAMED_SERVERS_MAX = 3, COPY_FIELD = STORED_NUMBERS + 1 };
 
 static bool cut_suffix(char *text, const char *suffix)
 {
@@ -29,7 +29,7 @@ static void cut_content(char *text, struct stored_snapshot *ret)
 {
 	char *part = strrchr(text, '.');
 	_cleanup_strv_ struct strv fields = STRV_INIT;
-	const char *ids;
+	const char *ids, *of_copy;
 
 	if (part && part[1] == 'k' && !strchr(part, 'T')) {
 		strv_split(&fields, part + 1, '-');
@@ -41,9 +41,11 @@ static void cut_content(char *text, struct stored_snapshot *ret)
 	ids = fields.count > STORED_NUMBERS ? fields.items[STORED_NUMBERS] : "";
 	for (size_t at = 1; at + STORED_ID_LENGTH <= strlen(ids); at += STORED_ID_LENGTH)
 		strv_take(&ret->servers, xstrndup(ids + at, STORED_ID_LENGTH));
-	if (fields.count > VERSION_FIELD && fields.items[VERSION_FIELD][0] == 'v') {
-		const struct strv numbers = { .items = fields.items + VERSION_FIELD,
-			                      .count = fields.count - VERSION_FIELD };
+	of_copy = fields.count > COPY_FIELD ? fields.items[COPY_FIELD] : "";
+	if (*of_copy != 'n' || str_to_int64(of_copy + 1, &ret->changes) < 0)
+		ret->changes = -1;
+	if (*of_copy == 'v') {
+		const struct strv numbers = { .items = fields.items + COPY_FIELD, .count = fields.count - COPY_FIELD };
 		_cleanup_free_ char *joined = strv_join(&numbers, ".", ".");
 
 		ret->version = xstrdup(joined + 1);
@@ -88,6 +90,8 @@ static int compare(const void *a, const void *b)
 
 	if (left->saved_at != right->saved_at)
 		return left->saved_at < right->saved_at ? -1 : 1;
+	if (left->is_copy && left->numbers[STORED_INDEX] != right->numbers[STORED_INDEX])
+		return left->numbers[STORED_INDEX] < right->numbers[STORED_INDEX] ? -1 : 1;
 	return str_equal(left->name, right->name) ? right->is_remote - left->is_remote
 	                                          : strcmp(left->name, right->name);
 }
@@ -189,7 +193,7 @@ static void add_version(struct buf *name, const char *version)
 }
 
 char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at, const int64_t *numbers,
-                       const struct strv *servers, const char *version)
+                       const struct strv *servers, const char *version, int64_t changes)
 {
 	static const char *const prefixes[STORED_NUMBERS] = { ".k", "-s", "-t", "-i" };
 	_cleanup_free_ char *time = clock_format_rfc3339(saved_at);
@@ -209,6 +213,8 @@ char *stored_copy_name(const char *cluster, const char *series, int64_t saved_at
 			buf_addf(&name, "%.*s", STORED_ID_LENGTH, servers->items[i]);
 	if (version)
 		add_version(&name, version);
+	else if (changes >= 0)
+		buf_addf(&name, "-n%lld", (long long)changes);
 	buf_adds(&name, ".undo.snap");
 	return buf_detach(&name);
 }

@@ -20,9 +20,10 @@ static void pack(const char *state, size_t length, struct buf *packed)
 	archive_pack(packed, meta, strlen(meta), state, length, 0);
 }
 
-static struct snapshot_info inspect(const char *state, size_t length, size_t step, struct snapshot_services *services)
+static struct snapshot_info inspect_with(const char *state, size_t length, size_t step,
+                                         struct snapshot_check_options options)
 {
-	struct snapshot_check *check = snapshot_check_new((struct snapshot_check_options){ .services = services });
+	struct snapshot_check *check = snapshot_check_new(options);
 	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct snapshot_info info = { 0 };
@@ -35,6 +36,11 @@ static struct snapshot_info inspect(const char *state, size_t length, size_t ste
 	cr_assert_eq(snapshot_check_finish(check, &info, &err), 0, "%s", err.message);
 	snapshot_check_free(check);
 	return info;
+}
+
+static struct snapshot_info inspect(const char *state, size_t length, size_t step, struct snapshot_services *services)
+{
+	return inspect_with(state, length, step, (struct snapshot_check_options){ .services = services });
 }
 
 static const struct {
@@ -105,6 +111,28 @@ Test(backup_content, is_counted)
 			             (int)info.counts[cases[i].kind]);
 			cr_expect_eq(total, cases[i].count, "%s: %d in all", cases[i].name, (int)total);
 		}
+	}
+}
+
+#define MODIFIED_AT(index_)                                                                                            \
+	"\x81\xab"                                                                                                     \
+	"ModifyIndex" index_
+#define ENTRY_AT(index_)                                                                                               \
+	"\x16\xb7\xa1k\x81\xa5"                                                                                        \
+	"Entry" MODIFIED_AT(index_)
+
+Test(backup_content, changes_are_the_records_of_users_after_an_index)
+{
+	static const char state[] = HEADER "\x02" MODIFIED_AT("\x05") "\x02" MODIFIED_AT("\x06") ENTRY_AT("\x05")
+	    ENTRY_AT("\x07") "\x11" MODIFIED_AT("\x09") "\x07\x80";
+	static const uint64_t changes_after[] = { [0] = 5, [4] = 5, [5] = 3, [6] = 2, [7] = 1 };
+	static const uint64_t indexes[] = { 0, 4, 5, 6, 7 };
+
+	ARRAY_FOR_EACH (index, indexes, ARRAY_SIZE(indexes)) {
+		const struct snapshot_check_options options = { .visitor.unchanged_index = *index };
+
+		cr_expect_eq(inspect_with(state, sizeof(state) - 1, 1, options).changes, changes_after[*index]);
+		cr_expect_eq(inspect_with(state, sizeof(state) - 1, 4096, options).changes, changes_after[*index]);
 	}
 }
 
