@@ -33,9 +33,10 @@ static bool is_at_most(const struct live_counts *present, enum snapshot_kind kin
 	return present->known[kind] && present->counts[kind] <= limit;
 }
 
-static bool has_lost_all_data(const struct cluster_state *state)
+/* Without a journal, the choice of the ACLs can still find the loss, from the tokens in the Secrets. */
+static bool has_lost_all_data(const struct cluster_state *state, const struct acl_choice *acls)
 {
-	return state->lineage.loss.evidence && !state->lineage.loss.is_partial;
+	return acls->follows_loss || (state->lineage.loss.evidence && !state->lineage.loss.is_partial);
 }
 
 /* Each server registers itself as a service. ACLs that the restore keeps need no copy. */
@@ -72,11 +73,11 @@ static bool is_empty_after_loss(const struct cluster_state *state, const struct 
 }
 
 static bool may_have_data(const struct cluster_state *state, const struct live_counts *present,
-                          const struct snapshot_info *snapshot, enum acl_way acls)
+                          const struct snapshot_info *snapshot, const struct acl_choice *acls)
 {
-	if (has_lost_all_data(state) && is_empty_after_loss(state, present, snapshot))
+	if (has_lost_all_data(state, acls) && is_empty_after_loss(state, present, snapshot))
 		return false;
-	return !restore_may_be_new(state, present, acls) || !is_at_most(present, SNAPSHOT_CONFIG, 0) ||
+	return !restore_may_be_new(state, present, acls->way) || !is_at_most(present, SNAPSHOT_CONFIG, 0) ||
 	       !is_at_most(present, SNAPSHOT_INTENTIONS, 0);
 }
 
@@ -92,13 +93,13 @@ static bool has_more_data(const struct cluster_state *state, const struct live_c
 }
 
 static enum undo_way choose_undo(const struct cluster_state *state, const struct restore_target *target,
-                                 const struct restore_request *request, enum acl_way acls)
+                                 const struct restore_request *request, const struct acl_choice *acls)
 {
 	const enum undo_way way = undo_decide(&request->undo, &target->storage,
 	                                      may_have_data(state, &target->counts, request->snapshot, acls));
 
 	/* The loss has removed the token too. The data is counted once the token has been recreated. */
-	if (way == UNDO_IMPOSSIBLE && target->lacks_token && has_lost_all_data(state))
+	if (way == UNDO_IMPOSSIBLE && target->lacks_token && has_lost_all_data(state, acls))
 		return UNDO_NEEDLESS;
 	return way;
 }
@@ -128,7 +129,7 @@ struct restore_plan restore_plan(const struct cluster_state *state, const struct
 		return plan;
 	}
 	plan.acls = restore_acls_choose(state, &target->acls);
-	plan.undo = choose_undo(state, target, request, plan.acls.way);
+	plan.undo = choose_undo(state, target, request, &plan.acls);
 	/* Without a loss, more data is normal: the user wants to go back. */
 	if (request->is_latest && state->lineage.loss.evidence &&
 	    has_more_data(state, &target->counts, request->snapshot, is_repeated))

@@ -156,3 +156,18 @@ Test(restore_plan, a_confirmed_upload_is_only_finished)
 	cr_expect_not(plan_with(50).only_finishes);
 	journal_run_release(&runs[0]);
 }
+
+Test(restore_plan, a_loss_that_only_the_secrets_show_needs_no_copy_of_an_empty_cluster)
+{
+	_cleanup_json_ cJSON *token = cJSON_Parse("{\"AccessorID\":\"a\",\"SecretID\":\"lost\"}");
+	_cleanup_(acl_set_release) struct acl_set saved = { 0 };
+
+	acl_set_add_listed(&saved, ACL_KIND_TOKEN, token);
+	acl_set_sort(&saved);
+	snapshot.counts[SNAPSHOT_TOKENS] = 1;
+	target.storage.exists = false;
+	target.acls.saved = &saved;
+	target.acls.lost_token = "lost";
+	cr_expect_eq(plan_with(0).undo, UNDO_NEEDLESS);
+	cr_expect_eq(plan_with(1).undo, UNDO_IMPOSSIBLE);
+}
