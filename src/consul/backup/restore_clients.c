@@ -317,6 +317,9 @@ static void conclude_logins(const struct restore_clients *clients, struct strv *
 	if (clients->methods.failures.count == 0)
 		return;
 	strv_add_all(lines, &clients->methods.failures);
+	/* The next step runs the ACL job, which also repairs the auth methods. */
+	if (clients->needs_acl_job)
+		return;
 	command = owner_advice_reapply(clients->state);
 	if (command) {
 		strv_add(lines, "To repair the auth methods, run the chart's ACL job again:");
@@ -369,8 +372,8 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
-	conclude_acl_job(clients, &steps);
 	conclude_logins(clients, &steps);
+	conclude_acl_job(clients, &steps);
 	conclude_tokens(clients, &steps);
 	conclude_ca(clients, &steps);
 	conclude_agents(clients, &steps);

@@ -124,7 +124,8 @@ static void decode_rule(struct source source, struct acl_item *rule)
 	_cleanup_free_ char *type = read_text(source, "BindType"), *name = read_text(source, "BindName");
 	_cleanup_free_ char *selector = read_text(source, "Selector");
 
-	replace_string(&rule->name, xasprintf("%s %s %s %s", rule->method, type, name, selector));
+	replace_string(&rule->name,
+	               xasprintf("%s %s %s%s%s", rule->method, type, name, *selector ? " " : "", selector));
 	if (str_equal(type, "role"))
 		replace_string(&rule->role, TAKE(name));
 }
