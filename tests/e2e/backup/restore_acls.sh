@@ -40,10 +40,17 @@ drop_namespace
 
 install again
 before=$(as_owned && pod_uids)
-restore lost --dry-run
-expect 'the plan knows it beforehand' 0 'does not contain your ACL token' 'auth methods \(1\)' 'came from an auth method login \(1\)'
 restore lost --yes
-expect 'the restore ends healthy' 0 'ACL tokens restored' '^HEALTHY'
+expect 'a snapshot of other servers needs a choice' 4 'is of other servers' '--restore-acls -n' '--restore-acls=false -n'
+check 'the refusal restores nothing' fails_with 'error: 404' api kv/password
+
+restore lost --restore-acls=false --yes
+expect 'only the data is restored on request' 0 'The ACLs stay as they are' '^HEALTHY'
+check 'the data is there' test "$(api 'kv/password?raw')" = secret
+check 'no token of the lost cluster works' is_denied with "$old_component" put kv/lost yes
+
+restore lost --restore-acls --yes
+expect 'the ACLs are restored on request' 0 'These management tokens become valid' '^HEALTHY'
 check "the Secret's token reads the data" test "$(api 'kv/password?raw')" = secret
 check "the server's agent token works" with "$agent" put catalog/register '{"Node": "probe", "Address": "192.0.2.1"}'
 check 'a component that had logged in works' with "$component" put kv/again yes
@@ -56,19 +63,22 @@ check 'nothing of the release has changed' test "$(as_owned && pod_uids)" = "${b
 plugin snapshot save -n "$namespace" "$scratch/same.snap"
 newer=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -r .SecretID)
 restore same --yes
-expect 'a snapshot of the same installation' 0 'newer tokens will stop working'
-check 'takes a newer token back' is_denied with "$newer" api acl/tokens
+expect 'a snapshot of the same installation needs no choice' 0 'The ACLs stay as they are'
+check 'a newer token keeps working' with "$newer" api acl/tokens
+restore same --restore-acls --yes
+expect "with the snapshot's ACLs, the plan names that token" 0 'These tokens stop working'
+check 'and the token is rejected' is_denied with "$newer" api acl/tokens
 
 api snapshot -X PUT --data-binary "@$scratch/lost.snap"
-check 'a restore that ends halfway locks the owner out' is_denied api acl/tokens
-restore lost --yes
-expect 'the same command mends that' 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
+check 'a restore without the plugin locks the owner out' is_denied api acl/tokens
+restore lost --restore-acls=false --yes
+expect 'the plugin mends that' 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
 check "the Secret's token works again" api acl/tokens
 
 again=$namespace owner=$token
 new_namespace acls-open
 check 'a cluster without ACLs' deploy_ours --replicas 1
-restore lost --dry-run
+restore lost --restore-acls --dry-run
 expect 'is warned of' 0 '^Warning: the snapshot contains ACL tokens'
 restore lost --dry-run --key-prefix password
 expect 'also for some keys' 0 '^Warning: the snapshot contains ACL tokens'
@@ -82,5 +92,5 @@ expect 'without any working token, the bootstrap is not reset' 1 'bootstrap no l
 check 'and the data stays' test "$(api 'kv/password?raw')" = secret
 set_secret "$token"
 restore open --yes
-expect 'a file without any token is restored into the release' 0 'contains no management token' 'ACL tokens? restored'
+expect 'a file without any token is restored into the release' 0 'The ACLs stay as they are'
 check "the Secret's token still works" api acl/tokens

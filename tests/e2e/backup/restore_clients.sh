@@ -91,12 +91,10 @@ check 'the clients start' start_clients
 # A later write gives this CA a higher index than the CA in the snapshot, which is what makes the agent's cache stale.
 raise_ca_index() { api connect/ca/configuration | jq --arg ttl "$1" '{Provider, Config} | .Config.LeafCertTTL = $ttl' | put connect/ca/configuration; }
 check 'the mesh CA issues certificates' eval 'raise_ca_index 71h && issues_leaf'
-restore other --dry-run
+restore other --restore-acls --dry-run
 expect 'the plan names the trust domain, the auth method and the workloads' 0 'trust domain changes from' \
-	'snapshot does not contain the following auth methods.*components' 'login tokens of these workloads.*deployment/injector' \
-	'previous mesh CA: deployment/web' '^1\. connect injector' '^2\. mesh pods'
-check 'a dry run changes nothing' injector_works
-restore other --yes
+	'auth methods keep their current settings.*components' 'previous mesh CA: deployment/web' '^1\. mesh pods'
+restore other --restore-acls --yes
 expect 'the restore checks logins and the mesh, and ends with the steps' 0 'auth method components checked' \
 	'still use the previous mesh CA' '^   kubectl consul restart' '^HEALTHY' 'some clients need the following steps'
 steps=$out
@@ -107,10 +105,19 @@ plugin "${printed[@]}" --yes
 expect 'the printed restart' 0
 check 'a certificate for the restored trust domain is issued' until_true 120 issues_leaf
 check 'a login works, although the file lacks the method, the role and the policy' can_log_in
-check 'the injector has lost its token' fails_with 'error: 403' injector_works
-check 'health names the injector' until_true 180 health_says 'CON645'
-show_last
+check 'the injector keeps its token, although the file does not have it' injector_works
+check 'no step restarts the injector' lacks 'deployment/injector' echo "$steps"
 check 'the printed steps run' follow_steps "$steps"
+
+# ------------------------------------------------------------------------------------ an injector without a token
+
+ours snapshot save "$scratch/logged-in.snap"
+check 'the injector loses its token' kube exec deployment/injector -- consul logout -token-file /tmp/token
+check 'health names the injector' until_true 180 health_says 'CON645'
+restore logged-in --yes
+expect 'a restore checks the logins at its end' 0 'have no login token.*deployment/injector'
+check 'the restore does not bring the token back' fails_with 'error: 403' injector_works
+check 'the printed restart of the injector runs' follow_steps "$out"
 check 'the injector works again' until_true 120 injector_works
 check 'health no longer warns' health_omits 'CON64[5-8]'
 
@@ -119,18 +126,13 @@ check 'health no longer warns' health_omits 'CON64[5-8]'
 ours snapshot save "$scratch/same.snap"
 check 'the reviewer is replaced' eval 'void_reviewer && renew_reviewer && until_true 60 can_log_in'
 ours client app shop --to-namespace "$namespace"
-restore same --yes
-expect 'the restore keeps the current JWT' 0 'keep their current Kubernetes address' 'keeps its current reviewer JWT' \
-	'issued a test certificate'
-check 'no step is needed' fails says 'following steps|rollout restart'
-check 'a login works' can_log_in
-check 'the injector keeps its token' injector_works
-
-ours snapshot save "$scratch/valid.snap"
-write_method eyJhbGciOiJSUzI1NiJ9.e30.AAAA
-restore valid --yes
-expect 'a restore undoes a broken JWT' 0 'uses the settings from the snapshot'
-check 'a login works again' can_log_in
+for option in --restore-acls=false --restore-acls; do
+	restore same --yes "$option"
+	expect "$option: the restore checks the mesh CA" 0 'issued a test certificate'
+	check "$option: no step is needed" fails says 'following steps|rollout restart'
+	check "$option: a login works with the current JWT" can_log_in
+	check "$option: the injector keeps its token" injector_works
+done
 
 # ----------------------------------------------------------------------------------- a restore without the plugin
 
@@ -142,7 +144,7 @@ check 'health no longer names the Secret' health_omits CON646
 logins_are_reported() { fails login && health_says CON647; }
 check 'health explains the failing logins' until_true 180 logins_are_reported
 show_last
-restore same --yes
+restore same --restore-acls --yes
 expect 'a restore that cannot repair logins says so' 0 'Pods cannot log in through auth method components' 'explain CON647'
 renew_reviewer
 check 'a login works with a new JWT' until_true 60 can_log_in
