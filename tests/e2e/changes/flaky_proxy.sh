@@ -10,7 +10,7 @@ images=("$E2E_IMAGE" "${E2E_IMAGE#docker.io/}")
 
 binary=$KUBECTL_CONSUL
 flaky() { # ARGUMENT… of the plugin
-	KUBECTL_CONSUL=python3 plugin tests/e2e/support/flaky.py 4 "$scratch/requests" "$binary" "$@" -n "$namespace"
+	KUBECTL_CONSUL=python3 plugin -B tests/e2e/support/flaky.py 4 "$scratch/requests" "$binary" "$@" -n "$namespace"
 	echo "# $1: $(grep -vc ^passed "$scratch/requests") of $(wc -l <"$scratch/requests") requests failed"
 	cat "$scratch/requests" >>"$scratch/all"
 }
