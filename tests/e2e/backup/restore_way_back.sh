@@ -93,6 +93,34 @@ scaled_down() {
 	check_result 'our servers'
 }
 
+accepts() { token=$1 consul_in consul-0 acl token read -self; } # TOKEN
+
+# The last backup has a token that is then revoked, and not all of the application's permissions.
+plain_defaults() {
+	local revoked
+	must_deploy_plain
+	given succeeds client dns
+	given succeeds client token leaver --write-prefix web/
+	revoked=$out
+	users=$namespace target=(-n "$namespace")
+	given app_start web ''
+	given eventually app_is_working
+	given in_app consul kv put web/saved yes
+	given succeeds snapshot schedule --now
+	given succeeds client app web --write-prefix orders/
+	given accepts "$revoked"
+	given succeeds client token leaver --remove
+
+	destroy consul-{0,1,2}
+	lost_at=$SECONDS
+	check 'defaults: health advises a restore' eventually reports CON124 'restore latest'
+	check 'defaults: the command of health restores the data' restore_as_advised
+	check 'defaults: the steps after the restore run' follow_steps
+	check_result defaults
+	check 'defaults: the application has the permission that is newer than the backup' in_app consul kv put orders/1 yes
+	check 'defaults: the revoked token is denied' fails_with 'ACL not found' accepts "$revoked"
+}
+
 # The empty server logs for a while that it does not know its token. No step follows this restore.
 directly_afterward() {
 	given deploy_ours --replicas 1 --acls
@@ -160,5 +188,5 @@ reinstalled() {
 	check_result 'the chart'
 }
 
-[ $# -gt 0 ] || set -- scaled_down directly_afterward reinstalled
+[ $# -gt 0 ] || set -- plain_defaults scaled_down directly_afterward reinstalled
 run_parts "$@"
