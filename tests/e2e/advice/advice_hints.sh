@@ -20,12 +20,12 @@ management() {
 
 	given revoke consul-acl 'agent\.json'
 	given succeeds snapshot save "$scratch/management.snap"
-	answered delete_management_token snapshot restore "$scratch/management.snap" --no-undo -n "$namespace"
+	answered delete_management_token snapshot restore "$scratch/management.snap" --restore-acls --no-undo -n "$namespace"
 	check "the hint creates the servers' token without a management token" \
 		eval 'has_hint_after "pass your management token" "consul deploy" && follow && has_server_tokens'
 
 	given kube delete secret consul-acl
-	ours snapshot restore "$scratch/management.snap" --no-undo --yes
+	ours snapshot restore "$scratch/management.snap" --restore-acls --no-undo --yes
 	check "the hint creates the Secret with the servers' tokens" \
 		eval 'has_hint_after "create it again" "consul deploy" && follow &&
 		has_hint_after "to finish the restore" "consul snapshot" && follow && has_server_tokens'
@@ -44,7 +44,6 @@ add_user() {
 
 move_snapshot_away() { cp "$scratch/keys.snap" "$scratch/whole.snap" && : >"$scratch/keys.snap"; }
 withdraw_rights() { given consul_in consul-0 acl policy update -name user -rules 'operator = "read"'; }
-resolves_consul() { in_pod consul-0 nslookup -type=a consul.service.consul 127.0.0.1:8600; }
 lists_orders() { consul_in consul-0 catalog services | grep -x orders; }
 
 restores() {
@@ -58,14 +57,6 @@ restores() {
 	answered move_snapshot_away snapshot restore "$scratch/keys.snap" -n "$namespace" --key-prefix kept
 	given mv "$scratch/whole.snap" "$scratch/keys.snap"
 	check 'the hint resumes a restore of keys' eval 'has_hint_after "to resume" "consul snapshot" && follow && has_key'
-
-	# In the snapshot, the user's token may not write ACLs, so the plugin cannot repair DNS.
-	given succeeds client dns
-	given grant update write
-	ours snapshot restore "$scratch/keys.snap" --yes --no-undo --token-file "$scratch/user"
-	given grant update write
-	check 'the printed command repairs DNS after a restore' eval 'has_hint_after Reissue "consul client dns" &&
-		fails_with NXDOMAIN resolves_consul && follow && eventually resolves_consul'
 
 	given consul_in consul-0 services register -name orders -address 10.244.200.1
 	given eventually lists_orders

@@ -129,7 +129,7 @@ expect 'fetch does not choose between two clusters' 4 'several schedules' 'snaps
 snapshot fetch "${from[@]}" --series "$series" "$scratch/which.snap"
 check 'unless it is told' cmp "$scratch/which.snap" "$scratch/consul.snap"
 
-snapshot restore "$scratch/consul.snap" --yes
+snapshot restore "$scratch/consul.snap" --restore-acls --yes
 expect 'the snapshot is restored' 0 '^snapshot restored'
 token=$reader
 # Fails if kubectl exec has cut the JSON off.

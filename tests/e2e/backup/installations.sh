@@ -63,7 +63,7 @@ new_namespace drill
 original=$namespace
 plugin_deploy --image "$E2E_IMAGE" --replicas 1 --no-tls --storage-size 1Gi --timeout 8m
 expect 'deploy says that no backup is scheduled' 0 '^backup +no backup scheduled'
-plugin snapshot restore -n "$namespace" "$scratch/drill.snap" --yes
+plugin snapshot restore -n "$namespace" "$scratch/drill.snap" --restore-acls --yes
 check 'the drill has the data' until_true 120 owner_is production
 kube get serviceaccounts,configmaps,secrets,services,statefulsets -l app.kubernetes.io/instance=consul -o json |
 	jq '.items[] | del(.status, .spec.clusterIPs, (.spec.clusterIP | select(. != "None"))) |

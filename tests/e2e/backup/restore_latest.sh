@@ -49,7 +49,7 @@ three_servers() { # OPTION of the schedule…
 	ours health
 	expect 'health dates that backup after the loss' 2 '^last backup .* ago, after the data loss$'
 	ours snapshot restore latest --dry-run
-	expect 'the plan finds the lost token in the snapshot' 0 'clients are kept: .*consul-app-shop'
+	expect 'the plan restores the ACLs without an option' 0 'because the cluster has lost its own'
 	check 'the command of health skips the empty snapshot' follow_health
 	ours snapshot restore latest --yes
 	expect 'the empty snapshot is not selected after the restore either' 4 'before the possible loss .* 40 keys'
@@ -72,11 +72,17 @@ in_remote() {
 	expect 'a new schedule explains how to restore its predecessor' 1 'pass the SAVED time'
 	given back_up
 	read_token
-	check 'a rebuilt cluster is led to the snapshot of the lost cluster' eval 'follow_refusal && is_restored'
+	check 'a rebuilt cluster is led to the snapshot of the lost cluster' eval 'follow_to_rebuild && is_restored'
 	check 'its jobs work after the restore' back_up
 }
 
 follow_refusal() { hints 'consul snapshot restore' snapshot restore latest --yes && [ "$code" = 4 ] && follow; }
+
+# The first refusal names the snapshot, and the second one asks whose ACLs the cluster will have.
+follow_to_rebuild() {
+	out=$(follow_refusal) err=''
+	has_hint_after 'to rebuild that cluster' 'consul snapshot restore' && follow
+}
 
 # Starts a restore that waits at its question until a line is written to $scratch/answer. Sets $asker.
 start_restore() { # OPTION…

@@ -2,6 +2,8 @@
 # A restore can be undone, also after it was killed, and `latest` does not erase data that a user has rescued.
 # shellcheck source=tests/e2e/support/advice/lib.sh
 source "$(dirname "$0")/../support/advice/lib.sh"
+# shellcheck source=tests/e2e/support/backup/kills.sh
+source "$(dirname "$0")/../support/backup/kills.sh"
 
 export_keys() { consul_in consul-0 kv export; }
 has_keys() { export_keys | cmp - "$scratch/$1"; } # EXPORT
@@ -28,42 +30,19 @@ prepare() { # OPTION of the schedule…
 	export_keys >"$scratch/all"
 }
 
-is_restore_finished() {
-	kube get lease consul-kubectl-consul -o json |
-		jq -e '.metadata.annotations["kubectl-consul/journal"] | fromjson | .runs[-1].restore.finished'
-}
-
-# Kills a restore when it prints TEXT. If the restore was faster than the signal, it is undone, and the function fails.
-kill_at() { # TEXT
-	local line pid
-	rm -f "$scratch/lines" && mkfifo "$scratch/lines"
-	"$KUBECTL_CONSUL" snapshot restore latest -n "$namespace" --yes >"$scratch/lines" 2>&1 &
-	pid=$!
-	out='' err=''
-	while read -r line; do
-		out+=$line$'\n'
-		[[ $line != *"$1"* ]] || kill -KILL "$pid"
-	done <"$scratch/lines"
-	wait "$pid" || { [ $? = 137 ] && ! is_restore_finished && return; }
-	succeeds snapshot list -o json && succeeds snapshot restore "$(jq -r '.undoCopies[0].name' <<<"$out")" --yes && false
-}
-
 undo_after_kills() { # PLACE
-	check "$1: a restore is killed before it has saved a copy" until_true 600 kill_at 'An undo copy of the current data'
-	check "$1: a restore is killed after the copy" until_true 600 kill_at 'undo copy saved'
-	check "$1: a restore is killed after the upload" until_true 600 kill_at 'snapshot restored'
+	check "$1: a restore is killed before it has saved a copy" is_killed "$before_copy" latest
+	check "$1: a restore is killed after the copy" is_killed "$after_copy" latest
+	check "$1: a restore is killed after the upload" is_killed "$during_remaining_steps" latest
+	check "$1: latest is the backup, and not a copy" has_keys saved
 	given write_keys meanwhile 1
 	export_keys >"$scratch/meanwhile"
 	ours snapshot restore latest --yes
-	expect "$1: the resumed restore names both copies" 0 'The undo copy .*Z has the data' 'To undo the restore, including'
-	local newer_copy
-	# shellcheck disable=SC2034 # eval uses it
-	newer_copy=$(saved_copy)
-	check "$1: latest is the backup, and not a copy" has_keys saved
+	expect "$1: the same command finishes the restore" 0 'only its remaining steps'
+	check "$1: it keeps a write after the upload" has_keys meanwhile
 	check "$1: the printed command undoes the restore" eval 'follow_undo && has_keys all'
-	check "$1: a write between the attempts can be restored" \
-		eval 'succeeds snapshot restore "$newer_copy" --yes && has_keys meanwhile'
-	check "$1: that restore can be undone as well" eval 'follow_undo && has_keys all'
+	given succeeds snapshot restore latest --yes
+	check "$1: the next restore can be undone as well" eval 'has_keys saved && follow_undo && has_keys all'
 	given succeeds snapshot restore latest --yes
 	given succeeds snapshot schedule --now
 	check "$1: five copies and both backups remain" listed '(.undoCopies | length) == 5 and (.items | length) == 2'

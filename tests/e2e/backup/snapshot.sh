@@ -35,9 +35,9 @@ expect 'all claims and keys are lost' 0 'persistentvolumeclaim/data-consul-2 del
 must_deploy --acls
 read_token
 check 'a new installation is not reported as a loss' until_true 300 lacks 'CON12[45]' "$KUBECTL_CONSUL" health -n "$namespace" -o json
-plugin snapshot restore -n "$namespace" "$scratch/consul.snap"
+plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --restore-acls
 expect 'restore shows what it replaces, and asks' 1 '^keys +0 +1$' '^ACL tokens +4 +5$' 'nothing was changed'
-plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --snapshot "$scratch/before.snap"
+plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --restore-acls --yes --snapshot "$scratch/before.snap"
 expect 'it saves the present data, restores, and the cluster is healthy' 0 '^snapshot saved: ' '^snapshot restored: ' '^HEALTHY'
 plugin exec -n "$namespace" kv get greeting
 expect 'the key is there; the token in the Secret works' 0 '^hello$'
@@ -54,6 +54,6 @@ in_catalog() { # each server with the address of its present pod
 check 'the catalog has the servers that run now' until_true 90 in_catalog
 
 check 'the key is changed' consul_in consul-0 kv put greeting later
-plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --via exec --no-undo
+plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --restore-acls=false --yes --via exec --no-undo
 expect 'restore --via exec' 0 '^keys +1 +1$' '^snapshot restored: ' '^HEALTHY'
 check 'the key is as it was saved' test "$(consul_in consul-0 kv get greeting)" = hello

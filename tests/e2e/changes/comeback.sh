@@ -3,7 +3,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-the_rest_is_long 'servers that could not start again; interrupted rotations and restores'
+the_rest_is_long 'servers that could not start again; interrupted rotations'
 
 pods() { kube get pods -l app.kubernetes.io/instance=consul -o jsonpath='{.items[*].metadata.uid}'; }
 untouched() { [ "$(pods)" = "$before" ]; }
@@ -97,11 +97,3 @@ signalled TERM 'has a new certificate' rotate certs -n "$namespace"
 check 'the same for certificates' until_true 120 reports CON531 'rotate certs'
 plugin rotate certs -n "$namespace"
 check 'which are renewed then' is_unmarked
-
-# It is of a cluster without ACLs, and so lacks our tokens.
-foreign=tests/unit/consul/fixtures/1.8.7/snapshot.tgz
-signalled KILL '^snapshot restored' snapshot restore "$foreign" -n "$namespace" --yes --no-undo
-check 'a restore that was killed before it had made the tokens again is finished' \
-	has_ended 'snapshot restored' snapshot restore "$foreign" -n "$namespace" --yes --no-undo
-read_token
-check 'Consul knows the token of the Secret' consul_in consul-0 acl token list

@@ -67,14 +67,8 @@ fi
 
 client token alice --write-prefix shop/
 alice=$out
-client token audit --policy builtin/global-read-only --expires 8h
-audit=$out
-sleep 1 # The restored token must get a later CreateTime.
 plugin snapshot restore "$scratch/early.snap" -n "$namespace" --yes --no-undo
 check 'a token survives the restore of an older snapshot' responds 200 "$alice" PUT kv/shop/a
-check 'a token with a built-in policy also survives' responds 200 "$audit" GET kv/?keys
-client token audit --expires 8h
-expect 'a restored token keeps its lifetime' 0 'no token was created'
 check 'the restore does not bring a revoked token back' is_listed bob '.permissions == "reads keys shop/" and (.accessors | length) == 1'
 lose_token "$alice"
 client token alice

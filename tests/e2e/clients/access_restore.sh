@@ -124,11 +124,12 @@ check_access 'before a restore'
 
 # ------------------------------------------------------------------------------------------------- restores
 restore early
-show_last
-expect 'the plan names the revoked tokens' 0 'revoked again:[^.]* ci' 'revoked again:[^.]* edited' 'revoked again:[^.]*machine vm1'
-expect 'the plan names what is newer than the snapshot' 0 'given after the snapshot:[^.]*web' 'will be recreated:[^.]*late'
-check 'the snapshot is of this cluster' lacks 'another cluster' echo "$out"
+expect 'a restore keeps the ACLs' 0 'The ACLs stay as they are'
 check_access 'after a restore'
+restore early --restore-acls
+expect 'the plan counts the revoked tokens' 0 "Tokens that stay revoked: ${#revoked[@]}\."
+check 'the snapshot is of this cluster' lacks 'other servers' echo "$out"
+check_access 'after --restore-acls'
 
 check 'a snapshot is restored without the plugin' responds 200 "$token" PUT snapshot --data-binary "@$scratch/early.snap"
 check 'the revoked token writes again' until_true 120 responds 200 "${revoked[ci]}" PUT kv/shop/b
@@ -141,31 +142,14 @@ check 'CON659: the printed commands repair the access' agrees_with_record
 reissue
 check_access 'after the advice'
 
-# The kill follows the upload's line directly, but a slow machine could let the repairs finish first.
-kill_after_upload() {
-	local line pid
-	rm -f "$scratch/lines" && mkfifo "$scratch/lines"
-	"$KUBECTL_CONSUL" snapshot restore "$scratch/early.snap" -n "$namespace" --yes --no-undo >"$scratch/lines" 2>&1 &
-	pid=$!
-	while read -r line; do [[ $line != 'snapshot restored'* ]] || kill -KILL "$pid"; done <"$scratch/lines"
-	wait "$pid"
-	responds 200 "${revoked[ci]}" GET acl/token/self && is_rejected "$late"
-}
-check 'a restore is killed after the upload' until_true 600 kill_after_upload
-restore early
-expect 'the resumed restore names the differences' 0 'recorded permissions that are not in the snapshot:[^.]*web[^.]*second/' 'must be reissued:[^.]* late'
-check 'its commands run' run_printed "$(grep -E '^ +kubectl consul (client|ui)' <<<"$out")"
-all_are_listed_ok() { client list -o json && jq -e 'all(.items[]; .status == "ok" or .name == "brief")' <<<"$out"; }
-check 'the commands after a restore repair every client' all_are_listed_ok
-reissue
-check_access 'after a resumed restore'
-
 destroy consul-0
 has_leader() { address=$(ip_of consul-0) && request none GET status/leader | grep 8300; }
 until_true 300 has_leader
 restore early
-expect 'a restore after a loss names the differences' 0 'revoked again:[^.]* ci' 'must be reissued:[^.]* late' \
-	'kubectl consul client token late'
+expect 'a restore after a loss names the lost tokens' 0 'because the cluster has lost its own' 'kubectl consul client token late'
+check 'its commands run' run_printed "$(grep -E '^ +kubectl consul (client|ui)' <<<"$out")"
+all_are_listed_ok() { client list -o json && jq -e 'all(.items[]; .status == "ok" or .name == "brief")' <<<"$out"; }
+check 'the commands after a restore repair every client' all_are_listed_ok
 reissue
 check_access 'after a loss'
 is_registered() { [ "$(count_of "$token" catalog/service/consul)" = 1 ]; }
@@ -206,15 +190,10 @@ check 'the record has no secret' lacks "$(request "$token" GET acl/tokens | jq -
 plugin snapshot save "$scratch/production.snap" -n "$namespace"
 management=$(accessor_of "$token")
 use_cluster "$staging"
+restore production --restore-acls
+expect 'the plan warns of the other cluster' 0 'the snapshot is of other servers' 'These management tokens become valid' "- .*${management:0:8}"
 restore production --dry-run
-show_last
-expect 'the plan warns of the other cluster' 0 'from another cluster' 'management token, will be valid in both'
-check 'the offered command runs' run_printed "$(grep -E '^ +kubectl consul snapshot restore' <<<"$out") --yes"
-copies_only_keys() { responds 200 "$token" GET kv/shop/a && is_rejected "$ci"; }
-check 'the offered command copies only the keys' copies_only_keys
-restore production
-restore production --dry-run
-expect 'the next plan warns again' 0 'from another cluster'
+expect 'the next restore needs a choice again' 4 'is of other servers'
 check 'the list marks the copy' is_listed ci '.status == "copied"'
 check "the list has the other cluster's management token" jq -e --arg id "$management" '.others[0] | .accessor == $id and .management' <<<"$out"
 client token ci
@@ -231,7 +210,7 @@ check "production's Secret is unchanged" test "$(token_of web)" = "${extended[we
 check_access 'after the copy'
 
 kube delete configmap consul-clients >/dev/null
-restore production
+restore production --restore-acls
 check 'without the record, a restore revokes nothing' have_both_prefixes
 client token ci
 check 'without the record, a client keeps its token' test "$out" = "$ci"

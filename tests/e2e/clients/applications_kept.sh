@@ -60,10 +60,9 @@ ours client app revoked --to-namespace "$users" --remove
 	-X PUT -d "$0" "$CONSUL_HTTP_ADDR/v1/catalog/register"' '{"Node": "vm", "Address": "192.0.2.1", "Service": {"Service": "billing"}}' >/dev/null
 ours snapshot restore "$scratch/early.snap" --yes --no-undo
 expect 'a restore names what is lost' 0 'will be missing after the restore: former\.' 'will be lost: billing\.' 'missing temporarily: [^.]*near' \
-	'revoked after the snapshot will work again' 'revoked again:[^.]* revoked' \
-	'does not recognize the ACL token for secret/forged'
+	'The ACLs stay as they are'
 check 'both work after it, without a restart' both_work
-check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1
+check 'a policy that is newer than the snapshot still counts' as_app direct kv put shared/a 1
 is_known() { token=$1 consul_in consul-0 acl token read -self; }
 check 'the revoked token stays revoked' fails_with 'ACL not found' is_known "$revoked"
 check 'a Secret alone gets no token' fails_with 'ACL not found' is_known "$forged"

@@ -157,7 +157,7 @@ ours snapshot save "$scratch/before.snap"
 ours client machine vm2 "$scratch/vm2"
 expect 'a second machine is added after a snapshot' 0
 ours snapshot restore "$scratch/before.snap" --yes --no-undo
-expect 'snapshot restore names the machines' 0 'machine vm2'
+expect 'snapshot restore keeps the ACLs' 0 'The ACLs stay as they are'
 check 'the restore keeps the token that the snapshot lacks' until_true 300 is_valid "$scratch/vm2"
 
 ours client machine vm2 --remove

@@ -54,7 +54,7 @@ misses_only_announced() {
 	local text pattern
 	text=$(sed -z 's/\n  */ /g' <<<"$out"$'\n'"$err") # unwraps the findings of health
 	for pattern in "$kubelet_was_refused" "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
-	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested|unknown whether the snapshot|lack that permission|could not be checked or repaired|might not be enforced).{0,120}' <<<"$text" &&
+	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested|unknown whether the snapshot|lack that permission|might not be enforced).{0,120}' <<<"$text" &&
 		refused_only_withheld
 }
 

@@ -36,6 +36,6 @@ check 'only the PVC of the backups is left' until_true 300 has_only_backups
 must_deploy --name "$cluster" --replicas 1 --acls
 ours snapshot fetch "$scratch/backup.snap" --timeout 10m
 expect 'the backup is found' 0
-ours snapshot restore "$scratch/backup.snap" --yes --timeout 10m
+ours snapshot restore "$scratch/backup.snap" --restore-acls --yes --timeout 10m
 expect 'a new cluster restores the backup' 0
 check 'the key is back' test "$(answer_of consul kv get kept)" = yes
