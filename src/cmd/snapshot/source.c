@@ -156,7 +156,7 @@ static int read_scheduled(const struct cmd_context *context, const char *operand
 	               : listing_read(context, &(struct snapshot_remote){ 0 }, &places, err)) < 0) {
 		if (err->kind != ERR_NOT_FOUND || places.template)
 			return -1;
-		replace_string(&err->hint, xstrdup("to restore from a bucket, see: kubectl consul explain backup"));
+		replace_string(&err->hint, xstrdup("to restore from a bucket, see: kubectl consul explain drills"));
 		return err_wrap(err, "%s is not a local file", operand);
 	}
 	if (is_latest)
