@@ -23,7 +23,7 @@ struct undo_request {
 	const struct cluster_state *state;
 	const struct server *leader; /* The source of the copy. It is another server if the leader is damaged. */
 	bool precedes_upgrade;
-	const struct promises *approved; /* No earlier run's copy is removed unless this plan has named it. */
+	const struct promises *approved; /* No earlier run's copy is removed unless this plan has named it. May be NULL. */
 	int64_t deadline_ms;             /* Progress extends the deadline by cluster->idle_ms. */
 };
 

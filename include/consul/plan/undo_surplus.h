@@ -4,6 +4,7 @@
  * No file name proves that a copy is redundant, so a run removes only copies that its plan has named. A plan cannot list
  * the storage, because that needs a pod. Instead, each run that has stored a copy selects the surplus for the next run,
  * and records it in the journal. If that record is lost, the next run removes nothing, and the run after it catches up.
+ * Only a restore removes copies, because a removal needs a confirmation, which a script that runs `deploy` may not give.
  *
  * Copies without changes are selected first, and then the oldest ones. In both groups, some copies come last, so that
  * repeated restores do not displace them: the newest copy with changes, and the copy with the most changes in the last

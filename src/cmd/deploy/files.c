@@ -246,22 +246,6 @@ static int check(struct deploy_run *run, const struct pass *pass, struct err *er
 	return err_is_set(err) ? -1 : validate(run, pass, true, err);
 }
 
-static void promise_removals(const struct pass *pass, struct promises *ret)
-{
-	ARRAY_FOR_EACH (saving, pass->savings, pass->saving_count)
-		if (saving->undo.way == UNDO_STORAGE)
-			undo_promise_removals(&saving->storage.surplus, NULL, NULL, ret);
-}
-
-static void print_removals(const struct deploy_run *run, const struct pass *pass)
-{
-	_cleanup_promises_ struct promises removals = { 0 };
-
-	promise_removals(pass, &removals);
-	ARRAY_FOR_EACH (removal, removals.items, removals.count)
-		cmd_notify(run->context, "Warning: %s.", removal->text);
-}
-
 static void print_savings(const struct deploy_run *run, const struct pass *pass)
 {
 	if (err_is_set(&pass->undo_refusal)) {
@@ -272,7 +256,6 @@ static void print_savings(const struct deploy_run *run, const struct pass *pass)
 		if (saving->undo.is_irreversible && deploy_undo_title(&saving->undo))
 			cmd_notify(run->context, "Before it changes statefulset.apps/%s, deploy would %s.",
 			           saving->set_name, deploy_undo_title(&saving->undo));
-	print_removals(run, pass);
 }
 
 static int show_difference(struct deploy_run *run, struct pass *pass, struct err *err)
@@ -354,18 +337,15 @@ static int plan_pass(void *context, struct promises *ret, struct err *err)
 			promise_copy(saving->set_name, ret);
 	ARRAY_FOR_EACH (name, files->run->saved_sets.items, files->run->saved_sets.count)
 		promise_copy(*name, ret);
-	promise_removals(&files->pass, ret);
 	return 0;
 }
 
 /* read_pass has already printed the warnings and the losses. */
 static int show_pass(void *context, bool asks, struct err *err)
 {
-	const struct files_run *files = context;
-	const struct cmd_context *command = files->run->context;
+	const struct cmd_context *command = ((const struct files_run *)context)->run->context;
 
 	(void)asks, (void)err;
-	print_removals(files->run, &files->pass);
 	connect_print_warnings(command, command->connection);
 	return 0;
 }

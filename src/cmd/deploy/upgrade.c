@@ -124,16 +124,13 @@ int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const str
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(undo_copy_release) struct undo_copy copy = { 0 };
 	_cleanup_free_ char *file = file_for(run, set_name);
-	_cleanup_promises_ struct promises approved = { 0 };
 	struct undo_request request = { .state = &state,
-		                        .approved = &approved,
 		                        .precedes_upgrade = true,
 		                        .deadline_ms = cmd_deadline_ms(run->context, SAVE_TIMEOUT_MS) };
 
 	if (deploy_check_undo(undo, storage, NULL, err) < 0 ||
 	    save_find_leader(cluster, &state, &request.leader, err) < 0)
 		return -1;
-	undo_promise_removals(&storage->surplus, NULL, NULL, &approved);
 	if (save_undo_copy(run->context, cluster, file, &request, &copy, err) < 0)
 		return -1;
 	strv_add(&run->saved_sets, set_name);

@@ -234,7 +234,7 @@ void undo_store_prune(struct undo_store *store, const struct undo_request *reque
 	if (!store->newest)
 		return;
 	remove_superseded(store, progress);
-	if (may_remove(store))
+	if (request->approved && may_remove(store))
 		remove_named(store, request->approved, progress);
 	record_surplus(store);
 }

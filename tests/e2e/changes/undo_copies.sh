@@ -43,14 +43,12 @@ removal() {
 	given kube delete lease consul-kubectl-consul
 	ours snapshot restore "$scratch/key.snap" --yes
 	check 'without the journal, a restore names and removes no copy' eval '[ "$code" = 0 ] && ! grep "old undo copy" <<<"$out$err"'
-	given succeeds deploy -o yaml
-	printf '%s\n' "${out//:${old##*:}/:1.10.12}" >"$scratch/next.yaml"
-	ours deploy -f "$scratch/next.yaml"
-	expect 'a file names the copy, and needs a confirmation' 1 'the old undo copy' 'cannot ask for confirmation'
-	ours upgrade 1.10.12 --dry-run
-	named=$(grep -oE 'the old undo copy [-0-9T:]+Z' <<<"$out" | awk '{ print $NF }' | tr -d : | paste -sd '|')
 	ours upgrade 1.10.12 --yes
-	expect 'an upgrade removes a copy that its dry run has named' 0 "removed the old undo copy consul-($named)\\."
+	check 'an upgrade removes no copy' eval '[ "$code" = 0 ] && ! grep "old undo copy" <<<"$out$err"'
+	ours snapshot restore "$scratch/key.snap" --dry-run
+	named=$(grep -oE 'the old undo copy [-0-9T:]+Z' <<<"$out" | awk '{ print $NF }' | tr -d : | paste -sd '|')
+	ours snapshot restore "$scratch/key.snap" --yes
+	expect 'a restore removes a copy that its dry run has named' 0 "removed the old undo copy consul-($named)\\."
 }
 
 without_schedule() {

@@ -1,7 +1,6 @@
 /* This file plans STAGE_SNAPSHOT, and decides whether a change of the image needs an undo copy (consul/plan/undo.h). */
 #include "consul/deploy/read/last_run.h"
 #include "consul/deploy/want/upgrade_path.h"
-#include "consul/plan/undo_surplus.h"
 #include "consul/preflight/preflight.h"
 #include "planner.h"
 
@@ -117,16 +116,6 @@ void plan_undo(struct stage_planner *planner)
 		plan_snapshot(planner);
 }
 
-static void name_removals(struct stage_planner *planner, struct deploy_stage *stage)
-{
-	_cleanup_promises_ struct promises removals = { 0 };
-
-	undo_promise_removals(&planner->observed->storage.surplus, NULL, NULL, &removals);
-	ARRAY_FOR_EACH (removal, removals.items, removals.count)
-		strv_add(&stage->notes, removal->text);
-	promises_add_all(&planner->plan->promises, &removals);
-}
-
 /* A refused plan has the stage too, because the executor ignores a refusal once the run has changed the cluster. */
 void plan_snapshot(struct stage_planner *planner)
 {
@@ -141,8 +130,6 @@ void plan_snapshot(struct stage_planner *planner)
 		return;
 	stage = stage_add(planner, STAGE_SNAPSHOT, "%s", title);
 	stage->needs = undo->way == UNDO_STORAGE ? NEED_UNDO : 0u;
-	if (undo->way == UNDO_STORAGE)
-		name_removals(planner, stage);
 	if (undo->is_irreversible && planner->existing->state == DEPLOY_STOPPED)
 		strv_addf(&stage->notes, "the servers first start with %s; if they cannot, add --no-undo",
 		          present_image(planner->existing));
