@@ -54,8 +54,9 @@ static int find_server(const void *context, unsigned wants, struct cluster_state
 static void print_result(const void *context, const char *line)
 {
 	FILE *output = ((const struct cmd_context *)context)->output;
+	_cleanup_free_ char *shown = str_visible(line, 0);
 
-	fprintf(output, "%s\n", line);
+	fprintf(output, "%s\n", shown);
 	fflush(output);
 }
 
