@@ -191,7 +191,10 @@ static const char *earlier_undo_of(const struct journal_restore *unfinished)
 {
 	if (!unfinished || unfinished->is_uploaded)
 		return NULL;
-	return unfinished->earlier_undo ? unfinished->earlier_undo : unfinished->undo;
+	if (unfinished->earlier_undo)
+		return unfinished->earlier_undo;
+	/* Earlier releases recorded only the name of a stored copy. */
+	return unfinished->undo ? unfinished->undo : unfinished->copy;
 }
 
 void restore_plan_record(const struct restore_plan *plan, const struct cluster_state *state,
