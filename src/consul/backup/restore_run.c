@@ -279,17 +279,27 @@ int restore_run_revive_token(struct restore_run *run, const struct progress *pro
 }
 
 /* After a loss of data, a token in the Secrets can be missing from both the snapshot and the cluster. */
+static int add_own_tokens(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct acl_caller caller = restore_run_caller(run);
+
+	if (restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err) < 0)
+		return -1;
+	return snapshot_token_add(caller.client, &run->state, run->leader, caller.access, &progress->lease,
+	                          run->deadline_ms, err);
+}
+
 static int complete_acls(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	const struct acl_caller caller = restore_run_caller(run);
 
-	if (access_is_secured(&run->state.set)) {
-		if (restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms,
-		                        err) < 0)
+	if (access_is_secured(&run->state.set) && add_own_tokens(run, progress, err) < 0) {
+		/* A user who may not read a Secret could otherwise never finish the restore. */
+		if (err->kind != ERR_FORBIDDEN)
 			return -1;
-		if (snapshot_token_add(caller.client, &run->state, run->leader, caller.access, &progress->lease,
-		                       run->deadline_ms, err) < 0)
-			return -1;
+		progress_notify(progress, "Warning: not checked: the tokens of the servers and the backups (%s)",
+		                err->message);
+		err_release(err);
 	}
 	if (acl_lists_read(&caller, &run->access.lists, err) < 0)
 		return -1;
