@@ -78,11 +78,16 @@ void cli_run_on(struct cluster *cluster, const char *const *words, struct run_re
 
 struct running *cli_start_untimed(const struct apiserver *api, enum cli_waits waits, const struct run_options *options)
 {
-	_cleanup_free_ char *port = xasprintf("APISERVER_PORT=%u", apiserver_port(api));
+	_cleanup_strv_ struct strv environment = STRV_INIT;
 	struct run_options untimed = *options;
 
+	strv_addf(&environment, "APISERVER_PORT=%u", apiserver_port(api));
+	if (waits == CLI_SKIPS_WAITS)
+		strv_add(&environment, "IDLE_CLOCK_SKIPS=1");
+	for (const char *const *variable = options->environment; variable && *variable; variable++)
+		strv_add(&environment, *variable);
 	untimed.program = UNTIMED_PLUGIN;
-	untimed.environment = RUN_ARGV(port, waits == CLI_SKIPS_WAITS ? "IDLE_CLOCK_SKIPS=1" : NULL);
+	untimed.environment = (const char *const *)environment.items;
 	return run_start(&untimed);
 }
 

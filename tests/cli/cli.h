@@ -42,7 +42,7 @@ enum cli_waits { CLI_WAITS, CLI_SKIPS_WAITS };
 void cli_run_untimed(const struct apiserver *api, const char *kubeconfig, enum cli_waits waits, const char *const *words,
                      struct run_result *ret_result);
 
-/* Like run_start, with the same plugin. It replaces the program and the environment of `options`. */
+/* Like run_start, with the same plugin. It replaces the program of `options`, and extends its environment. */
 struct running *cli_start_untimed(const struct apiserver *api, enum cli_waits waits, const struct run_options *options);
 
 /* Like cli_run_on, and asserts the exit code and a text. cli_output_on returns standard output as a new string. */

@@ -57,7 +57,7 @@ static void on_inspect(void *context, const struct exec_request *request, struct
 	cr_assert_geq(index, 0);
 	answer->scratch.max = BUF_TEXT_MAX;
 	buf_adds(&answer->scratch, "node-id ");
-	cluster_node_id((size_t)index, &answer->scratch);
+	cluster_node_id(state, (size_t)index, &answer->scratch);
 	buf_addf(&answer->scratch, "\nraft %s\nkib 68\nwritable yes\npeers %s\nend\n",
 	         is_empty(state, (size_t)index) ? "no" : "yes", play->waits && index == 2 ? "yes" : "no");
 	answer->output = buf_text(&answer->scratch);

@@ -6,7 +6,7 @@
 
 #include "util/mem.h"
 
-#define LAST_INDEX   ((uint64_t)1000)
+#define LAST_INDEX   1000
 #define DEFAULT_TERM ((uint64_t)3)
 #define ESCAPES      "\\u001b[31m\\u001b]0;owned\\u0007\\u202e\\u009b2J\\n\377"
 
@@ -86,9 +86,14 @@ void cluster_ip(size_t index, struct buf *out)
 	buf_addf(out, "10.244.%zu.%zu", index / 250, index % 250 + 2);
 }
 
-void cluster_node_id(size_t index, struct buf *out)
+int64_t cluster_index(const struct cluster_state *state)
 {
-	buf_addf(out, "5d3e4a62-66fb-3971-84a9-%012zu", index);
+	return LAST_INDEX + state->index_gain;
+}
+
+void cluster_node_id(const struct cluster_state *state, size_t index, struct buf *out)
+{
+	buf_addf(out, "%08x-66fb-3971-84a9-%012zu", 0x5d3e4a62 ^ state->generation << 24, index);
 }
 
 /* --------------------------------------------------------------------------------------------- members */
@@ -117,7 +122,7 @@ static void add_member(const struct cluster_state *state, size_t viewer, size_t 
 	         "\",\"Port\":8301,\"Tags\":{\"acls\":\"0\",\"build\":\"%s:\",\"dc\":\"dc1\",\"expect\":\"3\",\"ft_"
 	         "fs\":\"1\",\"id\":\"",
 	         cluster_version(&state->servers[index]));
-	cluster_node_id(index, out);
+	cluster_node_id(state, index, out);
 	buf_addf(out,
 	         "\",\"port\":\"8300\",\"raft_vsn\":\"3\",\"role\":\"consul\",\"segment\":\"\",\"vsn\":\"2\",\"vsn_"
 	         "max\":\"3\","
@@ -153,7 +158,7 @@ static void add_raft_server(const struct cluster_state *state, size_t viewer, si
 	bool leads = cluster_leader_of(state, viewer) == (int)index;
 
 	buf_adds(out, "{\"ID\":\"");
-	cluster_node_id(index, out);
+	cluster_node_id(state, index, out);
 	buf_addf(out, "\",\"Node\":\"%s\",\"Address\":\"", member == '-' ? "(unknown)" : state->names[index]);
 	cluster_ip(index, out);
 	buf_addf(out, ":8300\",\"Leader\":%s,\"ProtocolVersion\":\"3\",\"Voter\":%s}", leads ? "true" : "false",
@@ -191,7 +196,7 @@ void cluster_latest_configuration(const struct cluster_state *state, size_t view
 		if (letter == '-')
 			continue;
 		buf_addf(out, "%s{Suffrage:%s ID:", separator, letter == 'V' ? "Voter" : "Nonvoter");
-		cluster_node_id(i, out);
+		cluster_node_id(state, i, out);
 		buf_adds(out, " Address:");
 		cluster_ip(i, out);
 		buf_adds(out, ":8300}");
@@ -227,7 +232,7 @@ static void add_raft_statistics(const struct cluster_state *state, size_t index,
 {
 	const struct cluster_server *server = &state->servers[index];
 	int leader = cluster_leader_of(state, index);
-	uint64_t last = LAST_INDEX - server->lag;
+	uint64_t last = (uint64_t)cluster_index(state) - server->lag;
 	size_t voters = count_voters(state, index);
 
 	buf_addf(out,
@@ -299,7 +304,7 @@ static void add_self(const struct cluster_state *state, size_t index, struct buf
 
 	buf_addf(out, "{\"Config\":{\"Datacenter\":\"dc1\",\"NodeName\":\"%s%s\",\"NodeID\":\"", escapes ? ESCAPES : "",
 	         state->names[index]);
-	cluster_node_id(index, out);
+	cluster_node_id(state, index, out);
 	buf_addf(out, "\",\"Revision\":\"\",\"Server\":true,\"Version\":\"%s%s\"},", cluster_version(server),
 	         escapes ? ESCAPES : "");
 	buf_addf(

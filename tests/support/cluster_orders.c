@@ -106,7 +106,7 @@ static int find_peer(const struct cluster_state *state, const char *id, const ch
 	for (size_t i = 0; i < state->count; i++) {
 		_cleanup_buf_ struct buf own_id = BUF_TEXT, own_address = BUF_TEXT;
 
-		cluster_node_id(i, &own_id);
+		cluster_node_id(state, i, &own_id);
 		cluster_ip(i, &own_address);
 		buf_adds(&own_address, ":8300");
 		if (state->servers[i].peer != '-' &&

@@ -24,6 +24,8 @@ struct cluster_state {
 	int leader; /* server number, or -1 */
 	int64_t min_quorum; /* autopilot's */
 	int64_t autopilot_index;
+	int64_t index_gain;  /* How far the Raft index has moved from its usual value. */
+	unsigned generation; /* Servers of different generations have different node IDs. */
 	const struct cluster_options *options;
 };
 
@@ -99,7 +101,8 @@ int cluster_leader_of(const struct cluster_state *state, size_t viewer);
 
 const char *cluster_version(const struct cluster_server *server);
 void cluster_ip(size_t index, struct buf *out);
-void cluster_node_id(size_t index, struct buf *out);
+void cluster_node_id(const struct cluster_state *state, size_t index, struct buf *out);
+int64_t cluster_index(const struct cluster_state *state); /* The Raft index of the leader. */
 
 /* The HTTP status and body of the agent's answer to path. */
 int cluster_agent_answer(const struct cluster_state *state, size_t index, const char *path, struct buf *out);

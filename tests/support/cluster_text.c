@@ -66,7 +66,7 @@ static void print_members(const struct cluster_state *state, size_t index, bool 
 			continue;
 		}
 		buf_addf(out, "acls=0,build=%s:,dc=dc1,expect=3,ft_fs=1,id=", version);
-		cluster_node_id(i, out);
+		cluster_node_id(state, i, out);
 		buf_adds(
 		    out,
 		    ",port=8300,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=8302\n");
@@ -92,7 +92,7 @@ static int print_peers(const struct cluster_state *state, size_t index, struct b
 
 		if (letter == '-')
 			continue;
-		cluster_node_id(i, &id);
+		cluster_node_id(state, i, &id);
 		buf_addf(out, "%-*s  %-36s  %-21s  %-8s  %-5s  3\n", width,
 		         member == '-' ? "(unknown)" : state->names[i], buf_text(&id), address,
 		         leader == (int)i ? "leader" : "follower", letter == 'V' ? "true" : "false");

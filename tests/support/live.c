@@ -18,6 +18,12 @@ cJSON *live_now(const struct live *live)
 	return json_string(text);
 }
 
+cJSON *live_next_index(struct live *live)
+{
+	live->state.index_gain++;
+	return json_int(cluster_index(&live->state));
+}
+
 void live_answer_text(struct http_answer *answer, int status, const char *text)
 {
 	answer->status = status;
@@ -92,9 +98,8 @@ struct live *live_new(void)
 
 	live->objects = cJSON_CreateObject();
 	live->applied = cJSON_CreateObject();
-	live->data = cJSON_Parse("{\"keys\":{},\"policies\":{},\"tokens\":{},\"nodes\":{}}");
-	live->runtime =
-	    cJSON_Parse("{\"keyring\":{},\"certificates\":{},\"failed\":{},\"snapshots\":{},\"copies\":{}}");
+	live->data = live_empty_data();
+	live->runtime = cJSON_Parse("{\"keyring\":{},\"certificates\":{},\"failed\":{},\"copies\":{}}");
 	live->state = (struct cluster_state){ .namespace_name = LIVE_NAMESPACE,
 		                              .set = "consul",
 		                              .container = "consul",
@@ -153,11 +158,22 @@ static enum port_kind choose_port(void *context, const char *pod, uint16_t port)
 	return PORT_HTTPS;
 }
 
+static void show_request(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct live *live = context;
+
+	answer->status = HTTP_PASS;
+	if (live->on_request)
+		live->on_request(live->on_request_context, request, answer);
+}
+
 void live_serve(struct live *live, const char *directory, const struct apiserver_route *first)
 {
 	live->directory = directory;
-	live->routes[0] = (struct apiserver_route){ .path = "*", .make = live_answer_kubernetes, .context = live };
-	live->routes[1] = (struct apiserver_route){ .pod = "*", .make = live_answer_consul, .context = live };
+	live->routes[0] = (struct apiserver_route){ .path = "*", .make = show_request, .context = live };
+	live->routes[1] = (struct apiserver_route){ .pod = "*", .make = show_request, .context = live };
+	live->routes[2] = (struct apiserver_route){ .path = "*", .make = live_answer_kubernetes, .context = live };
+	live->routes[3] = (struct apiserver_route){ .pod = "*", .make = live_answer_consul, .context = live };
 	live->execs[0] = (struct apiserver_exec){ .pod = "*", .command = "* sh hold", .answer.end = EXEC_HANG };
 	live->execs[1] = (struct apiserver_exec){
 		.pod = "*", .command = "* store_*_copy *", .make = live_run_command, .context = live, .input_bytes = 1
@@ -190,6 +206,7 @@ void live_free(struct live *live)
 		pki_pair_release(&live->certificates[i]);
 		SSL_CTX_free(live->ports[i].tls);
 	}
+	free(live->sent);
 	free(live->kubeconfig);
 	free(live);
 }

@@ -26,17 +26,21 @@ struct live {
 	/* The state, which live_copy copies. */
 	cJSON *objects; /* Kubernetes objects by their paths. */
 	cJSON *applied; /* The last server-side apply for each "MANAGER PATH". */
-	cJSON *data;    /* What a snapshot contains: "keys", "policies", "tokens" and "nodes". */
-	/* The "keyring", loaded "certificates", "failed" agents, "snapshots", stored "copies" and each server's "services". */
+	cJSON *data;    /* What a snapshot contains: "keys", "nodes", and the kinds of ACL objects (see live_set_acl). */
+	/* The "keyring", loaded "certificates", "failed" agents, stored "copies" and each server's "services". */
 	cJSON *runtime;
 	struct cluster_server servers[LIVE_SERVERS];
 	char versions[LIVE_SERVERS][LIVE_VERSION_MAX];
 	struct cluster_state state;
-	int serial; /* The source of UIDs, resource versions and indexes. */
+	int serial; /* The source of UIDs, resource versions and IDs. */
 
 	/* What has happened since live_new or live_copy. */
 	struct strv events;     /* Steps that cannot be taken back, such as "deleted PATH", in their order. */
 	struct strv unscripted; /* Requests and commands that this stand-in does not know. */
+
+	/* Optional. Sees each request first, and answers it by setting answer->status, which is HTTP_PASS at first. */
+	http_answer_fn *on_request;
+	void *on_request_context;
 
 	/* Set by live_serve. */
 	struct apiserver *api;
@@ -45,11 +49,12 @@ struct live {
 	/* Internal. */
 	int64_t ahead_s; /* See live_now. */
 	char date[64];
+	char *sent; /* The snapshot that was sent last, in base64. */
 	const char *directory;
 	struct cluster_options options;
 	char *names[LIVE_SERVERS];
 	struct pki_pair certificates[LIVE_SERVERS];
-	struct apiserver_route routes[3];
+	struct apiserver_route routes[5];
 	struct apiserver_exec execs[4];
 	struct apiserver_port ports[LIVE_SERVERS + 1];
 };
@@ -79,6 +84,18 @@ char *live_secret(const struct live *live, const char *name, const char *key);
 /* Sets a key in Consul. */
 void live_set_key(struct live *live, const char *key, const char *value);
 
+/*
+ * Writes an ACL object as the API shows it, and takes ownership of it. NULL deletes the object. `kind` is the name of the
+ * API's list. `key` is the accessor ID of a token, the ID of a binding rule, and the name of any other object.
+ */
+void live_set_acl(struct live *live, const char *kind, const char *key, cJSON *object);
+
+/* Replaces the pods and volumes of all servers. The new servers have other node IDs, and no data. */
+void live_lose_data(struct live *live);
+
+/* Appends an archive with the data. The `length` bytes of `extra` follow the last record, and may be NULL. */
+void live_save_snapshot(struct live *live, const void *extra, size_t length, struct buf *out);
+
 /* ------------------------------------------------------------------- between the files of this module */
 
 /*
@@ -86,6 +103,9 @@ void live_set_key(struct live *live, const char *key, const char *value);
  * no command has to wait for a real second.
  */
 cJSON *live_now(const struct live *live);
+
+/* Raises the Raft index, as each write does, and returns the index as a new JSON number. */
+cJSON *live_next_index(struct live *live);
 
 void live_answer_text(struct http_answer *answer, int status, const char *text);
 void live_answer_json(struct http_answer *answer, int status, cJSON *json); /* Takes ownership of json. */
@@ -113,7 +133,10 @@ void live_answer_acl(struct live *live, const struct apiserver_request *request,
 /* live_data.c. Returns false if the request is not about keys, the catalog or snapshots. */
 bool live_answer_data(struct live *live, size_t viewer, const struct apiserver_request *request,
                       struct http_answer *answer);
-void live_save_snapshot(struct live *live, struct buf *out);
+
+/* live_snapshot.c. live_empty_data returns a new value for live->data. */
+void live_answer_snapshot(struct live *live, const struct apiserver_request *request, struct http_answer *answer);
+cJSON *live_empty_data(void);
 
 /* live_consul.c. Returns the members that the server sees, as a new array. */
 cJSON *live_members(const struct live *live, size_t viewer);

@@ -1,4 +1,4 @@
-/* See live.h: Consul's tokens, which are stored by their accessor IDs, and its policies, which are stored by name. */
+/* See live.h: Consul's ACLs. The API lists all kinds of objects, and writes only tokens and policies. */
 #include "live.h"
 
 #include <stdlib.h>
@@ -13,7 +13,16 @@
 
 static cJSON *new_id(struct live *live)
 {
-	return json_stringf("ac100000-0000-4000-8000-%012d", ++live->serial);
+	return json_stringf("ac1000%02x-0000-4000-8000-%012d", live->state.generation, ++live->serial);
+}
+
+void live_set_acl(struct live *live, const char *kind, const char *key, cJSON *object)
+{
+	_cleanup_json_ cJSON *index = live_next_index(live);
+
+	if (object)
+		json_set(object, "ModifyIndex", TAKE(index));
+	json_set(json_member(live->data, kind), key, object);
 }
 
 static const cJSON *token_of(const struct live *live, const struct apiserver_request *request)
@@ -83,7 +92,7 @@ static bool resolve_links(const struct live *live, cJSON *token)
 
 static void put_token(struct live *live, cJSON *token, bool is_new, struct http_answer *answer)
 {
-	cJSON *tokens = json_member(live->data, "tokens");
+	const cJSON *tokens = json_get(live->data, "tokens");
 	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
 
 	if (!json_get(token, "SecretID"))
@@ -100,13 +109,13 @@ static void put_token(struct live *live, cJSON *token, bool is_new, struct http_
 	}
 	if (is_new)
 		json_set(token, "CreateTime", json_string(now));
-	json_set(tokens, json_string_at(token, "AccessorID"), cJSON_Duplicate(token, true));
+	live_set_acl(live, "tokens", json_string_at(token, "AccessorID"), cJSON_Duplicate(token, true));
 	live_answer_json(answer, 200, cJSON_Duplicate(token, true));
 }
 
 static void put_policy(struct live *live, cJSON *policy, bool is_new, struct http_answer *answer)
 {
-	cJSON *policies = json_member(live->data, "policies");
+	const cJSON *policies = json_get(live->data, "policies");
 
 	if (is_new && json_get(policies, json_string_at(policy, "Name"))) {
 		live_answer_text(answer, 500, "Invalid Policy: A Policy with this Name already exists");
@@ -114,7 +123,7 @@ static void put_policy(struct live *live, cJSON *policy, bool is_new, struct htt
 	}
 	if (!json_get(policy, "ID"))
 		json_set(policy, "ID", new_id(live));
-	json_set(policies, json_string_at(policy, "Name"), cJSON_Duplicate(policy, true));
+	live_set_acl(live, "policies", json_string_at(policy, "Name"), cJSON_Duplicate(policy, true));
 	live_answer_json(answer, 200, cJSON_Duplicate(policy, true));
 }
 
@@ -161,7 +170,7 @@ static void answer_object(struct live *live, const struct apiserver_request *req
 {
 	const bool is_token = strstr(request->path, "/token/");
 	const char *last = strrchr(request->path, '/') + 1;
-	cJSON *objects = json_member(live->data, is_token ? "tokens" : "policies");
+	const cJSON *objects = json_get(live->data, is_token ? "tokens" : "policies");
 	const cJSON *object = json_get(objects, last) ? json_get(objects, last) : json_find(objects, "ID", last);
 
 	if (str_equal(last, "self"))
@@ -173,7 +182,7 @@ static void answer_object(struct live *live, const struct apiserver_request *req
 	} else {
 		strv_addf(&live->events, "deleted the ACL object %s",
 		          json_string_or(object, is_token ? "Description" : "Name", ""));
-		json_set(objects, object->string, NULL);
+		live_set_acl(live, objects->string, object->string, NULL);
 		live_answer_text(answer, 200, "true");
 	}
 }
@@ -188,7 +197,7 @@ void live_answer_acl(struct live *live, const struct apiserver_request *request,
 		bootstrap(live, body, answer);
 	else if (str_equal(rest, "authorize"))
 		answer_rights(request, body, answer);
-	else if (str_equal(rest, "tokens") || str_equal(rest, "policies"))
+	else if (str_is_one_of(rest, WORDS("tokens", "policies", "roles", "auth-methods", "binding-rules")))
 		answer_list(json_get(live->data, rest), answer);
 	else if (writes && str_starts_with(rest, "token"))
 		put_token(live, body, !strchr(rest, '/'), answer);

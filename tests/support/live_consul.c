@@ -154,7 +154,7 @@ static cJSON *autopilot_state(const struct live *live)
 	for (size_t i = 0; i < LIVE_SERVERS; i++) {
 		_cleanup_buf_ struct buf id = BUF_TEXT;
 
-		cluster_node_id(i, &id);
+		cluster_node_id(&live->state, i, &id);
 		if (live->servers[i].peer != '-')
 			json_set(servers, buf_text(&id),
 			         json_object("NodeType", json_string("voter"), "Healthy",

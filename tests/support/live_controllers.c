@@ -9,6 +9,8 @@
 
 #define REVISION "controller-revision-hash"
 
+enum { NEW_LOG_INDEX = 20 };
+
 static char *revision_of(const cJSON *owner)
 {
 	_cleanup_free_ char *text = json_text(json_at(owner, "spec.template"));
@@ -200,6 +202,22 @@ static void control_servers(struct live *live, cJSON *set)
 	                     json_int(updated), "updateRevision", json_string(revision), "currentRevision",
 	                     updated == replicas ? json_string(revision) : json_copy_at(set, "status.currentRevision"),
 	                     NULL));
+}
+
+void live_lose_data(struct live *live)
+{
+	for (size_t i = 0; i < LIVE_SERVERS; i++) {
+		_cleanup_free_ char *pod = xasprintf(LIVE_CORE "pods/%s", live->names[i]);
+		_cleanup_free_ char *claim = xasprintf(LIVE_CORE "persistentvolumeclaims/data-%s", live->names[i]);
+
+		live_delete(live, pod);
+		live_delete(live, claim);
+	}
+	cJSON_Delete(live->data);
+	live->data = live_empty_data();
+	live->state.generation++;
+	live->state.index_gain += NEW_LOG_INDEX - cluster_index(&live->state);
+	live_run_controllers(live);
 }
 
 /* ---------------------------------------------------------------------------------------- other objects */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "script.h"
+#include "util/base64.h"
 #include "util/json.h"
 
 struct command {
@@ -62,7 +63,7 @@ static void run_cli(const struct command *command)
 
 static void save_snapshot(const struct command *command)
 {
-	live_save_snapshot(command->live, command->out);
+	live_save_snapshot(command->live, NULL, 0, command->out);
 	command->answer->output_length = command->out->len;
 }
 
@@ -88,7 +89,7 @@ static void print_ca(const struct command *command)
 static void inspect_data(const struct command *command)
 {
 	buf_adds(command->out, "node-id ");
-	cluster_node_id(command->server, command->out);
+	cluster_node_id(&command->live->state, command->server, command->out);
 	buf_addf(command->out, "\nraft %s\nkib 68\nwritable yes\npeers no\nend\n",
 	         command->live->servers[command->server].lag ? "no" : "yes");
 }
@@ -116,17 +117,42 @@ static void crash(const struct command *command)
 static void list_copies(const struct command *command)
 {
 	JSON_FOR_EACH (copy, json_get(command->live->runtime, "copies"))
-		buf_addf(command->out, "%s %s\n", copy->valuestring, copy->string);
+		buf_addf(command->out, "%s %s\n", json_string_at(copy, "bytes"), copy->string);
 }
 
-/* The last argument is "store_claim_copy NAME BYTES". */
+/*
+ * The last argument is "store_claim_copy NAME BYTES". The command runs before its input is complete, so it stores the
+ * snapshot that was sent last.
+ */
 static void store_copy(const struct command *command)
 {
 	_cleanup_strv_ struct strv words = STRV_INIT;
 
 	strv_split(&words, last_argument(command), ' ');
-	json_set(json_member(command->live->runtime, "copies"), words.items[1], json_string(words.items[2]));
+	json_set(json_member(command->live->runtime, "copies"), words.items[1],
+	         json_object("bytes", json_string(words.items[2]), "archive", json_string(command->live->sent), NULL));
 	strv_add(&command->live->events, "stored a copy");
+}
+
+static const char *last_word(const struct command *command)
+{
+	return strrchr(command->request->command, ' ') + 1;
+}
+
+static void read_copy(const struct command *command)
+{
+	const cJSON *copy = json_get(json_get(command->live->runtime, "copies"), last_word(command));
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	if (!copy || base64_decode(json_string_at(copy, "archive"), command->out, &err) < 0)
+		command->answer->exit_code = 1;
+	command->answer->output_length = command->out->len;
+}
+
+static void remove_copy(const struct command *command)
+{
+	json_set(json_member(command->live->runtime, "copies"), last_word(command), NULL);
+	strv_add(&command->live->events, "removed a copy");
 }
 
 static const struct {
@@ -148,6 +174,8 @@ static const struct {
 	{ "sh -c *kill -HUP*", NULL, "" },
 	{ "* sh eval list_claim", list_copies, NULL },
 	{ "* sh eval store_claim_copy *", store_copy, NULL },
+	{ "* read_claim *", read_copy, NULL },
+	{ "* sh eval remove_claim_copy *", remove_copy, NULL },
 	{ "* sh eval try_servers", NULL, "" },
 	{ "* sh eval start_server", NULL, "" },
 };

@@ -138,7 +138,7 @@ static void list_state(const struct live *live, struct strv *lines)
 			flatten(object, object->string, lines);
 	flatten(live->data, "consul", lines);
 	JSON_FOR_EACH (part, live->runtime)
-		if (!str_is_one_of(part->string, WORDS("snapshots", "copies")))
+		if (!str_equal(part->string, "copies"))
 			flatten(part, part->string, lines);
 	strv_addf(lines, "stored copies %d", cJSON_GetArraySize(json_get(live->runtime, "copies")));
 	strv_addf(lines, "autopilot MinQuorum %lld", (long long)live->state.min_quorum);

@@ -2,9 +2,11 @@
 #include "scenario.h"
 
 #include <ftw.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "outcome.h"
 #include "support/script.h"
@@ -49,28 +51,71 @@ static void add_words(const struct stage *stage, const char *line, struct strv *
 	}
 }
 
-static void run(const struct stage *stage, const char *command, struct trial_options options, struct trial *trial)
+struct hook {
+	const struct trial_options *options;
+	struct trial *trial;
+};
+
+static void call_hook(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
+	const struct hook *hook = context;
+
+	if (hook->options->on_request)
+		hook->options->on_request(hook->options->context, hook->trial, request, answer);
+}
+
+static void start(const struct stage *stage, const char *command, const struct trial_options *options,
+                  const char *temporary, struct trial *trial)
+{
+	_cleanup_free_ char *variable = xasprintf("TMPDIR=%s", temporary);
 	_cleanup_strv_ struct strv words = STRV_INIT;
-	struct running *running;
+	struct run_options program = { .kubeconfig = trial->live->kubeconfig,
+		                       .environment = RUN_ARGV(variable),
+		                       .terminal = options->is_on_terminal,
+		                       .columns = options->columns };
 
 	add_words(stage, command, &words);
-	add_words(stage, options.options, &words);
+	add_words(stage, options->options, &words);
 	strv_add(&words, TIMEOUT);
-	trial->live = live_copy(stage->live);
-	live_serve(trial->live, stage->directory, options.first);
-	running = cli_start_untimed(trial->live->api, CLI_SKIPS_WAITS,
-	                            &(struct run_options){ .argv = (const char *const *)words.items,
-	                                                   .kubeconfig = trial->live->kubeconfig,
-	                                                   .terminal = options.is_on_terminal });
-	while (options.is_on_terminal && run_wait_output(running, CLI_PROMPT, trial->questions + 1, RUN_TIMEOUT_MS)) {
-		run_type(running, "y\n");
+	program.argv = (const char *const *)words.items;
+	apiserver_lock(trial->live->api);
+	if (options->has_real_clock)
+		trial->running = run_start(&program);
+	else
+		trial->running = cli_start_untimed(trial->live->api, CLI_SKIPS_WAITS, &program);
+	apiserver_unlock(trial->live->api);
+}
+
+static void answer_questions(const struct trial_options *options, struct trial *trial)
+{
+	while (run_wait_output(trial->running, CLI_PROMPT, trial->questions + 1, RUN_TIMEOUT_MS)) {
+		if (options->on_question)
+			options->on_question(options->context, trial);
+		run_type(trial->running, "y\n");
 		trial->questions++;
 	}
-	run_finish(running, &trial->result);
+}
+
+static void run(const struct stage *stage, const char *command, struct trial_options options, struct trial *trial)
+{
+	_cleanup_free_ char *temporary = file_join(stage->directory, "tmp");
+
+	cr_assert_eq(mkdir(temporary, 0700), 0);
+	trial->live = live_copy(stage->live);
+	trial->live->on_request = call_hook;
+	trial->live->on_request_context = &(struct hook){ &options, trial };
+	live_serve(trial->live, stage->directory, options.first);
+	start(stage, command, &options, temporary, trial);
+	if (options.is_on_terminal)
+		answer_questions(&options, trial);
+	run_finish(trial->running, &trial->result);
 	/* The server finishes the requests that it has already received. */
 	apiserver_refuse_connections(trial->live->api);
-	if (!options.is_on_terminal)
+	apiserver_lock(trial->live->api);
+	trial->live->on_request = NULL;
+	apiserver_unlock(trial->live->api);
+	cr_expect_eq(rmdir(temporary), 0, "%s leaves a temporary file", command);
+	if (!options.is_on_terminal && trial->result.exit_code != 128 + SIGKILL)
 		cli_assert_harmless(&trial->result);
 }
 
@@ -107,6 +152,11 @@ struct trial trial_run(const struct stage *stage, const struct scenario *scenari
 	strv_sort(&trial.changes);
 	remove_tree(out);
 	return trial;
+}
+
+bool trial_has_restored(const struct trial *trial)
+{
+	return strv_contains(&trial->live->events, "replaced the data");
 }
 
 void trial_assert_expected(const struct trial *trial, const struct scenario *scenario)
@@ -149,16 +199,23 @@ static void age(cJSON *value)
 		age(item);
 }
 
-/* Returns the command's standard output as a new string. */
-static char *prepare_with(struct stage *stage, const char *command)
+struct trial stage_advance(struct stage *stage, const char *command, struct trial_options options)
 {
-	_cleanup_trial_ struct trial trial = { 0 };
+	struct trial trial = { 0 };
 
-	run(stage, command, (struct trial_options){ 0 }, &trial);
-	cr_assert_eq(trial.result.exit_code, 0, "%s:\n%s%s", command, trial.result.output, trial.result.error_output);
+	run(stage, command, options, &trial);
 	live_free(stage->live);
 	stage->live = live_copy(trial.live);
 	age(stage->live->objects);
+	return trial;
+}
+
+/* Returns the command's standard output as a new string. */
+static char *prepare_with(struct stage *stage, const char *command)
+{
+	_cleanup_trial_ struct trial trial = stage_advance(stage, command, (struct trial_options){ 0 });
+
+	cr_assert_eq(trial.result.exit_code, 0, "%s:\n%s%s", command, trial.result.output, trial.result.error_output);
 	return TAKE(trial.result.output);
 }
 
@@ -188,6 +245,14 @@ struct stage stage_of(const struct scenario *scenario)
 		scenario->prepare(&stage);
 	age(stage.live->objects);
 	return stage;
+}
+
+struct stage stage_named(const char *name)
+{
+	ARRAY_FOR_EACH (scenario, scenarios, scenario_count)
+		if (str_equal(scenario->name, name))
+			return stage_of(scenario);
+	abort();
 }
 
 void stage_release(struct stage *stage)

@@ -34,6 +34,7 @@ extern const size_t scenario_count;
 struct criterion_test_params scenario_parameters(void);
 
 struct stage stage_of(const struct scenario *scenario);
+struct stage stage_named(const char *name); /* Returns the stage of the scenario with this name. */
 void stage_release(struct stage *stage);
 #define _cleanup_stage_ _cleanup_(stage_release)
 
@@ -44,6 +45,7 @@ void stage_apply(struct stage *stage, const char *command);
 /* One run of a command on a copy of the stage's cluster. */
 struct trial {
 	struct live *live;
+	struct running *running; /* Valid only in the hooks of struct trial_options. */
 	struct run_result result;
 	size_t questions;    /* How often the terminal was asked. */
 	struct strv changes; /* See outcome.h. */
@@ -53,10 +55,25 @@ struct trial {
 struct trial_options {
 	const char *options; /* Further words for the command line, or NULL. */
 	bool is_on_terminal; /* Every question is answered with yes. */
+	bool has_real_clock; /* Needed if a response is delayed. See tests/tools/idle_clock.h. */
+	unsigned short columns;
 	const struct apiserver_route *first;
+
+	/* Sees each request before the cluster, which answers unless the hook sets answer->status. See http_answer_fn. */
+	void (*on_request)(void *context, struct trial *trial, const struct apiserver_request *request,
+	                   struct http_answer *answer);
+	void (*on_question)(void *context, struct trial *trial); /* Runs before a question is answered. */
+	void *context;
 };
 
+/* Every run asserts that the command leaves no file in its TMPDIR, even if a hook has killed it. */
 struct trial trial_run(const struct stage *stage, const struct scenario *scenario, struct trial_options options);
+
+/* Runs any command, and makes its result the stage's cluster. The trial has no `changes` and no `steps`. */
+struct trial stage_advance(struct stage *stage, const char *command, struct trial_options options);
+
+/* Returns whether Consul has replaced its data during the run. */
+bool trial_has_restored(const struct trial *trial);
 
 /* Asserts that a run without faults has done what the scenario says, and has sent only requests that are scripted. */
 void trial_assert_expected(const struct trial *trial, const struct scenario *scenario);

@@ -6,6 +6,9 @@
 /* Each server, and TLS, multiply the cost of a run. A scenario has them only if its command treats them specially. */
 #define DEPLOY_THREE "deploy --image docker.io/hashicorp/consul:2.0.0"
 #define DEPLOY       DEPLOY_THREE " --replicas 1"
+#define RESTORE      "snapshot restore DIR/old.snap"
+
+#define DAVE "da7e0000-0000-4000-8000-000000000001"
 
 /* ------------------------------------------------------------------------------------------- clusters */
 
@@ -146,7 +149,7 @@ static void without_quorum(struct stage *stage)
 	stage->live->state.leader = -1;
 	for (size_t i = 1; i < 3; i++) {
 		stage->live->servers[i].peers = "-----";
-		stage->live->servers[i].lag = 1000;
+		stage->live->servers[i].lag = (uint64_t)cluster_index(&stage->live->state);
 	}
 }
 
@@ -167,6 +170,59 @@ static void with_snapshot_but_no_backups(struct stage *stage)
 {
 	without_backups(stage);
 	save_and_change(stage);
+}
+
+/* Since the snapshot, alice's token was revoked, bob has got a token, and dave's token was deleted without the plugin.
+ */
+static void with_changed_access(struct stage *stage)
+{
+	with_application(stage);
+	stage_run(stage, "client token alice --read-only");
+	live_set_acl(stage->live, "tokens", DAVE,
+	             cJSON_Parse("{\"AccessorID\":\"" DAVE "\",\"SecretID\":\"da7e0000-0000-4000-8000-000000000002\","
+	                         "\"Description\":\"dave\"}"));
+	save_and_change(stage);
+	live_set_acl(stage->live, "tokens", DAVE, NULL);
+	stage_run(stage, "client token alice --remove");
+	stage_run(stage, "client token bob --read-only");
+}
+
+/* The snapshot is of another Kubernetes cluster, in which carol has a token. */
+static void with_foreign_snapshot(struct stage *stage)
+{
+	stage->live->state.generation = 7;
+	deployed(stage);
+	stage_run(stage, "client token carol --read-only");
+	live_set_key(stage->live, "shop/foreign", "1");
+	stage_run(stage, "snapshot save DIR/old.snap");
+	live_free(stage->live);
+	stage->live = live_new();
+	with_application(stage);
+}
+
+static void after_loss(struct stage *stage)
+{
+	with_snapshot(stage);
+	live_lose_data(stage->live);
+}
+
+static void fail_after_upload(void *context, struct trial *trial, const struct apiserver_request *request,
+                              struct http_answer *answer)
+{
+	(void)context;
+	if (request->pod && trial_has_restored(trial))
+		live_answer_text(answer, 500, "rpc error making call: EOF");
+}
+
+/* A restore after a loss has failed after its upload. Since then, an application has written a key. */
+static void with_confirmed_upload(struct stage *stage)
+{
+	_cleanup_trial_ struct trial trial = { 0 };
+
+	after_loss(stage);
+	trial = stage_advance(stage, RESTORE " --yes", (struct trial_options){ .on_request = fail_after_upload });
+	cli_assert_says(&trial.result, "the remaining steps did not finish");
+	live_set_key(stage->live, "shop/later", "1");
 }
 
 static void with_token(struct stage *stage)
@@ -224,13 +280,20 @@ const struct scenario scenarios[] = {
 	{ "uninstall", with_application, "uninstall", "--yes", .changes = "+ step deleted statefulsets/consul" },
 	{ "uninstall-data", deployed, "uninstall --delete-data --delete-keys --snapshot OUT/last.snap", "--yes",
 	  .changes = "+ step deleted persistentvolumeclaims/data-consul-0, after a snapshot*" },
-	{ "restore", with_snapshot, "snapshot restore DIR/old.snap", "--yes", .changes = "+ step replaced the data, after a copy was stored" },
-	{ "restore-to-file", with_snapshot_but_no_backups, "snapshot restore DIR/old.snap --snapshot OUT/before.snap", "--yes",
+	{ "restore", with_snapshot, RESTORE, "--yes", .changes = "+ step replaced the data, after a copy was stored" },
+	{ "restore-to-file", with_snapshot_but_no_backups, RESTORE " --snapshot OUT/before.snap", "--yes",
 	  .changes = "+ step replaced the data, after a snapshot*" },
-	{ "restore-refused", with_snapshot_but_no_backups, "snapshot restore DIR/old.snap", "--yes", .changes = "--no-undo",
+	{ "restore-refused", with_snapshot_but_no_backups, RESTORE, "--yes", .changes = "--no-undo",
 	  .is_refused = true },
-	{ "restore-key", with_snapshot, "snapshot restore DIR/old.snap --key shop/price", "--yes", .changes = "+ step overwrote the key shop/price" },
-	{ "restore-keys", with_snapshot, "snapshot restore DIR/old.snap --key-prefix shop/", "--yes", .changes = "+ step overwrote the key shop/price" },
+	{ "restore-keeps-acls", with_changed_access, RESTORE, "--yes", .changes = "- consul keys shop/newer *" },
+	{ "restore-acls", with_changed_access, RESTORE " --restore-acls", "--yes", .changes = "+ consul tokens *dave" },
+	{ "restore-foreign", with_foreign_snapshot, RESTORE, "--yes", .changes = "--restore-acls=false", .is_refused = true },
+	{ "restore-foreign-acls", with_foreign_snapshot, RESTORE " --restore-acls", "--yes", .changes = "+ consul tokens *carol*" },
+	{ "restore-foreign-data", with_foreign_snapshot, RESTORE " --restore-acls=false", "--yes", .changes = "+ consul keys shop/foreign *" },
+	{ "restore-after-loss", after_loss, RESTORE, "--yes", .changes = "+ consul tokens *web*" },
+	{ "restore-finishes", with_confirmed_upload, RESTORE, NULL, .changes = "+ */cronjobs/consul-snapshot *" },
+	{ "restore-key", with_snapshot, RESTORE " --key shop/price", "--yes", .changes = "+ step overwrote the key shop/price" },
+	{ "restore-keys", with_snapshot, RESTORE " --key-prefix shop/", "--yes", .changes = "+ step overwrote the key shop/price" },
 	{ "schedule-new", without_backups, "snapshot schedule", NULL, .changes = "+ */cronjobs/consul-snapshot *" },
 	{ "schedule-changed", deployed, "snapshot schedule --keep 9", NULL, .changes = "+ */cronjobs/consul-snapshot * 9" },
 	{ "schedule-remove", deployed, "snapshot schedule --remove", NULL, .changes = "+ step deleted cronjobs/consul-snapshot" },
