@@ -11,6 +11,7 @@
 
 #include "cmd/cli/manual.h"
 #include "kept.h"
+#include "restore_stage.h"
 #include "scripted.h"
 #include "support/catalog.h"
 #include "support/cluster_changes.h"
@@ -130,6 +131,14 @@ static void put_file(const struct world *world, const char *name, const char *te
 	cr_assert_eq(fclose(file), 0);
 }
 
+static void put_snapshot_of_other_servers(struct world *world)
+{
+	_cleanup_live_ struct live *other = live_new();
+
+	restore_add_token(other, 1, "operator", NULL);
+	restore_write_snapshot(&(struct stage){ other, world->directory }, "other.snap", NULL, 0);
+}
+
 static void world_start(struct world *world)
 {
 	_cleanup_free_ char *key = NULL;
@@ -155,6 +164,7 @@ static void world_start(struct world *world)
 	put_file(world, "kubeconfig", world->kubeconfig);
 	put_file(world, "object.yaml", object);
 	put_file(world, "settings.json", "{\"log_level\":\"debug\"}");
+	put_snapshot_of_other_servers(world);
 }
 
 static void world_end(struct world *world)

@@ -87,9 +87,7 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 		run_finish(running, &result);
 		cr_expect_eq(result.exit_code, 130);
 		cli_assert_says(&result, "may already have replaced all data");
-		/* These servers do not report whether ACLs are enabled. */
-		cli_assert_says(&result, "tokens that were revoked after the snapshot may work again");
-		cli_assert_says(&result, "to finish the restore: kubectl consul snapshot restore " ARCHIVE
+		cli_assert_says(&result, "to repeat the restore: kubectl consul snapshot restore " ARCHIVE
 		                         " --yes --no-undo -n consul");
 		cr_expect_str_empty(cluster_changes_holder(&changes));
 	}

@@ -65,7 +65,7 @@ static void expect(const char *operand, int exit_code, const char *text, bool is
 
 Test(restore_latest, sends_the_file_and_resumes_with_the_same_snapshot)
 {
-	expect("latest", 1, "to finish the restore: kubectl consul snapshot restore 2026-01-01T03:00:00Z --yes", true);
+	expect("latest", 1, "to repeat the restore: kubectl consul snapshot restore 2026-01-01T03:00:00Z --yes", true);
 }
 
 Test(restore_latest, names_the_snapshot_from_before_a_loss_and_accepts_its_time_or_name)

@@ -7,6 +7,7 @@
 #include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_secrets.h"
+#include "util/file.h"
 #include "util/json.h"
 #include "util/str.h"
 
@@ -75,13 +76,29 @@ static void secured_stop(struct secured *secured)
 	cluster_changes_end(&secured->changes);
 }
 
-/* The Lease is lost while Consul answers that request. */
-static void restore_and_lose_lease(const char *path, size_t acl_writes)
+static struct buf read_archive(void)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct buf archive = BUF_TEXT;
+
+	cr_assert_eq(file_read(ARCHIVE, &archive, &err), 0, "%s", err.message);
+	return archive;
+}
+
+/* The Lease is lost while Consul answers the upload. */
+Test(waiting, a_restore_writes_no_acl_after_the_lease_is_lost)
 {
 	struct secured secured = { 0 };
+	_cleanup_buf_ struct buf copy = read_archive();
 	const struct apiserver_route routes[] = {
-		{ .pod = "*", .method = "PUT", .path = path, .make = take_lease_over, .context = &secured, .times = 1 },
-		{ .pod = "*", .method = "PUT", .path = "/v1/snapshot" },
+		{ .pod = "*",
+		  .method = "PUT",
+		  .path = "/v1/snapshot",
+		  .make = take_lease_over,
+		  .context = &secured,
+		  .times = 1 },
+		{ .pod = "*", .path = "/v1/snapshot", .answer = { .body = copy.data, .length = copy.len } },
+		{ .pod = "*", .method = "GET", .path = "/v1/acl/*s", .answer = { .body = "[]" } },
 		{ .pod = "*", .method = "GET", .path = "/v1/catalog/nodes", .answer = { .body = "[]" } },
 		{ 0 },
 	};
@@ -92,23 +109,12 @@ static void restore_and_lose_lease(const char *path, size_t acl_writes)
 	api = cluster_api(secured.cluster);
 	apiserver_add(api, routes, NULL, NULL);
 	cli_run_on(secured.cluster, RUN_ARGV("snapshot", "restore", ARCHIVE, "--yes", "--no-undo"), &result);
-	cr_expect_eq(apiserver_count(api, "PUT", "/v1/acl/*"), acl_writes, "%zu ACL writes, not %zu:\n%s",
-	             apiserver_count(api, "PUT", "/v1/acl/*"), acl_writes, result.error_output);
+	cr_expect_eq(apiserver_count(api, "PUT", "/v1/acl/*"), 0, "%s", result.error_output);
 	cr_expect_eq(apiserver_count(api, "PATCH", "*/secrets/*"), 0);
 	cr_expect_eq(result.exit_code, 1, "exit code %d", result.exit_code);
 	cr_expect(cli_says(&result, "was taken over by " OTHER), "%s", result.error_output);
 	cr_expect(cli_says(&result, "to finish the restore: kubectl consul snapshot restore"));
 	secured_stop(&secured);
-}
-
-Test(waiting, a_restore_writes_no_acl_after_the_lease_is_lost)
-{
-	restore_and_lose_lease("/v1/snapshot", 0);
-}
-
-Test(waiting, the_lease_is_checked_between_two_acl_writes)
-{
-	restore_and_lose_lease("/v1/acl/policy", 1);
 }
 
 /* ------------------------------------------------------------------------------------ transient errors */
