@@ -35,9 +35,14 @@ int catalog_repair(const struct acl_caller *caller, const struct cluster_state *
 /*
  * Adds to ret_names the catalog nodes that conflict with a live gossip member, which means that they have the member's
  * name but a different node ID. `nodes` is a response from /v1/catalog/nodes.
+ *
+ * Also adds a node that is no member, if an agent's pod has its name and another address. The agents of a reinstalled
+ * release can join only after the restore. The leader removes a node that is no member within a minute, but not if
+ * an agent with that name has joined by then.
  */
-int catalog_repair_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
-			      struct err *err) __attribute__((warn_unused_result));
+int catalog_repair_find_taken(const char *nodes, size_t length, const struct agent_view *view,
+			      const struct inventory *inventory, struct strv *ret_names, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Returns a new array with one request for /v1/catalog/register for each live member that has no passing check

@@ -12,24 +12,47 @@
 #define SERF_CHECK      "serfHealth"
 #define CHECKS_PATH     "/v1/health/state/passing?filter=CheckID%3D%3D" SERF_CHECK
 
-static bool is_taken(const cJSON *node, const struct agent_view *view)
+/* Returns whether the pod of a client agent has the node's name, but neither of its addresses is the node's address. */
+static bool is_replaced_by_pod(const cJSON *node, const struct inventory *inventory)
+{
+	const char *name = json_string_at(node, "Node"), *address = json_string_at(node, "Address");
+	bool is_replaced = false;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (workload->component != COMPONENT_AGENT || !fact_is_yes(workload->uses_servers))
+			continue;
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+			if (!pod->ip || !str_equal(pod->member_name, name))
+				continue;
+			if (str_equal(pod->ip, address) || str_equal(pod->host_ip, address))
+				return false;
+			is_replaced = true;
+		}
+	}
+	return is_replaced;
+}
+
+static bool is_taken(const cJSON *node, const struct agent_view *view, const struct inventory *inventory)
 {
 	const char *name = json_string_at(node, "Node"), *id = json_string_at(node, "ID");
 	const struct member *member = name ? agent_view_member_by_name(view, name) : NULL;
 
-	return member && member->status == MEMBER_ALIVE && !str_is_empty(member->id) && !str_is_empty(id) &&
-	       !str_equal_nocase(member->id, id);
+	if (!name || str_is_empty(id))
+		return false;
+	if (!member)
+		return view->members_known && is_replaced_by_pod(node, inventory);
+	return member->status == MEMBER_ALIVE && !str_is_empty(member->id) && !str_equal_nocase(member->id, id);
 }
 
-int catalog_repair_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
-                              struct err *err)
+int catalog_repair_find_taken(const char *nodes, size_t length, const struct agent_view *view,
+                              const struct inventory *inventory, struct strv *ret_names, struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
 
 	if (json_parse(nodes, length, &list, err) < 0)
 		return err_wrap(err, "cannot parse the list of nodes in Consul's catalog");
 	JSON_FOR_EACH (node, list)
-		if (is_taken(node, view))
+		if (is_taken(node, view, inventory))
 			strv_add(ret_names, json_string_at(node, "Node"));
 	return 0;
 }
@@ -62,8 +85,9 @@ static int write_catalog(const struct acl_caller *caller, const char *path, cons
 	return status;
 }
 
-/* Removes outdated catalog nodes whose names are needed by live members. */
-static int free_names(const struct acl_caller *caller, struct strv *ret_names, struct err *err)
+/* Removes outdated catalog nodes whose names are needed by live members, or by agents that have not joined yet. */
+static int free_names(const struct acl_caller *caller, const struct inventory *inventory, struct strv *ret_names,
+                      struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = NODES_PATH);
 	_cleanup_json_ cJSON *requests = cJSON_CreateArray();
@@ -72,8 +96,8 @@ static int free_names(const struct acl_caller *caller, struct strv *ret_names, s
 		return -1;
 	if (call.http_status != 200)
 		return agent_refused(&call, caller->server, "list the nodes of the catalog", "node:read", err);
-	if (catalog_repair_find_taken(buf_text(&call.answer), call.answer.len, &caller->server->view, ret_names, err) <
-	    0)
+	if (catalog_repair_find_taken(buf_text(&call.answer), call.answer.len, &caller->server->view, inventory,
+	                              ret_names, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (name, ret_names->items, ret_names->count)
 		cJSON_AddItemToArray(requests, json_object("Node", json_string(*name), NULL));
@@ -125,7 +149,7 @@ int catalog_repair(const struct acl_caller *caller, const struct cluster_state *
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	if (free_names(caller, &names, err) < 0)
+	if (free_names(caller, &state->inventory, &names, err) < 0)
 		return -1;
 	list = list_names(&names);
 	if (names.count > 0)

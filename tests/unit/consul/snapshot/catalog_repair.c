@@ -17,6 +17,17 @@ static struct member members[] = {
 	{ .name = (char[]){ "client" }, .id = (char[]){ "dddd" }, .status = MEMBER_ALIVE },
 };
 
+static struct inventory_pod agent_pods[] = {
+	{ .member_name = (char[]){ "client" }, .ip = (char[]){ "10.0.0.1" } },
+	{ .member_name = (char[]){ "joining" }, .ip = (char[]){ "10.0.0.2" }, .host_ip = (char[]){ "10.1.0.2" } },
+	{ .member_name = (char[]){ "pending" } },
+};
+static struct inventory_workload agents = { .component = COMPONENT_AGENT,
+	                                    .uses_servers.answer = FACT_YES,
+	                                    .pods = agent_pods,
+	                                    .pod_count = ARRAY_SIZE(agent_pods) };
+static const struct inventory inventory = { .workloads = &agents, .count = 1 };
+
 static char *taken(const char *nodes)
 {
 	struct agent_view view = AGENT_VIEW_INIT;
@@ -26,9 +37,31 @@ static char *taken(const char *nodes)
 	view.members_known = true;
 	view.members = members;
 	view.member_count = ARRAY_SIZE(members);
-	if (catalog_repair_find_taken(nodes, strlen(nodes), &view, &names, &err) < 0)
+	if (catalog_repair_find_taken(nodes, strlen(nodes), &view, &inventory, &names, &err) < 0)
 		return xstrdup(err.message);
 	return strv_join(&names, " ", " ");
+}
+
+static bool is_taken(const char *name, const char *id, const char *address)
+{
+	_cleanup_free_ char *nodes =
+	    xasprintf("[{\"Node\":\"%s\",\"ID\":\"%s\",\"Address\":\"%s\"}]", name, id, address);
+	_cleanup_free_ char *names = taken(nodes);
+
+	return str_equal(names, name);
+}
+
+Test(catalog_repair, frees_the_name_of_an_agent_that_has_not_joined_yet)
+{
+	cr_expect(is_taken("joining", "eeee", "10.0.0.9"));
+	cr_expect_not(is_taken("joining", "eeee", "10.0.0.2"), "the node has the pod's address");
+	cr_expect_not(is_taken("joining", "eeee", "10.1.0.2"), "the node has the host's address");
+	cr_expect_not(is_taken("joining", "", "10.0.0.9"), "a node without an ID reserves no name");
+	cr_expect_not(is_taken("pending", "eeee", "10.0.0.9"), "the pod has no address");
+	cr_expect_not(is_taken("machine", "eeee", "10.0.0.9"), "no pod has the name");
+	cr_expect_not(is_taken("client", "dddd", "10.0.0.9"), "the member has the node's ID");
+	agents.uses_servers.answer = FACT_NO;
+	cr_expect_not(is_taken("joining", "eeee", "10.0.0.9"), "the agent joins other servers");
 }
 
 Test(catalog_repair, finds_names_that_other_nodes_have)
