@@ -39,8 +39,10 @@ follow_and_note() {
 # Follows the restore in $advice, and keeps the steps that it prints in $steps.
 restore_as_advised() {
 	follow_and_note || return
-	steps=$(sed -n '/need the following steps/,/^Then check/s/^   \(kubectl\|helm\) /\1 /p' <<<"$out")
+	steps=$(steps_in "$out")
 }
+
+steps_in() { sed -n '/need the following steps/,/^Then check/s/^   \(kubectl\|helm\) /\1 /p' <<<"$1"; } # OUTPUT
 
 follow_steps() {
 	local commands
@@ -48,10 +50,10 @@ follow_steps() {
 	for advice in "${commands[@]}"; do [ -z "$advice" ] || follow_and_note || return; done
 }
 
-# CON501 and CON503 are about the number of servers and their nodes. CON529 is true after every upgrade of the chart.
+# CON501, CON503 and CON505 are about the number of pods and their nodes. CON529 is true after every upgrade of the chart.
 has_no_alarm() {
 	list_findings --deep && [ "$code" = 0 ] &&
-		jq -e '.findings | map(select(.severity != "info" and (.code | test("CON5(01|03|29)") | not))) | debug | length == 0' <<<"$out"
+		jq -e '.findings | map(select(.severity != "info" and (.code | test("CON5(01|03|05|29)") | not))) | debug | length == 0' <<<"$out"
 }
 
 backs_up_calmly() { succeeds snapshot schedule --now && lacks 'lost' echo "$out$err" && has_no_alarm; }
@@ -142,12 +144,13 @@ logs_unknown_token() { [ "$(kube logs consul-0 | grep -c 'Coordinate update erro
 
 install_release() { # [OPTION…]
 	helm install m tests/e2e/helm/chart -n "$namespace" --set "server.image=$E2E_IMAGE,token=$token,client.enabled=true" \
-		--set global.tls.enabled=true,global.tls.enableAutoEncrypt=true,global.gossipEncryption.autoGenerate=true "$@"
+		--set global.tls.enabled=true,global.tls.enableAutoEncrypt=true,global.gossipEncryption.autoGenerate=true \
+		--set tlsInitCleanup=true,global.acls.manageSystemACLs=true,connectInject.enabled=true "$@"
 }
 
 remove_release() {
 	helm uninstall m -n "$namespace" && eventually has_no pods -l chart=consul-helm &&
-		kube delete pvc "data-$namespace-m-consul-server-"{0,1,2}
+		kube delete pvc "data-$namespace-m-consul-server-"{0,1,2} --ignore-not-found
 }
 
 # The stand-in's ACL hook is a pod. This Job has the name and labels of HashiCorp's, which remains after it has failed.
@@ -166,27 +169,105 @@ agents_write() {
 	for pod in $pods; do consul_in "$pod" kv put probe yes || return; done
 }
 
+# The snapshot has nodes with the same names and other addresses.
+agents_are_registered() {
+	local address addresses
+	addresses=$(kube get pods -l component=client -o 'jsonpath={.items[*].status.podIP}' | grep .) || return
+	for address in $addresses; do consul_in m-consul-server-0 catalog nodes | grep -wF "$address" || return; done
+}
+
+in_injector() { kube exec deployment/m-consul-connect-injector -- "$@"; }
+
+# Uses the token with which the injector has logged in.
+injector_works() {
+	local secret
+	secret=$(in_injector cat /tmp/token) &&
+		token=$secret consul_in m-consul-server-0 acl token read -self | grep connect-inject-acl-role
+}
+
+ca_of_servers() { secret_of m-consul-ca-cert 'tls\.crt'; }
+app_has_ca() { [ "$(in_app cat /etc/consul-ca/ca.crt)" = "$1" ]; } # CA
+restarts_app_first() { grep -m 1 restart <<<"$steps" | grep 'rollout restart deployment/web'; }
+
 reinstalled() {
+	local lost_ca
 	token=$(</proc/sys/kernel/random/uuid)
 	given install_release --timeout 8m
 	given kube rollout status daemonset/m-consul-client --timeout 8m
 	given eventually succeeds health
+	given eventually injector_works
 	prepare_loss
+	lost_ca=$(ca_of_servers)
 
 	given remove_release
 	lost_at=$SECONDS
 	check 'the leftover Secret blocks the new installation' fails_with post-install install_release --timeout 20s
 	given kube rollout status statefulset/m-consul-server --timeout 8m
 	given leave_failed_job
+	check 'the servers have a new CA' test "$(ca_of_servers)" != "$lost_ca"
 	check 'health advises a restore' catch reports CON125 'restore latest'
 	check 'the restore bootstraps the ACLs' restore_as_advised
 	check 'a lock can be taken directly after the restore' locks_at_once m-consul-server-0
+	check 'the agents register before they restart' eventually agents_are_registered
 	check 'the agents restart only once, and before the servers' \
-		grep -xE '(--agents )?(-n )?' <<<"$(awk '$3 == "restart" { printf "%s ", $4 }' <<<"$steps")"
+		grep -xE '(--agents )?(-n )?' <<<"$(awk '$2 == "consul" && $3 == "restart" { printf "%s ", $4 }' <<<"$steps")"
+	check 'no step is printed twice' prints_nothing uniq -d <(sort <<<"$steps")
+	check 'the application restarts first' restarts_app_first
 	check 'the steps after the restore finish the installation' eval 'follow_steps && is_installed'
 	check 'every agent writes' agents_write
+	check 'the application has the new CA' app_has_ca "$(ca_of_servers)"
+	check "the injector's token works" eventually injector_works
 	check_result 'the chart'
 }
 
-[ $# -gt 0 ] || set -- plain_defaults scaled_down directly_afterward reinstalled
+# A longer upload leaves more time to suspend the plugin before Consul has all of it.
+write_filler() {
+	local key
+	for key in {1..10}; do
+		consul_in m-consul-server-0 kv put "filler/$key" @/tmp/filler || return
+	done
+}
+
+let_injector_log_in() { in_injector rm /tmp/hold && catch injector_works; }
+
+# Runs the restore in $advice, and suspends it when the upload starts, until the injector has logged in.
+restore_around_login() {
+	local command line pid status=1
+	read -ra command <<<"${advice#kubectl consul }"
+	mkfifo "$scratch/restore"
+	"$KUBECTL_CONSUL" "${command[@]}" --yes </dev/null >"$scratch/restore" 2>&1 &
+	pid=$! out=''
+	while IFS= read -r line; do
+		out+=$line$'\n'
+		[[ $line == Restoring* && $status != 0 ]] || continue
+		kill -STOP "$pid"
+		let_injector_log_in </dev/null && status=0
+		kill -CONT "$pid"
+	done <"$scratch/restore"
+	echo "$out"
+	steps=$(steps_in "$out")
+	wait "$pid" && return "$status"
+}
+
+# The restore recreates the management token, which wakes the ACL hook. The injector can then log in at any moment.
+late_login() {
+	local small=(--set 'server.replicas=1,client.enabled=false')
+	token=$(</proc/sys/kernel/random/uuid)
+	given install_release "${small[@]}" --timeout 8m
+	given eventually injector_works
+	given in_pod m-consul-server-0 sh -c 'head -c 400000 /dev/urandom >/tmp/filler'
+	given write_filler
+	given succeeds snapshot schedule --schedule '0 0 1 1 *' --verify=false --now
+
+	given remove_release
+	lost_at=$SECONDS
+	given fails_with post-install install_release "${small[@]}" --timeout 20s
+	given eventually in_injector touch /tmp/hold
+	given catch reports CON125 'restore latest'
+	check 'the injector logs in just before the upload' restore_around_login
+	check 'the steps after a late login run' follow_steps
+	check "the injector's token works after a late login" catch injector_works
+}
+
+[ $# -gt 0 ] || set -- plain_defaults scaled_down directly_afterward reinstalled late_login
 run_parts "$@"
