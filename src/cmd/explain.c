@@ -70,18 +70,12 @@ static int unknown_subject(const struct cmd_context *context, const char *word, 
 	return err_hint(err, "'%s' lists all topics.", context->title);
 }
 
-/* The released version has the topic "snapshot", which is now a part of the page "backup". */
-static const struct manual_page *find_page(const char *name)
-{
-	return manual_find(str_equal(name, "snapshot") ? "backup" : name);
-}
-
 static int select_operands(const struct cmd_context *context, struct selection *selection, struct err *err)
 {
 	const struct strv *operands = &context->words->operands;
 
 	for (size_t i = 0; i < operands->count; i++) {
-		struct subject subject = { .page = find_page(operands->items[i]),
+		struct subject subject = { .page = manual_find(operands->items[i]),
 			                   .kind = finding_kind_find(operands->items[i]),
 			                   .word = glossary_find(operands->items[i]) };
 
