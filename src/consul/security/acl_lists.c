@@ -40,6 +40,11 @@ static int check_list(struct agent_call *call, const struct list_reader *reader,
 		return -1;
 	if (response == ACL_RESPONSE_FINE)
 		return json_stream_finish(&reader->stream, err);
+	/* A secondary datacenter that does not replicate tokens has no auth methods (agent/consul/acl_endpoint.go). */
+	if (strstr(buf_text(&call->answer), "Token replication is required")) {
+		reader->set->has_remote_tokens = true;
+		return 0;
+	}
 	/* Consul has had roles and auth methods since 1.5. */
 	if (response == ACL_RESPONSE_OFF || response == ACL_RESPONSE_TOO_OLD)
 		return 0;

@@ -51,6 +51,7 @@ struct acl_list {
 /* The struct must be zero-initialized. Adding or removing an item invalidates all pointers to items. */
 struct acl_set {
 	struct acl_list of[ACL_KINDS];
+	bool has_remote_tokens; /* The API has listed the tokens of the primary datacenter, which no local snapshot has. */
 	const struct acl_item **by_secret; /* The tokens with a secret. Private. */
 	size_t secret_count;
 };

@@ -380,6 +380,8 @@ enum acl_drift acl_set_drift(const struct acl_set *copy, const struct acl_set *l
 	size_t changes = 0, logins = 0;
 
 	for (enum acl_kind kind = ACL_KIND_TOKEN; kind < ACL_KINDS; kind++) {
+		if (listed->has_remote_tokens && kind != ACL_KIND_POLICY && kind != ACL_KIND_ROLE)
+			continue;
 		ARRAY_FOR_EACH (item, copy->of[kind].items, copy->of[kind].count) {
 			if (!was_deleted(kind, item, listed, now_s))
 				continue;
