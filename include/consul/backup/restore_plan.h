@@ -56,6 +56,12 @@ bool restore_may_be_new(const struct cluster_state *state, const struct live_cou
 struct restore_plan restore_plan(const struct cluster_state *state, const struct restore_target *target,
                                  const struct restore_request *request);
 
+/*
+ * Returns whether the run may recreate a management token that Consul does not recognize. Without a sign of lost data, a
+ * user may have revoked that token on purpose.
+ */
+bool restore_may_revive_token(const struct restore_plan *plan, const struct cluster_state *state);
+
 /* Adds the promises and risks of a plan that is not refused. */
 void restore_plan_promises(const struct restore_plan *plan, const struct cluster_state *state,
                            const struct restore_target *target, struct promises *ret);

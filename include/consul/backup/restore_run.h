@@ -47,6 +47,7 @@ struct restore_run {
 	struct restore_clients clients;
 	char *lost_token; /* The management token, if Consul did not recognize it. */
 	bool is_token_revived;
+	bool is_unrecorded; /* Consul has confirmed the upload, but the journal may not say so. */
 	bool is_sent; /* Consul has replaced the data, or may have. cluster->journal.run.restore then describes the upload. */
 };
 

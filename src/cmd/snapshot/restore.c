@@ -4,6 +4,8 @@
  */
 #include "restore.h"
 
+#include <unistd.h>
+
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
@@ -114,23 +116,27 @@ static int approve(const struct cmd_context *context, struct restore_run *run, b
 	return 0;
 }
 
-/*
- * After a confirmed upload, the command needs no copy. Otherwise it uploads again, and applications may have changed
- * the data by then, so a run without storage for that copy needs a new file.
- */
-static void hint_finish(const struct cmd_context *context, const struct restore_run *run, struct err *err)
+/* Adds the current command as a hint. A run that saves its copy to a file needs a new file. */
+static int hint_again(const struct cmd_context *context, const struct restore_run *run, const char *label,
+                      struct err *err)
 {
 	const struct undo_options *undo = &run->request.undo;
-	const bool is_uploaded = run->cluster->journal.run.restore.is_uploaded;
 	_cleanup_free_ char *path = xasprintf("%s.retry", undo->file ? undo->file : "before.snap");
 	_cleanup_free_ char *quoted = shell_quote(path), *option = NULL;
 
-	if (is_uploaded)
-		option = xstrdup("");
-	else if (!undo->is_waived && !run->target.storage.exists)
+	if (!undo->is_waived && !run->target.storage.exists)
 		option = xasprintf("--snapshot %s", quoted);
-	source_hint(context, run->cluster, is_uploaded ? "to finish the restore" : "to repeat the restore",
-	            run->file.label, option, err);
+	return source_hint(context, run->cluster, label, run->file.label, option, err);
+}
+
+/* Only a recorded confirmation keeps the same command from replacing the data again. */
+static int hint_finish(const struct cmd_context *context, const struct restore_run *run, struct err *err)
+{
+	if (run->is_unrecorded)
+		return printed_hint_command(err, cluster_target(run->cluster), "to see what is left to do", "health");
+	if (run->cluster->journal.run.restore.is_uploaded)
+		return source_hint(context, run->cluster, "to finish the restore", run->file.label, "", err);
+	return hint_again(context, run, "to repeat the restore", err);
 }
 
 static void hint_acls(const struct cmd_context *context, const struct restore_run *run, const char *label,
@@ -146,6 +152,8 @@ static int hint_options(const struct cmd_context *context, const struct restore_
 {
 	if (run->plan.refusal)
 		return source_hint(context, run->cluster, "to restore the snapshot anyway", run->file.label, NULL, err);
+	if (run->request.undo.file && access(run->request.undo.file, F_OK) == 0)
+		return hint_again(context, run, "to try again", err);
 	if (run->plan.acls.way != ACLS_UNDECIDED)
 		return save_hint_undo(context, run->cluster, err);
 	hint_acls(context, run, "to rebuild that cluster here, with its tokens", "--restore-acls", err);

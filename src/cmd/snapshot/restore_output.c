@@ -185,7 +185,7 @@ void restore_print_undo(const struct cmd_context *context, const struct restore_
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	add_undo_command(run, "An earlier attempt may also have replaced the data. To return to the time before it:",
-	                 record->earlier_undo, acls, &lines);
+	                 record->earlier_undo, record->earlier_restores_acls ? TRISTATE_YES : acls, &lines);
 	add_undo_command(run, "To undo the restore:", record->undo, acls, &lines);
 	add_lines(context, &lines, &out);
 	fputs(buf_text(&out), context->output);

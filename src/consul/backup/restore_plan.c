@@ -137,6 +137,11 @@ struct restore_plan restore_plan(const struct cluster_state *state, const struct
 	return plan;
 }
 
+bool restore_may_revive_token(const struct restore_plan *plan, const struct cluster_state *state)
+{
+	return plan->acls.way == ACLS_RESTORED || has_lost_all_data(state, &plan->acls);
+}
+
 static void add_clients(const struct inventory *inventory, struct promises *ret)
 {
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
@@ -210,5 +215,7 @@ void restore_plan_record(const struct restore_plan *plan, const struct cluster_s
 	replace_string(&ret->earlier_undo, xstrdup_null(earlier_undo_of(plan->unfinished)));
 	ret->index = state->lineage.index > saved_index ? state->lineage.index : saved_index;
 	ret->restores_acls = plan->acls.way == ACLS_RESTORED;
+	ret->earlier_restores_acls =
+	    ret->earlier_undo && (plan->unfinished->restores_acls || plan->unfinished->earlier_restores_acls);
 	ret->is_uploaded = ret->is_finished = false;
 }

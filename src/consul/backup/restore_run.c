@@ -160,6 +160,16 @@ static int refuse_undecided(const struct restore_run *run, struct err *err)
 	return err_set_cause(err, ERR_CAUSE_OPTION, "restore-acls");
 }
 
+static int refuse_unknown_token(const struct restore_run *run, struct err *err)
+{
+	_cleanup_free_ char *secret = access_secret(&run->state.set, &run->state.owner);
+
+	err_set(err, ERR_REFUSED,
+	        "Consul does not recognize the management token in secret/%s, which may have been revoked", secret);
+	return err_hint(err, "pass a current management token with --token-file; if all are lost, see: kubectl consul "
+	                     "explain acl-denied");
+}
+
 static int check_file(struct restore_run *run, struct err *err)
 {
 	acl_set_sort(&run->file.credentials.acls);
@@ -195,6 +205,8 @@ static int make_plan(struct restore_run *run, struct err *err)
 		return refuse_latest(run, err);
 	if (run->plan.acls.way == ACLS_UNDECIDED)
 		return refuse_undecided(run, err);
+	if (run->target.lacks_token && !restore_may_revive_token(&run->plan, &run->state))
+		return refuse_unknown_token(run, err);
 	if (run->plan.acls.way == ACLS_RESTORED && !run->plan.only_finishes)
 		restore_access_merge(&run->access, &run->target.acls, run->target.acls.current,
 		                     access_token(&run->cluster->access), run->state.taken_at);

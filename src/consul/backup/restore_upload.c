@@ -300,8 +300,9 @@ int restore_run_upload(struct restore_run *run, const struct progress *progress,
 	record->is_uploaded = true;
 	run->clients.uploaded_at = clock_wall_s() + skew_s + UPLOAD_MARGIN_S;
 	renew_clock(&upload);
-	if (cluster_write_journal(run->cluster, err) < 0)
-		return err_wrap(err, "the data was restored, but the remaining steps did not finish");
+	run->is_unrecorded = cluster_write_journal(run->cluster, err) < 0;
+	if (run->is_unrecorded)
+		return err_wrap(err, "the data was restored, but that could not be recorded in the journal");
 	undo_store_prune(&upload.store, &upload.request, progress);
 	return 0;
 }

@@ -32,7 +32,7 @@ struct journal_restore {
 	 */
 	char *source, *undo, *earlier_undo;
 	int64_t index; /* The restored data has a higher Raft index than this. */
-	bool restores_acls;
+	bool restores_acls, earlier_restores_acls;
 	bool has_acl_option; /* The user has passed --restore-acls, with either value. */
 	bool replaces_mesh_ca, needs_acl_job;
 	bool is_uploaded, is_finished;
