@@ -130,11 +130,23 @@ static void keep(struct merge *merge, enum acl_kind kind, const struct acl_item 
 	resolve_links(merge, copy, ACL_KIND_POLICY, &merge->policies);
 }
 
+static bool has_kept_login(const struct merge *merge, const struct acl_item *method)
+{
+	const struct acl_list *tokens = &merge->kept.of[ACL_KIND_TOKEN];
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		if (str_equal(token->method, method->id))
+			return true;
+	return false;
+}
+
 static bool keeps_method(const struct merge *merge, const struct acl_item *method)
 {
 	if (method->is_kubernetes)
 		return true;
-	return !merge->shares_token && !acl_set_find(merge->request->saved, ACL_KIND_METHOD, method->id);
+	if (acl_set_find(merge->request->saved, ACL_KIND_METHOD, method->id))
+		return false;
+	return !merge->shares_token || has_kept_login(merge, method);
 }
 
 /* A kept auth method that the snapshot also has gets the snapshot's rules, and the rules for roles that logins have. */
