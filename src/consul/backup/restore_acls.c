@@ -24,16 +24,36 @@ static bool is_of_current_servers(const struct cluster_state *state, const struc
 }
 
 /* The journal remembers the voters of earlier runs, and the voters that had any lost data. */
-static bool is_of_known_servers(const struct cluster_state *state, const struct strv *servers, bool is_own_backup)
+static bool is_of_known_servers(const struct cluster_state *state, const struct strv *servers)
 {
 	const struct lineage *lineage = &state->lineage;
 
 	ARRAY_FOR_EACH (run, state->runs.items, state->runs.count)
 		if (stored_shares_server(servers, &run->voters))
 			return true;
-	if (stored_shares_server(servers, &lineage->voters) || stored_shares_server(servers, &lineage->loss.voters))
+	return stored_shares_server(servers, &lineage->voters) || stored_shares_server(servers, &lineage->loss.voters);
+}
+
+static bool has_held_token(const struct acl_facts *facts)
+{
+	ARRAY_FOR_EACH (secret, facts->held->items, facts->held->count)
+		if (acl_set_find_secret(facts->saved, *secret))
+			return true;
+	return false;
+}
+
+/*
+ * Returns whether the cluster's ACLs have the same origin as the snapshot's. Users can replace all other tokens, but
+ * Consul creates the anonymous token only once for each Raft log.
+ */
+static bool shares_acls(const struct acl_facts *facts)
+{
+	const struct acl_item *saved = acl_set_find(facts->saved, ACL_KIND_TOKEN, ACL_ANONYMOUS_TOKEN);
+	const struct acl_item *current = acl_set_find(facts->current, ACL_KIND_TOKEN, ACL_ANONYMOUS_TOKEN);
+
+	if (saved && current && saved->created_at > 0 && saved->created_at == current->created_at)
 		return true;
-	return is_own_backup && lineage->loss.voters.count == 0;
+	return acl_set_shares_token(facts->current, facts->saved);
 }
 
 /* A suspected loss counts only if the tokens confirm it. */
@@ -69,20 +89,24 @@ static bool is_enterprise(const struct cluster_state *state, const struct acl_fa
 
 struct acl_choice restore_acls_choose(const struct cluster_state *state, const struct acl_facts *facts)
 {
-	const bool shares_token = acl_set_shares_token(facts->current, facts->saved);
+	const bool shares_token = shares_acls(facts);
 	_cleanup_strv_ struct strv servers = STRV_INIT;
 	struct acl_choice choice = { .way = ACLS_UNDECIDED };
-	bool is_current, is_known, is_lost;
+	bool is_current, is_known, is_lost, may_be_own;
 
 	if (!restore_acls_are_saved(facts))
 		return (struct acl_choice){ .way = facts->are_enabled ? ACLS_KEPT : ACLS_ABSENT };
 	snapshot_list_servers(facts->snapshot, &servers);
 	is_current = is_of_current_servers(state, &servers);
-	is_known = is_current || is_of_known_servers(state, &servers, facts->is_own_backup);
+	is_known = is_current || is_of_known_servers(state, &servers);
+	/* Another installation can store its backups in the same place, so the place alone never restores ACLs. */
+	may_be_own = facts->is_own_backup && state->lineage.loss.voters.count == 0;
+	if (may_be_own && (shares_token || has_held_token(facts)))
+		is_known = true;
 	is_lost = is_known && has_recorded_loss(&state->lineage.loss, shares_token);
 	if (!is_current && !shares_token && holds_lost_token(facts))
 		is_lost = true;
-	choice.is_of_other_installation = !is_known && !is_lost;
+	choice.is_of_other_installation = !is_known && !is_lost && !may_be_own;
 
 	if (facts->request != TRISTATE_UNSET)
 		choice.way = facts->request == TRISTATE_YES ? ACLS_RESTORED : ACLS_KEPT;
