@@ -71,14 +71,32 @@ void sim_journal_observe(struct sim_journal *journal, const struct model *model,
 	lineage_follow(&state->lineage, state);
 }
 
+void sim_journal_read_runs(const struct sim_journal *journal, struct cluster_state *state)
+{
+	journal_read_runs(journal->lease, &state->runs);
+	unfinished_observe_restore(state);
+}
+
+struct journal_run sim_journal_begin_run(struct sim_journal *journal, const char *command)
+{
+	return (struct journal_run){ .id = xasprintf("%d", ++journal->run_count),
+		                     .user = xstrdup("user"),
+		                     .command = xstrdup(command) };
+}
+
 void sim_journal_write_run(struct sim_journal *journal, const struct journal_run *run)
 {
 	if (!journal->lease)
 		journal->lease = json_object("metadata", cJSON_CreateObject(), NULL);
 	journal_write(journal->lease, run, &journal->of_run);
+	store(journal);
 }
 
 void sim_journal_accept(struct sim_journal *journal)
 {
+	_cleanup_(journal_run_release) struct journal_run run = sim_journal_begin_run(journal, "recover");
+
 	lineage_accept(&journal->of_run);
+	run.accepts_data = true;
+	sim_journal_write_run(journal, &run);
 }

@@ -1,6 +1,6 @@
 /*
  * A stand-in for the Lease that carries the journal (consul/observe/cluster.h). The lineage is the plugin's own. It is
- * kept in memory. The list of runs has only the restores.
+ * kept in memory. The list of runs has only the runs that restore or accept data.
  */
 #ifndef SIM_JOURNAL_H
 #define SIM_JOURNAL_H
@@ -23,6 +23,7 @@ struct sim_journal {
 	struct sim_entry entry, entry_of_run;
 	bool is_locked;
 	int64_t renewal_at;
+	int run_count;
 	cJSON *lease;                          /* Has the runs, or is NULL. */
 	const struct schedule_state *schedule; /* The last backup, which outlasts the journal, or NULL. */
 };
@@ -38,10 +39,16 @@ void sim_journal_unlock(struct sim_journal *journal, bool loses_observations);
 /* Sets state->lineage, as every observation does. journal may be NULL. */
 void sim_journal_observe(struct sim_journal *journal, const struct model *model, struct cluster_state *state);
 
+/* Sets state->runs, and the unfinished restore. state->lineage must be set. */
+void sim_journal_read_runs(const struct sim_journal *journal, struct cluster_state *state);
+
+/* Returns a new entry, which the caller releases. */
+struct journal_run sim_journal_begin_run(struct sim_journal *journal, const char *command);
+
 /* Adds or updates the entry of the run that holds the Lease. */
 void sim_journal_write_run(struct sim_journal *journal, const struct journal_run *run);
 
-/* Ends a reported loss. The run must hold the Lease. */
+/* Ends a reported loss and an unfinished restore. The run must hold the Lease. */
 void sim_journal_accept(struct sim_journal *journal);
 
 #endif

@@ -136,6 +136,12 @@ static void print_years(const struct totals *totals)
 	printf("sim: %" PRId64 " grants, %" PRId64 " revocations, %" PRId64 " tokens revoked again, %" PRId64
 	       " permissions given back\n",
 	       totals->grants, totals->revocations, totals->revoked_again, totals->given_back);
+	printf("sim: %" PRId64 " uploads of the snapshot's ACLs, %" PRId64 " refusals without a choice, %" PRId64
+	       " outdated copies, %" PRId64 " logins lost after the last copy\n",
+	       totals->acl_restores, totals->acl_refusals, totals->drifts, totals->lost_logins);
+	printf("sim: %" PRId64 " restores killed, %" PRId64 " reported by health, %" PRId64
+	       " finished without another upload\n",
+	       totals->killed_restores, totals->reported_restores, totals->finished_restores);
 }
 
 static void print_rotations(const struct totals *totals)

@@ -51,6 +51,9 @@ static const struct row {
 	{ CHART | OLD_RECORD, NULL, "rotate ca --pause" },
 	{ CHART, "rotate ca --pause", "rotate ca" },
 	{ CHART, NULL, "rotate gossip-key" },
+	{ PLAIN, NULL, "snapshot restore" },
+	{ PLAIN, NULL, "snapshot restore --restore-acls" },
+	{ DENIES | LOST, NULL, "snapshot restore" },
 };
 
 enum owner_of_servers { OF_DEPLOY = 1, OF_CHART = 2, OF_BOTH = 3 };

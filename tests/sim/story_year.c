@@ -18,7 +18,7 @@ static const struct {
 	{ year_restart, 1, 0 },        { year_replace, 1, 2 },
 	{ year_reap, 1, 0 },           { year_recover, 1, 0 },
 	{ year_failover, 1, 0 },       { year_health, 1, 4 },
-	{ year_save, 1, 4 },           { year_restore, 0, 8 },
+	{ year_save, 1, 4 },           { year_restore_once, 0, 8 },
 	{ year_edit_template, 0, 7 },  { year_replace_by_hand, 0, 6 },
 	{ year_lose_one, 0, 6 },       { year_lose_majority, 0, 6 },
 	{ year_lose_all, 0, 12 },      { year_lose_journal, 0, 4 },

@@ -41,6 +41,13 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->revocations += from->revocations;
 	to->revoked_again += from->revoked_again;
 	to->given_back += from->given_back;
+	to->acl_restores += from->acl_restores;
+	to->acl_refusals += from->acl_refusals;
+	to->drifts += from->drifts;
+	to->lost_logins += from->lost_logins;
+	to->killed_restores += from->killed_restores;
+	to->reported_restores += from->reported_restores;
+	to->finished_restores += from->finished_restores;
 	for (int i = 0; i < ENDINGS; i++)
 		to->endings[i] += from->endings[i];
 	to->followed += from->followed;

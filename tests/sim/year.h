@@ -162,7 +162,7 @@ void year_failover(struct year *year);
 void year_health(struct year *year);
 void year_observe_with_lease(struct year *year); /* a changing command that has nothing to do */
 void year_save(struct year *year);
-void year_restore(struct year *year);         /* without a snapshot, accepts the loss instead */
+void year_restore(struct year *year);         /* one run; without a snapshot, accepts the loss instead */
 
 /* -------------------------------------------------------------------------------------- year_incidents.c */
 

@@ -6,11 +6,6 @@
 
 enum { APPLICATION = ACCESS_CLIENTS - 1, KILL_PERMILLE = 200 };
 
-static void access_run_release(struct access_run *run)
-{
-	token_record_release(&run->record);
-}
-
 static struct access_run begin_run(struct year_access *access, int client)
 {
 	return (struct access_run){ .access = access,
@@ -122,42 +117,54 @@ static void remove_client(struct year_access *access)
 	run_removal(&run, false);
 }
 
-/* -------------------------------------------------------------------------------------------- restores */
+/* ------------------------------------------------------------------------------------------------ data */
 
-static void replace_data(struct year_access *access, const struct acl_data *snapshot)
+static void begin_data(struct year_access *access, struct acl_data *data)
 {
-	const int64_t index = access->consul.index > snapshot->index ? access->consul.index : snapshot->index;
-
-	access->consul = *snapshot;
-	access->consul.index = index + 1;
-	access_rules_data_replaced(access);
+	*data = (struct acl_data){ .index = any(access, 1, 20), .began_at = access_now(access) };
+	access_set_permissions(access, data, ANONYMOUS_TOKEN, 0);
 }
 
-/* A restore keeps the cluster's ACLs. */
-static void restore_with_plugin(struct year_access *access)
+/* Without a secret, the token gets a new one. Returns the token's secret. */
+static int ensure_token(struct year_access *access, int owner, int secret, unsigned permissions)
 {
-	do {
-		_cleanup_(access_run_release) struct access_run run = begin_run(access, -1);
-		_cleanup_err_ struct err err = ERR_INIT;
-		const struct token_ops ops = access_ops(&run);
+	int token = secret ? access_find_secret(access, &access->consul, secret) : 0;
 
-		if (token_changes_repair(&ops, true, &err) == 0) {
-			access_rules_restored(access);
-			return;
-		}
-		check_failure(&run, &err);
-	} while (chance(access, 700));
+	if (token == 0) {
+		token = access_create(access, &access->consul,
+		                      (struct token_truth){ .client = owner, .secret = secret }, permissions);
+		trace(access->model, "access: token %d is created for the servers' Secret", token);
+	}
+	return access->truth[token].secret;
 }
 
-void year_access_save(struct year_access *access)
+void year_access_set_up(struct year_access *access)
 {
-	trace(access->model, "access: a snapshot is saved");
-	access->snapshots[any(access, 0, 1)] = access->consul;
+	access->management = ensure_token(access, OF_MANAGEMENT, access->management, MANAGES);
+	access->probe = ensure_token(access, OF_PROBE, access->probe, PROBES);
 }
 
-void year_access_restore(struct year_access *access)
+struct acl_data year_access_save(const struct year_access *access)
 {
-	restore_with_plugin(access);
+	struct acl_data data = access->consul;
+
+	data.saved_at = access_now(access);
+	return data;
+}
+
+struct acl_data year_access_of_other_cluster(struct year_access *access)
+{
+	struct token_truth truth = { .is_marked = chance(access, 500), .is_foreign = true };
+	struct acl_data data;
+
+	begin_data(access, &data);
+	data.index += any(access, 0, 200);
+	data.saved_at = access_now(access);
+	access_set_permissions(access, &data, ANONYMOUS_TOKEN, OPERATES);
+	access_create(access, &data, (struct token_truth){ .client = OF_MANAGEMENT, .is_foreign = true }, MANAGES);
+	for (truth.client = 0; truth.client < ACCESS_CLIENTS; truth.client++)
+		access_create(access, &data, truth, WRITES_A);
+	return data;
 }
 
 /* The manual says to repeat the `client` command with its options. The rule "access" then checks the token. */
@@ -172,54 +179,53 @@ static void grant_again(struct year_access *access, int client)
 		rules_violation(access->rules, "access", "the command that repairs a restored token fails");
 }
 
-static void restore_without_plugin(struct year_access *access)
+void year_access_load(struct year_access *access, const struct acl_data *data)
 {
-	trace(access->model, "access: a user restores a snapshot without the plugin");
-	replace_data(access, &access->snapshots[any(access, 0, 1)]);
+	access_replace_data(access, data);
+	access_rules_data_replaced(access);
+	year_access_set_up(access);
 	for (int client = 0; client < ACCESS_CLIENTS; client++)
 		if (access->printed[client] && access_rules_looks_edited(access, access->printed[client]))
 			grant_again(access, client);
 }
 
-static void restore_other_cluster(struct year_access *access)
+static void begin_life(struct year_access *access)
 {
-	struct acl_data data = { .index = any(access, 1, 200) };
-	const bool is_marked = chance(access, 500);
-
-	for (int client = 0; client < ACCESS_CLIENTS; client++)
-		access_create(access, &data,
-		              (struct token_truth){ .client = client, .is_marked = is_marked, .is_foreign = true },
-		              WRITES_A);
-	if (chance(access, 700))
-		restore_with_plugin(access);
-	else
-		replace_data(access, &data);
+	access->life = ++access->life_count;
+	begin_data(access, &access->consul);
+	access->consul.lives = (uint64_t)1 << access->life;
 }
 
 void year_access_lose_data(struct year_access *access)
 {
 	trace(access->model, "access: all tokens are lost");
-	access->consul = (struct acl_data){ .index = 10 };
+	if (access->lost_life == 0)
+		access->lost_life = access->life;
+	begin_life(access);
 	access->has_lost_data = true;
 	access_rules_data_replaced(access);
 }
 
 /* ------------------------------------------------------------------------------------- without the plugin */
 
-/* Returns a valid token, or 0. */
-static int choose_token(struct year_access *access)
+/* Returns a valid token of an owner in the range, or 0. */
+static int choose_token(struct year_access *access, int first_owner, int last_owner)
 {
 	int chosen = 0, count = 0;
 
-	for (int token = 1; token <= access->token_count; token++)
-		if (access_is_valid(access, token) && any(access, 0, count++) == 0)
+	for (int token = 1; token <= access->token_count; token++) {
+		const int owner = access->truth[token].client;
+
+		if (owner >= first_owner && owner <= last_owner && access_is_valid(access, token) &&
+		    any(access, 0, count++) == 0)
 			chosen = token;
+	}
 	return chosen;
 }
 
 static void edit_description(struct year_access *access)
 {
-	const int token = choose_token(access);
+	const int token = choose_token(access, 0, APPLICATION);
 
 	if (token == 0)
 		return;
@@ -232,7 +238,7 @@ static void edit_description(struct year_access *access)
 
 static void detach_policy(struct year_access *access)
 {
-	const int token = choose_token(access);
+	const int token = choose_token(access, 0, APPLICATION);
 	struct acl_version *version = &access->consul.tokens[token];
 	const unsigned permission = version->permissions & (WRITES_A | LOCKS_C);
 
@@ -245,12 +251,73 @@ static void detach_policy(struct year_access *access)
 	access->truth[token].granted = 0;
 }
 
-static void lose_record(struct year_access *access)
+static void create_by_hand(struct year_access *access)
+{
+	const int token = access_create(access, &access->consul, (struct token_truth){ .client = OF_USER },
+	                                chance(access, 300) ? MANAGES : OPERATES);
+
+	trace(access->model, "access: a user creates token %d", token);
+}
+
+static void delete_by_hand(struct year_access *access, int token)
+{
+	if (token == 0)
+		return;
+	trace(access->model, "access: token %d is deleted without a record", token);
+	access->consul.tokens[token].exists = false;
+	access->consul.index++;
+}
+
+static void revoke_by_hand(struct year_access *access)
+{
+	const int owner = chance(access, 600) ? OF_USER : any(access, 0, APPLICATION);
+
+	delete_by_hand(access, choose_token(access, owner, owner));
+}
+
+/* A user locks out an administrator who knows the servers' Secret. */
+static void rotate_by_hand(struct year_access *access)
+{
+	delete_by_hand(access, access_find_secret(access, &access->consul, access->management));
+	delete_by_hand(access, access_find_secret(access, &access->consul, access->probe));
+	access->management = access->probe = 0;
+	year_access_set_up(access);
+}
+
+static void toggle_anonymous(struct year_access *access)
+{
+	const unsigned permissions = access->consul.tokens[ANONYMOUS_TOKEN].permissions ^ OPERATES;
+
+	trace(access->model, "access: the anonymous token gets the permissions %#x", permissions);
+	access_set_permissions(access, &access->consul, ANONYMOUS_TOKEN, permissions);
+}
+
+static void log_in(struct year_access *access)
+{
+	const int token = access_create(access, &access->consul, (struct token_truth){ .client = OF_LOGIN }, HAS_ROLE);
+
+	trace(access->model, "access: a pod logs in, and gets token %d", token);
+	access->consul.has_method = true;
+}
+
+static void log_out(struct year_access *access)
+{
+	delete_by_hand(access, choose_token(access, OF_LOGIN, OF_LOGIN));
+}
+
+void year_access_lose_record(struct year_access *access)
 {
 	trace(access->model, "access: the record is deleted");
 	cJSON_Delete(TAKE(access->record));
 	access->record_version++;
 	access_rules_record_lost(access);
+}
+
+void year_access_uninstall(struct year_access *access)
+{
+	year_access_lose_data(access);
+	year_access_lose_record(access);
+	access->held = access->management = access->probe = 0;
 }
 
 static void wait_some_hours(struct year_access *access)
@@ -260,36 +327,42 @@ static void wait_some_hours(struct year_access *access)
 
 /* ------------------------------------------------------------------------------------------------ the year */
 
-void year_access_pass_time(struct year_access *access)
+static void happen(struct year_access *access, bool during_restore)
 {
 	static const struct {
 		void (*happen)(struct year_access *access);
-		int weight;
+		int weight, weight_during_restore;
 	} events[] = {
-		{ grant, 40 },
-		{ remove_client, 12 },
-		{ wait_some_hours, 8 },
-		{ year_access_save, 10 },
-		{ year_access_restore, 8 },
-		{ restore_without_plugin, 5 },
-		{ edit_description, 5 },
-		{ detach_policy, 3 },
-		{ restore_other_cluster, 2 },
-		{ lose_record, 2 },
-		{ year_access_lose_data, 2 },
+		{ grant, 40, 4 },           { remove_client, 12, 4 }, { wait_some_hours, 8, 0 },
+		{ edit_description, 5, 0 }, { detach_policy, 3, 1 },  { year_access_lose_record, 2, 0 },
+		{ create_by_hand, 6, 1 },   { revoke_by_hand, 7, 3 }, { rotate_by_hand, 2, 0 },
+		{ toggle_anonymous, 3, 1 }, { log_in, 6, 6 },         { log_out, 4, 8 },
 	};
+	size_t chosen = 0;
+	int sum = 0;
 
-	for (int left = any(access, 0, 4); left > 0 && access->rules->violations == 0; left--) {
-		size_t chosen = 0;
-		int sum = 0;
+	for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
+		const int weight = during_restore ? events[i].weight_during_restore : events[i].weight;
 
-		for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
-			sum += events[i].weight;
-			if (any(access, 1, sum) <= events[i].weight)
-				chosen = i;
-		}
-		events[chosen].happen(access);
+		sum += weight;
+		if (any(access, 1, sum) <= weight)
+			chosen = i;
 	}
+	events[chosen].happen(access);
+}
+
+void year_access_pass_time(struct year_access *access)
+{
+	for (int left = any(access, 0, 4); left > 0 && access->rules->violations == 0; left--) {
+		/* After a loss, a user needs the management token back before any other change. */
+		year_access_set_up(access);
+		happen(access, false);
+	}
+}
+
+void year_access_disturb(struct year_access *access)
+{
+	happen(access, true);
 }
 
 /* The earlier release has recorded the options, but no accessor ID. */
@@ -315,10 +388,13 @@ struct year_access *year_access_new(struct model *model, struct rules *rules, st
 	access->rules = rules;
 	access->totals = totals;
 	access->random.state = model->seed ^ 0xacce55;
+	access->token_count = ANONYMOUS_TOKEN;
+	access->truth[ANONYMOUS_TOKEN] = (struct token_truth){ .client = OF_NO_TOKEN, .secret = ANONYMOUS_TOKEN };
+	begin_life(access);
+	year_access_set_up(access);
 	for (int client = 0; client < ACCESS_CLIENTS; client++)
 		if (chance(access, 300))
 			add_released_client(access, client);
-	access->snapshots[0] = access->consul;
 	return access;
 }
 

@@ -1,14 +1,17 @@
 /*
- * The access of three clients during an operator's year (year.h): grants, revocations, expiry, manual edits of tokens,
- * restores with and without the plugin, snapshots of another cluster, and a lost record. Runs are killed, and overlap.
+ * The ACLs during an operator's year (year.h). Three clients get and lose access with the plugin. Users also create,
+ * edit, rotate and revoke tokens by hand, pods log in and out, and the record gets lost. Runs are killed, and overlap.
+ * The tokens are part of the year's data, so each backup and each volume has them (year_backups.h).
  *
  * The plans and the loops are the plugin's own (consul/run/token_changes.h). These rules know only the truth:
- *   revoked      While the record exists, a revoked token is never printed, and is invalid after any completed restore.
+ *   revoked      While the record exists, a revoked token is never printed. It is invalid after any completed restore,
+ *                and directly after an upload of the snapshot's ACLs.
  *   permissions  No permission grows unasked.
  *   revocation   No token is revoked unless the user asked for that.
  *   access       A completed grant or restore leaves the access that was asked for, with a token of this cluster.
  *
- * These events have their own random numbers, and add to their own clock, so they do not change the rest of a year.
+ * year_access_restore.h has the other rules for restores. These events have their own random numbers, and add to their
+ * own clock, so they do not change the rest of a year. Their ACLs are enabled whatever the servers' settings are.
  */
 #ifndef SIM_YEAR_ACCESS_H
 #define SIM_YEAR_ACCESS_H
@@ -17,14 +20,26 @@
 #include "rules.h"
 #include "story.h"
 
-enum { ACCESS_CLIENTS = 3, ACCESS_TOKENS_MAX = 256, ACCESS_LIFETIME_S = 8 * 3600 };
+#define ACCESS_INSTALLATION "uid-of-this-cluster"
 
-/* Each permission is a bit. */
-enum { READS_A = 1, READS_B = 2, WRITES_A = 4, LOCKS_C = 8, READ_ONLY = 16, READS_ALL = 32, PERMISSIONS = 6 };
+enum { ACCESS_CLIENTS = 3, ACCESS_TOKENS_MAX = 320, ACCESS_LIFETIME_S = 8 * 3600 };
+
+/* Each permission is a bit, and stands for one policy or role. The plugin's commands grant only the first six. */
+enum {
+	READS_A = 1, READS_B = 2, WRITES_A = 4, LOCKS_C = 8, READ_ONLY = 16, READS_ALL = 32,
+	PROBES = 64, OPERATES = 128, MANAGES = 256, HAS_ROLE = 512,
+};
+enum { GRANTED_PERMISSIONS = 6, PERMISSIONS = 10 };
+
+/* The owners of the tokens that belong to no client. */
+enum { OF_NO_TOKEN = -1, OF_MANAGEMENT = -2, OF_PROBE = -3, OF_USER = -4, OF_LOGIN = -5 };
+enum { ANONYMOUS_TOKEN = 1 };
 
 /* What never changes about a token, and what the rules know about it. Tokens are numbered from 1. */
 struct token_truth {
-	int client;
+	int client; /* An index of access_clients, or another owner. */
+	int secret; /* The number of the first token with this secret. A recreated token has a new accessor ID. */
+	int64_t created_at, create_index;
 	int64_t expires_at;
 	bool is_marked, is_foreign;
 	bool is_adopted;     /* It is foreign, but was printed when nothing showed that. */
@@ -45,9 +60,13 @@ struct acl_data {
 	struct acl_version {
 		bool exists, is_edited;
 		unsigned permissions;
-		int64_t create_index, modify_index;
+		int64_t modify_index;
 	} tokens[ACCESS_TOKENS_MAX];
-	int64_t index;
+	int objects[PERMISSIONS]; /* The number in the ID of each policy or role, or 0 if it does not exist. */
+	bool has_method;
+	int64_t index, saved_at;
+	int64_t began_at; /* When Consul created the anonymous token. */
+	uint64_t lives; /* A bit for each life from which the data has tokens. Only a snapshot of other servers has none. */
 };
 
 struct year_access {
@@ -57,10 +76,15 @@ struct year_access {
 	struct random random;
 	int64_t added_s;
 
-	struct acl_data consul, snapshots[2];
+	struct acl_data consul;
+	int object_count;
 	cJSON *record; /* NULL if the ConfigMap does not exist. */
 	int record_version;
 	int held; /* The token in the application's Secret, or 0. */
+	int management, probe; /* The secrets in the servers' Secret. */
+
+	int life, life_count; /* A life begins with an empty Raft log. */
+	int lost_life; /* The first life whose loss has been neither restored nor accepted, or 0. */
 
 	struct token_truth truth[ACCESS_TOKENS_MAX];
 	int token_count;
@@ -75,10 +99,47 @@ void year_access_free(struct year_access *access);
 /* Runs the events that happen between two other events of the year. */
 void year_access_pass_time(struct year_access *access);
 
+/* Changes the ACLs, as another user or a pod may do during a restore. */
+void year_access_disturb(struct year_access *access);
+
 /* These functions are the part of the year's other events that concerns the tokens. */
-void year_access_save(struct year_access *access);
-void year_access_restore(struct year_access *access);
+void year_access_set_up(struct year_access *access); /* Creates the missing tokens of the servers' Secret. */
+struct acl_data year_access_save(const struct year_access *access);
+struct acl_data year_access_of_other_cluster(struct year_access *access);
+void year_access_load(struct year_access *access, const struct acl_data *data); /* Without the plugin. */
 void year_access_lose_data(struct year_access *access);
+void year_access_lose_record(struct year_access *access);
+void year_access_uninstall(struct year_access *access); /* With --delete-data. */
+
+/* ------------------------------------------------------------------------------------ year_access_data.c */
+
+int64_t access_now(const struct year_access *access);
+bool access_is_valid(const struct year_access *access, int token);
+bool access_is_valid_in(const struct year_access *access, const struct acl_data *data, int token);
+
+/* Returns the valid token that has the secret, or 0. */
+int access_find_secret(const struct year_access *access, const struct acl_data *data, int secret);
+
+struct grants access_grants(unsigned permissions);
+char *access_accessor(const struct year_access *access, int token);
+char *access_secret_text(int secret);
+int access_token_number(const char *accessor);
+
+/* These functions also create the policies and roles that are missing. */
+int access_create(struct year_access *access, struct acl_data *data, struct token_truth truth, unsigned permissions);
+void access_set_permissions(struct year_access *access, struct acl_data *data, int token, unsigned permissions);
+
+void access_replace_data(struct year_access *access, const struct acl_data *data);
+
+/* Returns Consul's list of tokens, or an object that maps the names of the clients' policies to the policies. */
+cJSON *access_list(const struct year_access *access, const struct acl_data *data);
+cJSON *access_policies(void);
+
+/* Replaces *ret with the data as a sorted set. */
+void access_encode_set(const struct year_access *access, const struct acl_data *data, struct acl_set *ret);
+
+/* Returns the data that Consul has after it has loaded the set. */
+struct acl_data access_decode_set(struct year_access *access, const struct acl_set *set);
 
 /* ------------------------------------------------------------------------------------- year_access_ops.c */
 
@@ -102,13 +163,7 @@ struct access_run {
 extern const char *const access_clients[ACCESS_CLIENTS];
 
 struct token_ops access_ops(struct access_run *run);
-int64_t access_now(const struct year_access *access);
-bool access_is_valid(const struct year_access *access, int token);
-struct grants access_grants(unsigned permissions);
-char *access_accessor(const struct year_access *access, int token);
-int access_token_number(const char *accessor);
-int access_create(struct year_access *access, struct acl_data *data, struct token_truth truth, unsigned permissions);
-cJSON *access_list(const struct year_access *access, const struct acl_data *data);
+void access_run_release(struct access_run *run);
 
 /* ----------------------------------------------------------------------------------- year_rules_access.c */
 
@@ -121,7 +176,8 @@ void access_rules_delete(const struct access_run *run, int token);
 void access_rules_removed(struct year_access *access, int client, bool overlaps);
 void access_rules_data_replaced(struct year_access *access);
 bool access_rules_looks_edited(const struct year_access *access, int token);
-void access_rules_restored(struct year_access *access);
+void access_rules_none_revived(struct year_access *access, const char *when);
+void access_rules_given_back(struct year_access *access);
 void access_rules_record_lost(struct year_access *access);
 
 #endif

@@ -1,8 +1,7 @@
-/* See year_backups.h: keys, backups, and the steps of a restore. */
+/* See year_backups.h: keys and backups. */
 #include "year_backups.h"
 
 #include "view.h"
-#include "year_access.h"
 
 enum { FILE_BYTES = 5000 };
 
@@ -61,7 +60,7 @@ void backups_delete_keys(struct year *year)
 	trace(year->model, "data: a user deletes keys, and leaves %#llx", (unsigned long long)year->backups->writes);
 }
 
-static uint64_t count_keys(const struct year_backups *backups, uint64_t writes)
+uint64_t backups_count_keys(const struct year_backups *backups, uint64_t writes)
 {
 	uint64_t keys = 0;
 
@@ -72,7 +71,21 @@ static uint64_t count_keys(const struct year_backups *backups, uint64_t writes)
 
 /* ------------------------------------------------------------------------------------------------ files */
 
-static struct backup_file *take_snapshot(struct year *year, uint64_t writes)
+static uint64_t count_tokens(const struct acl_data *acls)
+{
+	uint64_t count = 0;
+
+	ARRAY_FOR_EACH (token, acls->tokens, ACCESS_TOKENS_MAX)
+		count += token->exists;
+	return count;
+}
+
+static void add_peer(struct snapshot_info *info, const char *id)
+{
+	snprintf(info->peers[info->peer_count++], sizeof(*info->peers), "%.*s", (int)sizeof(*info->peers) - 1, id);
+}
+
+struct backup_file *backups_take_snapshot(struct year *year, uint64_t writes)
 {
 	struct year_backups *backups = year->backups;
 	const struct model *model = year->model;
@@ -86,7 +99,14 @@ static struct backup_file *take_snapshot(struct year *year, uint64_t writes)
 		                             .term = model->committed_term,
 		                             .saved_at = view_wall_s(model->now),
 		                             .counted = true,
-		                             .counts = { [SNAPSHOT_KEYS] = count_keys(backups, writes) } };
+		                             .counts = { [SNAPSHOT_KEYS] = backups_count_keys(backups, writes) } };
+	file->acls = year_access_save(year->access);
+	file->info.counts[SNAPSHOT_TOKENS] = count_tokens(&file->acls);
+	ARRAY_FOR_EACH (peer, model->committed.peers, model->committed.count) {
+		_cleanup_free_ char *id = view_id_text(peer->id);
+
+		add_peer(&file->info, id);
+	}
 	if (file->info.saved_at <= previous_at)
 		file->info.saved_at = previous_at + 1;
 	return file;
@@ -106,14 +126,24 @@ static void name_backup(struct year_backups *backups, struct backup_file *file)
 			memcpy(file->cluster_id, earlier->cluster_id, STORED_ID_LENGTH);
 }
 
+static void make_foreign(struct year *year, struct backup_file *file)
+{
+	strv_add(&file->servers, "ffffff");
+	file->info.peer_count = 0;
+	add_peer(&file->info, "ffffff00");
+	file->acls = year_access_of_other_cluster(year->access);
+	file->info.counts[SNAPSHOT_TOKENS] = count_tokens(&file->acls);
+}
+
 void backups_save(struct year *year, bool is_foreign)
 {
 	struct year_backups *backups = year->backups;
 	const struct raft_config *config = &year->model->committed;
-	struct backup_file *file = take_snapshot(year, is_foreign ? (uint64_t)1 << FOREIGN_WRITE : backups->writes);
+	struct backup_file *file =
+	    backups_take_snapshot(year, is_foreign ? (uint64_t)1 << FOREIGN_WRITE : backups->writes);
 
 	if (is_foreign)
-		strv_add(&file->servers, "ffffff");
+		make_foreign(year, file);
 	for (int i = 0; !is_foreign && i < config->count && i < 3; i++)
 		strv_take(&file->servers, view_id_text(config->peers[i].id));
 	name_backup(backups, file);
@@ -136,7 +166,13 @@ const struct backup_file *backups_choose(struct year *year)
 	return chosen;
 }
 
-static struct backup_file *find_file(struct year_backups *backups, const char *name)
+void backups_request(struct year_backups *backups, const struct backup_file *source, enum tristate acl_option)
+{
+	backups->source = source;
+	backups->acl_option = acl_option;
+}
+
+struct backup_file *backups_find(struct year_backups *backups, const char *name)
 {
 	ARRAY_FOR_EACH (file, backups->files, backups->file_count)
 		if (!file->is_removed && str_equal(file->name, name))
@@ -144,7 +180,7 @@ static struct backup_file *find_file(struct year_backups *backups, const char *n
 	return NULL;
 }
 
-static void list_files(const struct year_backups *backups, struct places *places)
+void backups_list(const struct year_backups *backups, struct places *places)
 {
 	static struct consul_cluster cluster;
 	_cleanup_buf_ struct buf listing = BUF_TEXT;
@@ -155,6 +191,18 @@ static void list_files(const struct year_backups *backups, struct places *places
 	places->cluster = &cluster;
 	stored_list_release(&places->list);
 	stored_list_add(&places->list, buf_text(&listing), false);
+}
+
+struct live_counts backups_count(const struct year *year)
+{
+	struct live_counts present = { .counts = {
+		                           [SNAPSHOT_KEYS] = backups_count_keys(year->backups, year->backups->writes),
+		                           [SNAPSHOT_TOKENS] = count_tokens(&year->access->consul),
+		                       } };
+
+	ARRAY_FOR_EACH (known, present.known, SNAPSHOT_KINDS)
+		*known = true;
+	return present;
 }
 
 void backups_load(struct year *year, const struct backup_file *file)
@@ -169,200 +217,4 @@ void backups_load(struct year *year, const struct backup_file *file)
 	year->backups->writes = file->writes;
 	if (year->model->lacks_probe_token && year_present_values(year).of[FIELD_ACLS] == YEAR_ACLS_DENY)
 		deploy_set_tokens(&year->deploy, true);
-}
-
-/* ---------------------------------------------------------------------------------------------- restore */
-
-/* One run of `snapshot restore`. */
-struct restore_run {
-	struct year *year;
-	const struct cluster_state *state;
-	struct places places;
-	struct restore_target target;
-	struct restore_request request;
-	struct restore_plan plan;
-	struct promises promises;
-	const struct backup_file *copy;
-	uint64_t recoverable;
-};
-
-static void make_plan(struct restore_run *run, const struct backup_file *file)
-{
-	static const struct acl_set none;
-
-	run->request.snapshot = &file->info;
-	run->target.acls = (struct acl_facts){ .snapshot = &file->info, .saved = &none, .current = &none };
-	run->request.stored_name = file->name;
-	run->plan = restore_plan(run->state, &run->target, &run->request);
-	promises_release(&run->promises);
-	restore_plan_promises(&run->plan, run->state, &run->target, &run->promises);
-}
-
-/* Returns one of the snapshots for which the refusal prints a command. */
-static const struct stored_snapshot *choose_candidate(struct year_backups *backups, const struct choice *choice)
-{
-	const struct stored_snapshot *candidates[] = { choice->own, choice->larger, choice->earlier };
-
-	ARRAY_FOR_EACH (candidate, candidates, ARRAY_SIZE(candidates))
-		if (*candidate && chance(backups, 600))
-			return *candidate;
-	return choice->item;
-}
-
-/* Sets backups->source. Returns false if `latest` has refused, and the user keeps the cluster's data instead. */
-static bool select_source(struct restore_run *run)
-{
-	struct year_backups *backups = run->year->backups;
-	const struct choice choice = choice_latest(&run->places, &run->state->lineage, &run->state->runs);
-
-	backups->source = find_file(backups, choice.item->name);
-	run->request.is_latest = true;
-	make_plan(run, backups->source);
-	run->request.is_latest = false;
-	if (!choice.doubt && !run->plan.refusal) {
-		restore_rules_latest(run->year, run->state, backups->source);
-		return true;
-	}
-	trace(run->year->model, "data: latest refuses %s, because it %s", choice.item->name,
-	      choice.doubt ? choice.doubt : run->plan.refusal);
-	run->year->story->totals->refused_restores++;
-	backups->source = find_file(backups, choose_candidate(backups, &choice)->name);
-	return !backups->is_hectic || chance(backups, 700);
-}
-
-static uint64_t writes_after(const struct year_backups *backups, uint64_t index)
-{
-	uint64_t writes = 0;
-
-	for (int i = 0; i < WRITES_MAX; i++)
-		writes |= (uint64_t)(index == 0 || backups->written_at[i] > index) << i;
-	return writes & backups->writes;
-}
-
-static void save_copy(struct restore_run *run)
-{
-	struct year_backups *backups = run->year->backups;
-	struct backup_file *copy = take_snapshot(run->year, backups->writes);
-
-	copy->is_copy = true;
-	copy->info.changes = count_keys(backups, writes_after(backups, undo_unchanged_index(run->state)));
-	copy->name = undo_copy_name(&run->places, &(struct undo_request){ .state = run->state }, &copy->info);
-	trace(run->year->model, "data: %s has the writes %#llx", copy->name, (unsigned long long)copy->writes);
-	run->copy = copy;
-	run->year->story->totals->undo_copies++;
-	list_files(backups, &run->places);
-}
-
-static void read_surplus(struct restore_run *run)
-{
-	_cleanup_free_ char *listing = journal_read_surplus(run->year->journal.lease);
-
-	stored_list_add(&run->target.storage.surplus, listing, false);
-}
-
-static void record_surplus(const struct restore_run *run)
-{
-	_cleanup_free_ char *listing = undo_select_surplus(&(struct undo_location){ .list = &run->places.list });
-
-	journal_write_surplus(run->year->journal.lease, listing);
-}
-
-static void prune(struct restore_run *run)
-{
-	struct year_backups *backups = run->year->backups;
-	_cleanup_strv_ struct strv names = STRV_INIT;
-
-	undo_list_removals(&(struct undo_location){ .list = &run->places.list }, &run->promises, &names);
-	ARRAY_FOR_EACH (name, names.items, names.count) {
-		struct backup_file *old = find_file(backups, *name);
-
-		trace(run->year->model, "data: %s is removed", old->name);
-		run->recoverable &= ~restore_rules_removal(&run->promises, old);
-		old->is_removed = true;
-	}
-	list_files(backups, &run->places);
-	record_surplus(run);
-}
-
-static bool is_killed(struct restore_run *run, const char *when)
-{
-	if (!chance(run->year->backups, run->year->backups->kill_permille))
-		return false;
-	trace(run->year->model, "data: the restore is killed %s", when);
-	run->year->story->totals->killed++;
-	return true;
-}
-
-/* Returns false if the run was killed. */
-static bool replace_data(struct restore_run *run, struct journal_run *entry)
-{
-	struct year *year = run->year;
-	struct year_backups *backups = year->backups;
-
-	make_plan(run, backups->source);
-	/* The user follows the refusal, which offers --snapshot FILE. */
-	if (run->plan.undo == UNDO_IMPOSSIBLE) {
-		run->request.undo.file = "before.snap";
-		make_plan(run, backups->source);
-	}
-	if (run->plan.undo == UNDO_FILE)
-		backups->saved_by_user |= backups->writes;
-	if (run->plan.undo == UNDO_STORAGE && backups->schedule.exists)
-		save_copy(run);
-	if (is_killed(run, "before its journal entry"))
-		return false;
-	restore_plan_record(&run->plan, run->state, &run->request, run->copy ? run->copy->name : NULL, NULL,
-	                    &entry->restore);
-	sim_journal_write_run(&year->journal, entry);
-	if (run->copy)
-		record_surplus(run);
-	backups->writes_before = backups->writes;
-	if (is_killed(run, "before the upload"))
-		return false;
-	backups_load(year, backups->source);
-	year->story->totals->restores++;
-	if (is_killed(run, "after the upload"))
-		return false;
-	if (run->copy)
-		prune(run);
-	year_access_restore(year->access);
-	entry->restore.is_finished = true;
-	sim_journal_write_run(&year->journal, entry);
-	if (backups->schedule.exists)
-		restore_rules_undo(year, find_file(backups, entry->restore.copy));
-	return true;
-}
-
-bool backups_restore(struct year *year, struct cluster_state *state)
-{
-	static int runs;
-	struct year_backups *backups = year->backups;
-	struct restore_run run = { .year = year, .state = state, .recoverable = restore_rules_recoverable(backups) };
-	_cleanup_(journal_run_release) struct journal_run entry = { .id = xasprintf("%d", ++runs),
-		                                                    .user = xstrdup("user"),
-		                                                    .command = xstrdup("snapshot restore") };
-
-	trace(year->model, "GOAL snapshot restore");
-	state->schedule.exists = run.target.storage.exists = backups->schedule.exists;
-	journal_read_runs(year->journal.lease, &state->runs);
-	for (enum snapshot_kind kind = 0; kind < SNAPSHOT_KINDS; kind++)
-		run.target.counts.known[kind] = true;
-	run.target.counts.counts[SNAPSHOT_KEYS] = count_keys(backups, backups->writes);
-	/* The count can time out. */
-	backups->is_counted = chance(backups, 970);
-	if (!backups->is_counted)
-		run.target.counts = (struct live_counts){ 0 };
-	list_files(backups, &run.places);
-	read_surplus(&run);
-	if (!backups->source && !backups->schedule.exists)
-		backups->source = backups_choose(year);
-	backups->is_unfinished = (backups->source || select_source(&run)) && !replace_data(&run, &entry);
-	restore_rules_end(year, run.recoverable);
-	stored_list_release(&run.places.list);
-	undo_storage_release(&run.target.storage);
-	promises_release(&run.promises);
-	if (backups->is_unfinished)
-		return false;
-	backups->source = NULL;
-	return true;
 }

@@ -66,7 +66,7 @@ void year_scale(struct year *year)
 		return;
 	/* Until the loss is resolved, the leftover PVCs may have the last copy of the data. */
 	if (year->is_lost)
-		year_restore(year);
+		year_restore_fully(year);
 	goal.force = goal.delete_claims = true;
 	if (year_scale_to(year, &goal) == YEAR_REFUSED && model->traits.disturbance == 0 &&
 	    !is_foreign(model, model->set.replicas - 1) && !names_unfinished_change(year))
@@ -162,7 +162,7 @@ void year_failover(struct year *year)
 
 /* Runs a command that observes the cluster once, and then acts. */
 static void observe_and(struct year *year, enum year_command command,
-                        void (*act)(struct year *, struct cluster_state *))
+                        int (*act)(struct year *, struct cluster_state *, struct err *))
 {
 	const struct year_request request = year_request(command);
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -176,18 +176,22 @@ static void observe_and(struct year *year, enum year_command command,
 	if (status == 0 && year->journal.is_locked && !year->journal.entry_of_run.exists)
 		status = err_set(&err, ERR_UNAVAILABLE, "the leader's state is unknown");
 	if (status == 0)
-		act(year, &state);
+		status = act(year, &state, &err);
 	year_end_run(year, status, false, &err);
 }
 
-static void check_health(struct year *year, struct cluster_state *state)
+static int check_health(struct year *year, struct cluster_state *state, struct err *err)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
+	(void)err;
+	sim_journal_read_runs(&year->journal, state);
 	assess(state, &assessment);
 	trace(year->model, "GOAL health: %s", verdict_name(assessment.verdict));
 	year_rules_health(year, state, &assessment);
+	restore_rules_reported(year, &assessment);
 	year->advises_restore = state->lineage.loss.evidence;
+	return 0;
 }
 
 void year_health(struct year *year)
@@ -195,10 +199,12 @@ void year_health(struct year *year)
 	observe_and(year, YEAR_HEALTH, check_health);
 }
 
-static void do_nothing(struct year *year, struct cluster_state *state)
+static int do_nothing(struct year *year, struct cluster_state *state, struct err *err)
 {
 	(void)state;
+	(void)err;
 	trace(year->model, "GOAL a command that changes nothing");
+	return 0;
 }
 
 void year_observe_with_lease(struct year *year)
@@ -207,12 +213,14 @@ void year_observe_with_lease(struct year *year)
 }
 
 /* This stands in for `snapshot save`, and for a backup job. */
-static void save(struct year *year, struct cluster_state *state)
+static int save(struct year *year, struct cluster_state *state, struct err *err)
 {
 	(void)state;
+	(void)err;
 	trace(year->model, "GOAL snapshot save");
+	year_access_set_up(year->access);
 	backups_save(year, false);
-	year_access_save(year->access);
+	return 0;
 }
 
 void year_save(struct year *year)
@@ -220,22 +228,27 @@ void year_save(struct year *year)
 	observe_and(year, YEAR_SAVE, save);
 }
 
-static void accept_data(struct year *year, struct cluster_state *state)
+static int accept_data(struct year *year, struct cluster_state *state, struct err *err)
 {
 	(void)state;
+	(void)err;
 	trace(year->model, "GOAL accept the present data");
 	sim_journal_accept(&year->journal);
+	restore_rules_forget(year->backups, true);
 	year->is_lost = year->is_loss_recorded = false;
+	year->access->lost_life = 0;
+	return 0;
 }
 
-static void restore(struct year *year, struct cluster_state *state)
+static int restore(struct year *year, struct cluster_state *state, struct err *err)
 {
-	if (backups_restore(year, state))
-		accept_data(year, state);
+	return backups_restore(year, state, err) < 0 ? -1 : accept_data(year, state, err);
 }
 
 void year_restore(struct year *year)
 {
+	if (year->backups->source && year->backups->source->is_removed)
+		backups_request(year->backups, NULL, TRISTATE_UNSET);
 	if (year->backups->source || backups_choose(year))
 		observe_and(year, YEAR_RESTORE, restore);
 	else if (year->is_lost)

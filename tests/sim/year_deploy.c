@@ -288,6 +288,7 @@ void year_uninstall(struct year *year, bool deletes_data)
 	if (deletes_data) {
 		trace(year->model, "the data is deleted on request");
 		raft_start_over(year->model);
+		year_access_uninstall(year->access);
 		year->backups->writes = 0;
 		year->is_lost = false;
 		deploy_set_tokens(&year->deploy, false);

@@ -1,7 +1,7 @@
-/* See year_backups.h: the disasters and rescues at the end of a year. */
+/* See year_backups.h: how users restore, and the disasters and rescues at the end of a year. */
 #include "year_backups.h"
 
-enum { ROUNDS = 2, EVENTS_PER_ROUND = 4, ATTEMPTS_MAX = 8, RETRIES_MAX = 20 };
+enum { ROUNDS = 2, ROLLBACKS = 2, EVENTS_PER_ROUND = 5, ATTEMPTS_MAX = 8, RETRIES_MAX = 20 };
 
 #define chance(year_, permille_) random_chance(&(year_)->backups->random, permille_)
 
@@ -20,11 +20,24 @@ static void keep_volumes(struct year *year)
 	trace(model, "EVENT the volumes are retained or copied");
 	*kept = (struct kept_volumes){ .exists = true,
 		                       .writes = year->backups->writes,
+		                       .acls = year->access->consul,
+		                       .life = year->access->life,
 		                       .committed = model->committed,
 		                       .committed_term = model->committed_term,
 		                       .acknowledged = model->acknowledged };
 	for (int i = 0; i < model->set.replicas; i++)
 		kept->claims[i] = model->servers[i].claim;
+}
+
+/* Older volumes of the same life lose only a part of the data. Any other volumes lose all of it. */
+static void attach_tokens(struct year_access *access, const struct kept_volumes *kept)
+{
+	if (kept->ends_loss && kept->life == access->lost_life)
+		access->lost_life = 0;
+	else if (kept->life != access->life && access->lost_life == 0)
+		access->lost_life = access->life;
+	access->life = kept->life;
+	year_access_load(access, &kept->acls);
 }
 
 /* Each volume gets a new PVC. Leftover PVCs no longer match the data. */
@@ -49,6 +62,8 @@ static void attach_volumes(struct year *year)
 	model->committed_term = kept->committed_term;
 	model->acknowledged = kept->acknowledged;
 	year->backups->writes = kept->writes;
+	attach_tokens(year->access, kept);
+	restore_rules_forget(year->backups, false);
 	year->is_lost = !kept->ends_loss;
 	year->is_loss_recorded = false;
 	year->story->totals->attached_volumes++;
@@ -82,6 +97,7 @@ static void restore_without_plugin(struct year *year)
 		return;
 	trace(year->model, "EVENT a user restores without the plugin");
 	backups_load(year, file);
+	year_access_load(year->access, &file->acls);
 	/* The index no longer shows the loss. */
 	year->is_loss_recorded = false;
 	year->story->totals->manual_restores++;
@@ -94,40 +110,104 @@ static void delete_lease(struct year *year)
 	year_lose_journal(year);
 }
 
-static void restore(struct year *year)
+/* Returns the option of a user who has not seen a refusal. */
+static enum tristate choose_option(struct year *year)
+{
+	return chance(year, 650) ? TRISTATE_UNSET : tristate_of(chance(year, 800));
+}
+
+static void run_restore(struct year *year, int kill_permille, bool is_busy)
 {
 	struct year_backups *backups = year->backups;
 
-	backups->kept.ends_loss = false;
-	backups->kill_permille = chance(year, 100) ? 600 : 100;
+	backups->kill_permille = kill_permille;
+	backups->is_busy = is_busy;
 	year_restore(year);
+	backups->kill_permille = 0;
+	backups->is_busy = false;
+}
+
+void year_restore_once(struct year *year)
+{
+	/* Only the years with a schedule check the rule "resume" at their end. */
+	run_restore(year, year->backups->schedule.exists ? 60 : 0, year->backups->schedule.exists && chance(year, 200));
+}
+
+void year_restore_fully(struct year *year)
+{
+	run_restore(year, 0, false);
+}
+
+static void restore(struct year *year)
+{
+	struct year_backups *backups = year->backups;
+	const int kill_permille = chance(year, 100) ? 400 : 60;
+
+	backups->kept.ends_loss = false;
+	run_restore(year, kill_permille, chance(year, 300));
 	for (int attempts = 1; backups->is_unfinished && works(year); attempts++) {
-		if (attempts == ATTEMPTS_MAX)
-			backups->kill_permille = 0;
+		const bool is_last = attempts >= ATTEMPTS_MAX;
+
 		if (chance(year, 600))
 			backups_write(year);
-		year_restore(year);
+		if (chance(year, 300))
+			year_access_disturb(year->access);
+		if (chance(year, 300))
+			year_health(year);
+		if (chance(year, 100))
+			return;
+		run_restore(year, is_last ? 0 : kill_permille, !is_last && chance(year, 300));
 	}
+}
+
+static void restore_named(struct year *year, const struct backup_file *file)
+{
+	if (!file)
+		return;
+	backups_request(year->backups, file, choose_option(year));
+	restore(year);
+}
+
+static void go_back(struct year *year)
+{
+	restore_named(year, backups_choose(year));
+}
+
+static void change_access(struct year *year)
+{
+	year_access_pass_time(year->access);
+}
+
+/* Without the record, only their accessor IDs show that the restored tokens are of another installation. */
+static void copy_to_staging(struct year *year, const struct backup_file *file)
+{
+	restore_named(year, file);
+	if (chance(year, 500))
+		year_access_lose_record(year->access);
 }
 
 static void save_foreign_backup(struct year *year)
 {
-	if (!year->backups->schedule.exists)
+	struct year_backups *backups = year->backups;
+
+	if (!backups->schedule.exists)
 		return;
 	backups_save(year, true);
-	if (chance(year, 500))
+	if (chance(year, 400))
+		copy_to_staging(year, &backups->files[backups->file_count - 1]);
+	else if (chance(year, 500))
 		restore(year);
 }
 
 static void undo(struct year *year)
 {
-	struct year_backups *backups = year->backups;
+	const struct year_backups *backups = year->backups;
+	const struct backup_file *chosen = NULL;
 
 	ARRAY_FOR_EACH (file, backups->files, backups->file_count)
-		if (file->is_copy && !file->is_removed && (!backups->source || chance(year, 700)))
-			backups->source = file;
-	if (backups->source)
-		restore(year);
+		if (file->is_copy && !file->is_removed && (!chosen || chance(year, 700)))
+			chosen = file;
+	restore_named(year, chosen);
 }
 
 /* An application may write between the runs, but less than the user has written before them. */
@@ -142,10 +222,9 @@ static void retry_in_script(struct year *year)
 	if (!source || !backups->schedule.exists || newest + runs >= FOREIGN_WRITE)
 		return;
 	trace(year->model, "EVENT a script restores %d times", runs);
-	backups->kill_permille = 0;
 	backups_write_keys(year, has_writer ? 100000 : 1);
 	for (int run = 0; run < runs && works(year); run++) {
-		backups->source = source;
+		backups_request(backups, source, TRISTATE_UNSET);
 		year_restore(year);
 		year_settle(year);
 		if (has_writer)
@@ -168,10 +247,20 @@ static void happen(struct year *year)
 		void (*happen)(struct year *year);
 		int weight;
 	} events[] = {
-		{ backups_write, 5 },       { year_save, 5 },    { year_observe_with_lease, 4 },
-		{ attach_volumes, 4 },      { keep_volumes, 1 }, { restore_without_plugin, 3 },
-		{ backups_delete_keys, 1 }, { delete_lease, 1 }, { save_foreign_backup, 1 },
-		{ follow_health, 2 },       { restore, 1 },      { undo, 2 },
+		{ backups_write, 5 },
+		{ year_save, 5 },
+		{ year_observe_with_lease, 4 },
+		{ attach_volumes, 4 },
+		{ keep_volumes, 1 },
+		{ restore_without_plugin, 3 },
+		{ backups_delete_keys, 1 },
+		{ delete_lease, 1 },
+		{ save_foreign_backup, 1 },
+		{ follow_health, 2 },
+		{ restore, 1 },
+		{ undo, 2 },
+		{ go_back, 2 },
+		{ change_access, 8 },
 	};
 	size_t chosen = 0;
 	int sum = 0;
@@ -184,6 +273,24 @@ static void happen(struct year *year)
 	events[chosen].happen(year);
 }
 
+/* The tokens change between a backup and a restore, and no data is lost. */
+static void roll_back_data(struct year *year)
+{
+	change_access(year);
+	year_save(year);
+	change_access(year);
+	change_access(year);
+	if (!works(year))
+		return;
+	if (chance(year, 150))
+		save_foreign_backup(year);
+	else if (chance(year, 250))
+		restore_without_plugin(year);
+	else
+		go_back(year);
+	change_access(year);
+}
+
 void year_disasters(struct year *year)
 {
 	const struct model *model = year->model;
@@ -191,6 +298,8 @@ void year_disasters(struct year *year)
 	if (!year_is_settled(year) || model->set.replicas < model->set.expect)
 		return;
 	year->backups->is_hectic = true;
+	for (int i = 0; i < ROLLBACKS && works(year); i++)
+		roll_back_data(year);
 	for (int round = 0; round < ROUNDS && works(year); round++) {
 		backups_write(year);
 		if (chance(year, 700))
@@ -208,6 +317,8 @@ void year_disasters(struct year *year)
 		if (works(year) && (round == ROUNDS - 1 || chance(year, 500)))
 			follow_health(year);
 	}
+	if (works(year) && year->backups->pending.file)
+		year_finish_changes(year);
 	if (works(year) && chance(year, 200))
 		retry_in_script(year);
 }

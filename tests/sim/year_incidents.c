@@ -33,6 +33,7 @@ void year_lose_journal(struct year *year)
 {
 	trace(year->model, "EVENT the journal is deleted");
 	sim_journal_delete(&year->journal);
+	restore_rules_forget(year->backups, true);
 	year->is_loss_recorded = false;
 }
 
@@ -110,6 +111,7 @@ void year_lose_data(struct year *year)
 	trace(model, "EVENT all data is lost");
 	raft_start_over(model);
 	year_access_lose_data(year->access);
+	restore_rules_forget(year->backups, false);
 	year->backups->writes = 0;
 	year->is_lost = true;
 	year->is_loss_recorded = year->journal.entry.exists;
@@ -126,7 +128,7 @@ static void start_over(struct year *year)
 	if (year_chance(year, 500))
 		year_health(year);
 	if (year_chance(year, 500))
-		year_restore(year);
+		year_restore_once(year);
 }
 
 void year_lose_all(struct year *year)

@@ -1,7 +1,7 @@
 /* See year.h: runs command lines, and the rule "resume". */
 #include "consul/health/assess.h"
 #include "view.h"
-#include "year.h"
+#include "year_backups.h"
 
 #define PLUGIN "kubectl consul "
 
@@ -66,6 +66,21 @@ static enum year_outcome deploy(struct year *year, const struct strv *words)
 	return year_deploy_once(year, &request);
 }
 
+/* Without an operand, the command restores `latest`. */
+static void restore(struct year *year, const struct strv *words)
+{
+	const char *operand = word_after(words, "restore");
+	const struct backup_file *file = operand ? backups_find(year->backups, operand) : NULL;
+	enum tristate option = TRISTATE_UNSET;
+
+	if (strv_contains(words, "--restore-acls") || strv_contains(words, "--restore-acls=false"))
+		option = tristate_of(strv_contains(words, "--restore-acls"));
+	if (operand && *operand != '-' && !file)
+		rules_violation(year->model->rules, "resume", "the snapshot %s does not exist", operand);
+	backups_request(year->backups, file, option);
+	year_restore(year);
+}
+
 static enum year_outcome change_servers(struct year *year, const struct strv *words)
 {
 	const char *verb = words->items[0];
@@ -86,7 +101,7 @@ static enum year_outcome change_servers(struct year *year, const struct strv *wo
 	else if (str_equal(verb, "failover"))
 		year_failover(year);
 	else if (str_equal(verb, "snapshot"))
-		year_restore(year);
+		restore(year, words);
 	else if (str_equal(verb, "uninstall"))
 		year_uninstall(year, strv_contains(words, "--delete-data"));
 	else
@@ -141,6 +156,8 @@ static bool is_about(const struct finding *finding, enum unfinished_kind kind)
 {
 	if (kind == UNFINISHED_TOKENS)
 		return finding_is(finding, FINDING_POD_NOT_READY) || finding_is(finding, FINDING_ACL_LIMITED);
+	if (kind == UNFINISHED_RESTORE)
+		return finding_is(finding, FINDING_RESTORE_UNFINISHED);
 	if (kind == UNFINISHED_DEPLOY)
 		return finding_is(finding, FINDING_CHANGE_PAUSED) || finding_is(finding, FINDING_ROLLOUT_UNFINISHED);
 	return finding_is(finding, FINDING_ROTATION_UNFINISHED);
@@ -162,6 +179,8 @@ static char *resume_command(struct year *year, enum unfinished_kind first)
 	view_at_once(year->model, &state);
 	keys_view(&year->keys, &state);
 	view_tokens(year->model, &state);
+	sim_journal_observe(&year->journal, year->model, &state);
+	sim_journal_read_runs(&year->journal, &state);
 	while (kind < UNFINISHED_KINDS && !unfinished_has(&state.unfinished, kind))
 		kind++;
 	if (kind == UNFINISHED_KINDS)
@@ -232,6 +251,8 @@ void year_finish_changes(struct year *year)
 			                command, year->last.message ? year->last.message : "it is printed again");
 		year->story->totals->resumed++;
 	}
+	if (rules->violations == 0 && restore_rules_is_pending(year))
+		rules_violation(rules, "resume", "nothing is reported, although a restore is unfinished");
 	if (rules->violations == 0 && (year->keys.owes_pause || year->keys.is_paused) && keys_uses_tls(&year->keys) &&
 	    !year->keys.has_lost_record)
 		rules_violation(rules, "resume", "nothing is reported, although the CA has not been replaced");

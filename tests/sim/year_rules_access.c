@@ -137,20 +137,20 @@ bool access_rules_looks_edited(const struct year_access *access, int token)
 	       version->modify_index >= truth->granted_index && (truth->granted & ~version->permissions);
 }
 
-void access_rules_restored(struct year_access *access)
+void access_rules_none_revived(struct year_access *access, const char *when)
 {
-	for (int token = 1; token <= access->token_count; token++) {
-		const struct token_truth *truth = &access->truth[token];
+	for (int token = 1; token <= access->token_count; token++)
+		if (access->truth[token].is_revoked && access_is_valid(access, token))
+			rules_violation(access->rules, "revoked", "the revoked token %d is valid %s", token, when);
+}
 
-		if (!access_is_valid(access, token))
-			continue;
-		if (truth->is_revoked)
-			rules_violation(access->rules, "revoked", "the revoked token %d is valid after a restore",
-			                token);
-		if (token == access->printed[truth->client] &&
-		    (truth->granted & ~access->consul.tokens[token].permissions))
-			rules_violation(access->rules, "access", "token %d lacks a permission after a restore", token);
-	}
+void access_rules_given_back(struct year_access *access)
+{
+	ARRAY_FOR_EACH (token, access->printed, ACCESS_CLIENTS)
+		if (access_is_valid(access, *token) &&
+		    (access->truth[*token].granted & ~access->consul.tokens[*token].permissions))
+			rules_violation(access->rules, "access", "token %d is missing a permission after a restore",
+			                *token);
 }
 
 void access_rules_record_lost(struct year_access *access)

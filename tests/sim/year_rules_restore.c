@@ -1,4 +1,6 @@
 /* See year_backups.h: the rules. */
+#include "consul/health/assess.h"
+#include "view.h"
 #include "year_backups.h"
 
 static bool is_part_of(uint64_t writes, uint64_t other)
@@ -55,13 +57,129 @@ void restore_rules_retries(struct year *year, uint64_t newest_writes)
 		rules_violation(year->model->rules, "retries", "the only copy of the newest writes was removed");
 }
 
-void restore_rules_undo(struct year *year, const struct backup_file *copy)
+/* ----------------------------------------------------------------------------------- unfinished restores */
+
+void restore_rules_forget(struct year_backups *backups, bool is_certain)
+{
+	backups->may_be_pending = !is_certain && (backups->may_be_pending || backups->pending.file);
+	backups->pending = (struct pending_restore){ 0 };
+}
+
+/* Once all servers have been replaced, nothing shows that the data is still from the same restore. */
+static const struct pending_restore *find_pending(struct year *year)
+{
+	const struct pending_restore *pending = &year->backups->pending;
+
+	if (!pending->file)
+		return NULL;
+	ARRAY_FOR_EACH (peer, pending->servers.peers, pending->servers.count) {
+		const struct raft_peer *present = raft_find(&year->model->committed, peer->id);
+
+		if (peer->voter && present && present->voter)
+			return pending;
+	}
+	restore_rules_forget(year->backups, false);
+	return NULL;
+}
+
+bool restore_rules_is_pending(struct year *year)
+{
+	return find_pending(year) != NULL;
+}
+
+static bool repeats_confirmed(struct year *year)
 {
 	const struct year_backups *backups = year->backups;
+	const struct pending_restore *pending = find_pending(year);
 
-	if ((copy ? copy->writes : 0) != backups->writes_before)
-		rules_violation(year->model->rules, "undo", "%s does not have the data from before the restore",
+	if (!pending || !pending->is_confirmed || pending->file != backups->source)
+		return false;
+	return backups->acl_option == TRISTATE_UNSET || backups->acl_option == tristate_of(pending->restores_acls);
+}
+
+static bool has_server_of(const struct year *year, const struct backup_file *file)
+{
+	_cleanup_strv_ struct strv servers = STRV_INIT;
+
+	ARRAY_FOR_EACH (peer, year->model->committed.peers, year->model->committed.count)
+		strv_take(&servers, view_id_text(peer->id));
+	return stored_shares_server(&file->servers, &servers);
+}
+
+void restore_rules_choice(struct year *year, const struct restore_plan *plan)
+{
+	const struct year_backups *backups = year->backups;
+	const struct data_loss *loss = &year->journal.of_run.loss;
+	const bool is_rescue = loss->is_proven && stored_shares_server(&backups->source->servers, &loss->voters);
+	struct rules *rules = year->model->rules;
+
+	if (repeats_confirmed(year) && !plan->only_finishes)
+		rules_violation(rules, "once", "the run uploads %s again", backups->source->name);
+	if (plan->acls.way == ACLS_UNDECIDED && has_server_of(year, backups->source))
+		rules_violation(rules, "choice", "a snapshot of the current servers is refused");
+	if (is_rescue && !plan->only_finishes && backups->acl_option == TRISTATE_UNSET &&
+	    plan->acls.way != ACLS_RESTORED)
+		rules_violation(rules, "choice", "the ACLs are not restored after a proven loss");
+}
+
+void restore_rules_begun(struct year *year, const struct pending_restore *earlier)
+{
+	struct year_backups *backups = year->backups;
+	const bool is_repeated = earlier->file && !earlier->is_confirmed;
+
+	backups->pending =
+	    (struct pending_restore){ .file = backups->source,
+		                      .servers = year->model->committed,
+		                      .is_repeated = is_repeated,
+		                      .first_writes = is_repeated ? earlier->first_writes : backups->writes };
+}
+
+void restore_rules_upload(struct year *year, bool may_widen, enum acl_way way)
+{
+	struct year_backups *backups = year->backups;
+
+	backups->pending.restores_acls = way == ACLS_RESTORED;
+	backups->uploaded.replaced_writes = backups->writes;
+	backups->uploaded.life = year->access->life;
+	backups->uploaded.may_widen = may_widen;
+}
+
+void restore_rules_finishing(struct year *year)
+{
+	if (year->backups->uploaded.life != year->access->life)
+		rules_violation(year->model->rules, "once", "the run uploads nothing, although the upload was lost");
+}
+
+static void check_copy(struct year *year, const char *name, uint64_t writes)
+{
+	const struct backup_file *copy = backups_find(year->backups, name);
+
+	if ((copy ? copy->writes : 0) != writes)
+		rules_violation(year->model->rules, "undo", "%s does not have the data from before the upload",
 		                copy ? copy->name : "the missing copy");
+}
+
+void restore_rules_undo(struct year *year, const struct journal_restore *record)
+{
+	const struct pending_restore *pending = &year->backups->pending;
+
+	check_copy(year, record->undo, year->backups->uploaded.replaced_writes);
+	if (pending->is_repeated && pending->first_writes != 0)
+		check_copy(year, record->earlier_undo, pending->first_writes);
+}
+
+void restore_rules_reported(struct year *year, const struct assessment *assessment)
+{
+	const bool is_pending = restore_rules_is_pending(year);
+	bool is_reported = false;
+
+	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count)
+		is_reported |= finding_is(finding, FINDING_RESTORE_UNFINISHED);
+	year->story->totals->reported_restores += is_reported;
+	if (is_pending && !is_reported && year_is_settled(year))
+		rules_violation(year->model->rules, "resume", "health does not report the unfinished restore");
+	if (!is_pending && is_reported && !year->backups->may_be_pending)
+		rules_violation(year->model->rules, "resume", "health reports a restore that is finished or abandoned");
 }
 
 void restore_rules_end(struct year *year, uint64_t recoverable_before)
