@@ -72,7 +72,9 @@ check 'and the token is rejected' is_denied with "$newer" api acl/tokens
 api snapshot -X PUT --data-binary "@$scratch/lost.snap"
 check 'a restore without the plugin locks the owner out' is_denied api acl/tokens
 restore lost --restore-acls=false --yes
-expect 'the plugin mends that' 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
+expect 'a token that may have been revoked is not recreated' 4 'may have been revoked'
+restore lost --restore-acls --yes
+expect "with the snapshot's ACLs, the plugin mends that" 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
 check "the Secret's token works again" api acl/tokens
 
 again=$namespace owner=$token
@@ -88,7 +90,7 @@ namespace=$again token=$owner
 set_secret() { kube patch secret m-consul-bootstrap-acl-token -p "{\"stringData\": {\"token\": \"$1\"}}" >/dev/null; } # TOKEN
 set_secret "$(</proc/sys/kernel/random/uuid)"
 restore open --yes
-expect 'without any working token, the bootstrap is not reset' 1 'bootstrap no longer allowed' 'explain acl-denied'
+expect 'without any working token, the bootstrap is not reset' 4 'may have been revoked' 'explain acl-denied'
 check 'and the data stays' test "$(api 'kv/password?raw')" = secret
 set_secret "$token"
 restore open --yes
