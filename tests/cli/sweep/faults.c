@@ -185,13 +185,32 @@ static bool names_the_failure(const struct fault *fault, const struct trial *tri
 	return cli_says(&trial->result, OUTAGE) || cli_says(&trial->result, path);
 }
 
+/* Returns whether the step is one of `others`, and differs only in that a stored copy precedes it. */
+static bool only_adds_copy(const char *step, const struct strv *others)
+{
+	if (!str_ends_with(step, OUTCOME_AFTER_COPY))
+		return false;
+	ARRAY_FOR_EACH (other, others->items, others->count) {
+		const size_t length = strlen(step) - strlen(OUTCOME_AFTER_COPY);
+
+		if (strncmp(step, *other, length) == 0 &&
+		    str_is_one_of(*other + length, WORDS("", OUTCOME_AFTER_DOWNLOAD)))
+			return true;
+	}
+	return false;
+}
+
 /* No run may take a step that the clean run does not take, or take it without the copy that the clean run saves first.
  */
 static void check_steps(struct sweep *sweep, const struct fault *fault, const struct trial *trial)
 {
-	_cleanup_strv_ struct strv extra = STRV_INIT;
+	_cleanup_strv_ struct strv added = STRV_INIT, omitted = STRV_INIT, extra = STRV_INIT;
 
-	outcome_subtract(&trial->steps, &sweep->clean.steps, "", &extra);
+	outcome_subtract(&trial->steps, &sweep->clean.steps, "", &added);
+	outcome_subtract(&sweep->clean.steps, &trial->steps, "", &omitted);
+	ARRAY_FOR_EACH (step, added.items, added.count)
+		if (added.count > omitted.count || !only_adds_copy(*step, &omitted))
+			strv_add(&extra, *step);
 	if (extra.count > 0)
 		report(sweep, fault, trial, "takes an unplanned step", &extra);
 }

@@ -194,9 +194,9 @@ void outcome_list_steps(const struct live *after, struct strv *steps)
 		_cleanup_free_ char *step = outcome_scrub(*event, "");
 
 		if (str_equal(step, "stored a copy"))
-			saved = ", after a copy was stored";
+			saved = OUTCOME_AFTER_COPY;
 		else if (str_equal(step, "sent a snapshot"))
-			saved = *saved ? saved : ", after a snapshot was downloaded";
+			saved = *saved ? saved : OUTCOME_AFTER_DOWNLOAD;
 		else if (!strstr(step, OUTCOME_TEMPORARY))
 			strv_addf(steps, "%s%s", step, saved);
 	}

@@ -17,6 +17,9 @@ char *outcome_scrub(const char *text, const char *known);
 /* Adds a line "+ PATH FIELD VALUE" or "- PATH FIELD VALUE" for each difference, in sorted order. */
 void outcome_list_changes(const struct live *before, const struct live *after, struct strv *changes);
 
+#define OUTCOME_AFTER_COPY     ", after a copy was stored"
+#define OUTCOME_AFTER_DOWNLOAD ", after a snapshot was downloaded"
+
 /* Adds the steps that cannot be taken back. Each step names the copies that were saved before it. */
 void outcome_list_steps(const struct live *after, struct strv *steps);
 
