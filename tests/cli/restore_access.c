@@ -202,7 +202,8 @@ Test(restore_access, three_changes_stop_the_restore_and_leave_nothing_unfinished
 {
 	_cleanup_stage_ struct stage stage = stage_named(CHANGED_ACCESS);
 	struct writer writer = { .change = replace_token, .times = 3 };
-	_cleanup_trial_ struct trial trial = restore_beside(&stage, NULL, &writer, 1), health = { 0 };
+	_cleanup_trial_ struct trial trial = restore_beside(&stage, NULL, &writer, 1);
+	_cleanup_trial_ struct trial health = { 0 };
 
 	cli_assert_says(&trial.result, "nothing was restored: the ACLs changed after each of 3 copies");
 	cr_expect_eq(restore_count_uploads(&trial), 0);
@@ -323,17 +324,19 @@ Test(restore_access, an_unread_record_is_an_error_and_a_forbidden_one_is_a_warni
 
 #define FIRST_CLIENT "app-000"
 
+enum { NUMBER_DIGITS = 3 };
+
 /* Returns a copy of the JSON value with every identifier of the first client replaced. */
 static cJSON *copy_for_client(const cJSON *json, const struct strv *identifiers, int number)
 {
-	_cleanup_free_ char *text = json_text(json), *digits = xasprintf("%03d", number);
+	_cleanup_free_ char *text = json_text(json), *digits = xasprintf("%0*d", NUMBER_DIGITS, number);
 
 	ARRAY_FOR_EACH (identifier, identifiers->items, identifiers->count) {
 		/* The end of an accessor ID marks the installation, so an ID gets another start. */
 		const size_t offset = str_equal(*identifier, FIRST_CLIENT) ? strlen("app-") : strlen("00000");
 
 		for (char *at = text; (at = strstr(at, *identifier)); at++)
-			memcpy(at + offset, digits, strlen(digits));
+			memcpy(at + offset, digits, NUMBER_DIGITS);
 	}
 	return cJSON_Parse(text);
 }

@@ -161,7 +161,8 @@ Test(restore_phases, accepting_the_data_abandons_a_restore)
 {
 	for (enum moment moment = DURING_UPLOAD; moment <= AFTER_UPLOAD; moment++) {
 		_cleanup_stage_ struct stage stage = stage_named(STAGE);
-		_cleanup_trial_ struct trial killed = stop_restore(&stage, moment, SIGKILL), again = { 0 };
+		_cleanup_trial_ struct trial killed = stop_restore(&stage, moment, SIGKILL);
+		_cleanup_trial_ struct trial again = { 0 };
 
 		restore_expect(&stage, "recover --accept-data-loss", 0, "a restore has not finished");
 		free(command_of_health(&stage, "CON128"));
