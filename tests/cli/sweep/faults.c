@@ -229,6 +229,10 @@ static const struct {
 	{ "uninstall", "* */configmaps/consul-record?*", "*/configmaps/consul-record data stopped *" },
 	/* The run restores the registrations from its memory. The Secret is only for a run that is interrupted. */
 	{ "replace", "PATCH */secrets/*-registrations?*", "*step deleted secrets/*-registrations" },
+	/* Without the annotation, the jobs only keep more snapshots. */
+	{ "restore-*", "* */cronjobs/consul-snapshot?*", "* annotations kubectl-consul/restored *" },
+	/* An emergency restore does not depend on a write to the record, and prints a warning. */
+	{ "restore-*", "PATCH */configmaps/consul-clients?*", "*/configmaps/consul-clients data *" },
 	/* A recovery has succeeded once all servers vote. */
 	{ "recover", "*", "* autopilot MinQuorum *" },
 };
