@@ -42,12 +42,18 @@ add_auth_method() {
 }
 log_in() { request anonymous POST acl/login -d "{\"AuthMethod\": \"pods\", \"BearerToken\": \"$jwt\"}" | jq -er .SecretID; }
 
-list_acls() { # KIND…
+list_acls() {
 	local kind
-	for kind; do request "$token" GET "acl/$kind" | jq -eS 'sort_by(.AccessorID, .ID, .Name) | .[]' || return; done
+	for kind in tokens policies roles auth-methods binding-rules; do
+		request "$token" GET "acl/$kind" | jq -eS 'sort_by(.AccessorID, .ID, .Name) | .[]' || return
+	done
 }
-all_acls() { list_acls tokens policies roles auth-methods binding-rules; }
-has_same_acls() { all_acls | diff "$scratch/acls" -; }
+note_acls() { list_acls >"$scratch/acls"; }
+has_same_acls() { list_acls | diff "$scratch/acls" -; }
+
+# --restore-acls also brings back the snapshot's policies and logins.
+has_same_tokens() { diff <(issued_tokens <"$scratch/acls") <(list_acls | issued_tokens); }
+issued_tokens() { jq 'select(.AccessorID and .AuthMethod == null)'; }
 
 probe_pid=''
 at_exit '[ -z "$probe_pid" ] || kill "$probe_pid"'
@@ -81,14 +87,14 @@ count_requests() {
 }
 
 # Sets $requests, and leaves the cluster with the data of the undo copy.
-measure_restore() { # WHEN [OPTION…]
+measure_restore() { # WHEN COMPARISON [OPTION…]
+	given note_acls
 	start_probes
-	restore_until '' "$scratch/early.snap" "${@:2}"
+	restore_until '' "$scratch/early.snap" "${@:3}"
 	expect "$1: the snapshot is restored" 0 '^undo copy saved' '^snapshot restored'
 	check_probes "$1"
 	requests=$(count_requests)
-	check "$1: the tokens are unchanged" diff "$scratch/tokens" <(list_acls tokens)
-	[ $# -gt 1 ] || check "$1: all ACL lists are unchanged" has_same_acls
+	check "$1: the ACLs are unchanged" "$2"
 	keys_in "$prefix" >"$scratch/kept"
 	check "$1: the restore has removed the first write" lacks "^${prefix}0$" cat "$scratch/kept"
 	check "$1: the printed undo returns it" eval 'follow_undo && keys_in "$prefix" | grep -x "${prefix}0"'
@@ -98,16 +104,14 @@ measure_restore() { # WHEN [OPTION…]
 		'are in neither the cluster nor the undo copy'
 }
 
-note_acls() { all_acls >"$scratch/acls" && list_acls tokens >"$scratch/tokens"; }
-
-# The snapshot has the token that is then revoked, and not the login.
+# The snapshot has the token that is then revoked.
 save_and_revoke() {
 	add_clients 0 0 >"$scratch/revoked" && succeeds snapshot save "$scratch/early.snap" --overwrite &&
 		succeeds client token team-0 --remove
 }
 
 many_clients() {
-	local requests few step prefix
+	local requests few few_with_acls step prefix
 	start_cluster
 	given add_auth_method
 	given succeeds snapshot schedule --schedule '0 0 1 1 *' --verify=false --storage-size 100Mi
@@ -116,9 +120,10 @@ many_clients() {
 	given save_and_revoke
 	given add_current 1 1
 	answer_of log_in >>"$scratch/current"
-	given note_acls
-	measure_restore '1 client'
+	measure_restore '1 client' has_same_acls
 	few=$requests
+	measure_restore '1 client, --restore-acls' has_same_tokens --restore-acls
+	few_with_acls=$requests
 
 	given add_current 2 100
 	given save_and_revoke
@@ -127,19 +132,18 @@ many_clients() {
 	sed -i "2s/.*/$(answer_of log_in)/" "$scratch/current"
 	given succeeds client list -o json
 	check 'the record has 200 clients' jq -e '[.items[] | select(.kind == "token" and .status == "ok")] | length == 200' <<<"$out"
-	given note_acls
-	measure_restore '200 clients'
+	measure_restore '200 clients' has_same_acls
 	check '200 clients need at most 10 more requests than one' test "$requests" -le $((few + 10)) -a "$few" -gt 0
 
 	for step in before_copy after_copy during_upload at_confirmation during_remaining_steps; do
 		start_probes
 		check "a restore is killed ${step//_/ }" is_killed "${!step}" "$scratch/early.snap" --snapshot "$scratch/$step.snap"
 		check_probes "killed ${step//_/ }"
-		check "killed ${step//_/ }: all ACL lists are unchanged" has_same_acls
+		check "killed ${step//_/ }: the ACLs are unchanged" has_same_acls
 	done
 	given succeeds snapshot restore "$scratch/early.snap" --yes
-	measure_restore '--restore-acls' --restore-acls
-	check '--restore-acls needs at most 10 more requests' test "$requests" -le $((few + 10))
+	measure_restore '200 clients, --restore-acls' has_same_tokens --restore-acls
+	check 'with --restore-acls, they also need at most 10 more' test "$requests" -le $((few_with_acls + 10))
 
 	start_probes
 	given responds 200 "$token" PUT snapshot --data-binary "@$scratch/early.snap"
