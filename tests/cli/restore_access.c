@@ -324,7 +324,7 @@ Test(restore_access, an_unread_record_is_an_error_and_a_forbidden_one_is_a_warni
 
 #define FIRST_CLIENT "app-000"
 
-enum { NUMBER_DIGITS = 3 };
+enum { NUMBER_DIGITS = 3, UUID_VERSION_AT = 14 };
 
 /* Returns a copy of the JSON value with every identifier of the first client replaced. */
 static cJSON *copy_for_client(const cJSON *json, const struct strv *identifiers, int number)
@@ -332,11 +332,14 @@ static cJSON *copy_for_client(const cJSON *json, const struct strv *identifiers,
 	_cleanup_free_ char *text = json_text(json), *digits = xasprintf("%0*d", NUMBER_DIGITS, number);
 
 	ARRAY_FOR_EACH (identifier, identifiers->items, identifiers->count) {
-		/* The end of an accessor ID marks the installation, so an ID gets another start. */
-		const size_t offset = str_equal(*identifier, FIRST_CLIENT) ? strlen("app-") : strlen("00000");
+		const bool is_name = str_equal(*identifier, FIRST_CLIENT);
 
-		for (char *at = text; (at = strstr(at, *identifier)); at++)
-			memcpy(at + offset, digits, NUMBER_DIGITS);
+		for (char *at = text; (at = strstr(at, *identifier)); at++) {
+			/* With another UUID version, a copy never has the random ID of the first client. */
+			if (!is_name)
+				at[UUID_VERSION_AT] = '5';
+			memcpy(at + (is_name ? strlen("app-") : UUID_VERSION_AT + 1), digits, NUMBER_DIGITS);
+		}
 	}
 	return cJSON_Parse(text);
 }
