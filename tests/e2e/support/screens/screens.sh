@@ -53,7 +53,7 @@ first_deployment() {
 
 snapshots() {
 	screen backup 'snapshot save -n consul consul.snap'
-	screen snapshot 'snapshot verify -n consul consul.snap'
+	screen backup 'snapshot verify -n consul consul.snap'
 	check 'keys are deleted' consul_in consul-0 kv delete -recurse app/database/
 	screen restore 'snapshot restore -n consul consul.snap'
 }
