@@ -64,7 +64,11 @@ backups() {
 	check 'a second job saves a snapshot' run_snapshot_job second
 	check 'keys are deleted' consul_in consul-0 kv delete -recurse app/database/
 	screen backup 'snapshot list -n consul'
-	screen backup 'snapshot restore -n consul latest --key-prefix app/'
+	check 'a key is created' consul_in consul-0 kv put web/color blue
+	check 'a third job saves a snapshot' run_snapshot_job third
+	check 'the key is changed' consul_in consul-0 kv put web/color green
+	check 'a fourth job saves a snapshot' run_snapshot_job fourth
+	screen restore 'snapshot list -n consul --key web/color'
 }
 
 changes() {
