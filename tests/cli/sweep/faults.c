@@ -233,6 +233,9 @@ static const struct {
 	{ "restore-*", "* */cronjobs/consul-snapshot?*", "* annotations kubectl-consul/restored *" },
 	/* An emergency restore does not depend on a write to the record, and prints a warning. */
 	{ "restore-*", "PATCH */configmaps/consul-clients?*", "*/configmaps/consul-clients data *" },
+	/* If the data cannot be counted, the cluster may not be empty, so an undo copy is stored. */
+	{ "restore-after-loss", "GET /v1/*", "*step replaced the data, after a *" },
+	{ "restore-after-loss", "GET /v1/*", "* stored copies *" },
 	/* A recovery has succeeded once all servers vote. */
 	{ "recover", "*", "* autopilot MinQuorum *" },
 };
