@@ -8,6 +8,7 @@
  *   staging  A snapshot of another installation widens access only if the user asked for its ACLs.
  *   keeps    In all other restores, no token loses access. Only a pod that logs in after the last copy must log in again.
  *   secrets  Directly after an upload of the snapshot's ACLs, the tokens in the Secrets work, with their permissions.
+ *   returns  That upload has each token of the snapshot, unless the user has asked the plugin to revoke it.
  *   planned  The plan has named each token that becomes valid or gains a permission. It only counts the logins.
  *   unique   An upload has no secret and no name twice.
  */

@@ -77,12 +77,20 @@ static void check_secret(const struct access_restore *restore, const struct acl_
                          unsigned needed)
 {
 	const struct year_access *access = restore->access;
-	const unsigned saved = access_of(access, restore->snapshot, secret) & IS_VALID;
-	const unsigned expected = saved | (access_of(access, before, secret) & (needed | IS_VALID));
+	const unsigned expected = access_of(access, before, secret) & (needed | IS_VALID);
 
 	if (!access->truth[secret].may_be_revoked && (expected & ~access_of(access, &access->consul, secret)))
 		rules_violation(access->rules, "secrets", "token %d is in a Secret, but does not work after the upload",
 		                secret);
+}
+
+static void check_returned(const struct access_restore *restore)
+{
+	const struct year_access *access = restore->access;
+
+	for (int secret = 1; secret <= access->token_count; secret++)
+		if (lost_by(access, restore->snapshot, secret) & IS_VALID && !access->truth[secret].may_be_revoked)
+			rules_violation(access->rules, "returns", "token %d of the snapshot does not work", secret);
 }
 
 static void check_planned(const struct access_restore *restore, const struct acl_data *before)
@@ -118,6 +126,7 @@ void access_rules_uploaded(const struct access_restore *restore, const struct ac
 	check_secret(restore, before, access->probe, PROBES);
 	if (access->held != 0)
 		check_secret(restore, before, access->held, access->truth[access->held].granted);
+	check_returned(restore);
 	check_planned(restore, before);
 	/* The plugin has recorded the clients' tokens of the other installation. */
 	for (int token = 1; is_foreign_snapshot(restore) && token <= access->token_count; token++)
