@@ -506,7 +506,8 @@ static int accept_loss(struct recover_run *run, struct err *err)
 	if (run->base.may_run) {
 		if (cluster_accept_data(run->base.cluster, err) < 0)
 			return -1;
-		cmd_print(context, "data loss accepted: the servers continue with their current data");
+		cmd_print(context, "%s: the servers continue with their current data",
+		          run->observation.state.lineage.loss.evidence ? "data loss accepted" : "restore ended");
 		return 0;
 	}
 	command = printed_command(cluster_target(run->base.cluster), "recover --accept-data-loss --yes");

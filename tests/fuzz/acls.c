@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (middle < size)
 		read_records(data + middle + 1, size - middle - 1, &current);
 	token_record_add(&record, REVOKED, "token.ci")->state = TOKEN_REVOKED;
-	acl_merge(&(struct acl_merge_request){ &saved, &current, 0, &record, &held, OWN }, &merged);
+	acl_merge(&(struct acl_merge_request){ &saved, &current, 0, &record, &held, OWN, 0 }, &merged);
 	check_encoding(&merged);
 	check_tokens(&current, &merged);
 	acl_changes_list(&current, &merged, 0, &changes);

@@ -59,7 +59,8 @@ static void merge(struct access_restore *restore, const struct acl_set *current,
 		                                   .saved_at = restore->snapshot->saved_at,
 		                                   .record = &record,
 		                                   .held = &restore->held,
-		                                   .own = own };
+		                                   .own = own,
+		                                   .saved_index = (int64_t)restore->snapshot->index };
 
 	token_record_compare(&record);
 	read_secrets(restore);

@@ -50,7 +50,8 @@ void restore_access_merge(struct restore_access *access, const struct acl_facts 
 		                                   .saved_at = facts->snapshot->saved_at,
 		                                   .record = &access->record,
 		                                   .held = &access->held,
-		                                   .own = own_token };
+		                                   .own = own_token,
+		                                   .saved_index = (int64_t)facts->snapshot->index };
 
 	acl_merge(&request, &access->merged);
 	acl_changes_list(current, &access->merged, now_s, &access->changes);
@@ -119,18 +120,16 @@ static void describe_kept(const struct restore_access *access, const struct acl_
 {
 	const struct missing_tokens missing = count_missing(access, facts->saved, &access->lists.set, now_s);
 	const size_t count = missing.revoked + missing.others;
+	const char *end = ".";
 
 	strv_add(lines, "The ACLs stay as they are: tokens, policies, roles, auth methods and logins.");
 	if (count == 0 || facts->lost_token)
 		return;
 	if (missing.others == 0)
-		strv_addf(lines, "The snapshot has %zu token%s that the cluster does not have, and that %s revoked.",
-		          count, PLURAL(count), count == 1 ? "was" : "were");
-	else
-		strv_addf(lines,
-		          "The snapshot has %zu token%s that the cluster does not have. To bring back the snapshot's "
-		          "ACLs, add --restore-acls.",
-		          count, PLURAL(count));
+		end = count == 1 ? ", and that was revoked." : ", and that were revoked.";
+	else if (facts->request == TRISTATE_UNSET)
+		end = ". To bring back the snapshot's ACLs, add --restore-acls.";
+	strv_addf(lines, "The snapshot has %zu token%s that the cluster does not have%s", count, PLURAL(count), end);
 }
 
 /* The list is never shortened, because it must name every token. */
@@ -163,12 +162,12 @@ static void name_objects(const struct acl_changes *changes, enum acl_change_kind
 	add_sentence(lines, text, &names);
 }
 
-static void name_kept_methods(const struct acl_set *current, struct strv *lines)
+static void name_kept_methods(const struct acl_set *current, const struct acl_set *merged, struct strv *lines)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	ARRAY_FOR_EACH (method, current->of[ACL_KIND_METHOD].items, current->of[ACL_KIND_METHOD].count)
-		if (method->is_kubernetes)
+		if (method->is_kubernetes && acl_set_find(merged, ACL_KIND_METHOD, method->id))
 			strv_add(&names, method->name);
 	add_sentence(lines, "These auth methods keep their current settings, so that pods can log in", &names);
 }
@@ -195,7 +194,9 @@ static void describe_restored(const struct restore_access *access, const struct 
 	list_tokens(changes, ACL_CHANGE_REMOVES_TOKEN, "These tokens stop working:", lines);
 	name_objects(changes, ACL_CHANGE_REPLACES_OBJECT, "These objects get their version in the snapshot", lines);
 	name_objects(changes, ACL_CHANGE_ADDS_METHOD, "These objects let more clients log in", lines);
-	name_kept_methods(&access->lists.set, lines);
+	name_objects(changes, ACL_CHANGE_ADDS_OBJECT, "These objects are added", lines);
+	name_objects(changes, ACL_CHANGE_REMOVES_OBJECT, "These objects are removed", lines);
+	name_kept_methods(&access->lists.set, &access->merged, lines);
 	ARRAY_FOR_EACH (sentence, access->unchecked.items, access->unchecked.count)
 		strv_addf(lines, "Warning: %s", *sentence);
 }

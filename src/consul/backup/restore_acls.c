@@ -56,10 +56,18 @@ static bool shares_acls(const struct acl_facts *facts)
 	return acl_set_shares_token(facts->current, facts->saved);
 }
 
-/* A suspected loss counts only if the tokens confirm it. */
-static bool has_recorded_loss(const struct data_loss *loss, bool shares_token)
+/*
+ * A loss stays recorded after another tool has restored the ACLs, and a suspected loss may be none. The tokens must
+ * therefore confirm it, unless they come from the unfinished restore of that loss.
+ */
+static bool has_recorded_loss(const struct cluster_state *state, bool shares_token)
 {
-	return loss->evidence && !loss->is_partial && (loss->is_proven || !shares_token);
+	const struct data_loss *loss = &state->lineage.loss;
+	const struct journal_run *unfinished = journal_unfinished_restore(&state->runs, &state->lineage);
+
+	if (!loss->evidence || loss->is_partial)
+		return false;
+	return !shares_token || (loss->is_proven && unfinished && unfinished->restore.restores_acls);
 }
 
 /*
@@ -103,7 +111,7 @@ struct acl_choice restore_acls_choose(const struct cluster_state *state, const s
 	may_be_own = facts->is_own_backup && state->lineage.loss.voters.count == 0;
 	if (may_be_own && (shares_token || has_held_token(facts)))
 		is_known = true;
-	is_lost = is_known && has_recorded_loss(&state->lineage.loss, shares_token);
+	is_lost = is_known && has_recorded_loss(state, shares_token);
 	if (!is_current && !shares_token && holds_lost_token(facts))
 		is_lost = true;
 	choice.is_of_other_installation = !is_known && !is_lost && !may_be_own;

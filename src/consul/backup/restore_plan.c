@@ -184,7 +184,7 @@ void restore_plan_access_risks(const struct acl_changes *changes, struct promise
 	ARRAY_FOR_EACH (change, changes->items, changes->count) {
 		if (change->kind == ACL_CHANGE_ADDS_MANAGEMENT || change->kind == ACL_CHANGE_ADDS_TOKEN)
 			promises_add(ret, RISK_WEAKENS, change->id, "token %s becomes valid", change->text);
-		else if (change->kind == ACL_CHANGE_RELINKS_TOKEN)
+		else if (change->kind == ACL_CHANGE_RELINKS_TOKEN && !change->is_indirect)
 			promises_add(ret, RISK_WEAKENS, change->id, "token %s", change->text);
 		else if (change->kind == ACL_CHANGE_REMOVES_TOKEN)
 			promises_add(ret, RISK_DELETES, change->id, "token %s stops working", change->text);

@@ -134,7 +134,7 @@ static int merge_acls(const struct upload *upload, struct err *err)
 	promises_list_worse(&run->access_risks, &risks, &worse);
 	if (worse.count == 0)
 		return 0;
-	err_set(err, ERR_REFUSED, "the ACLs have changed since the plan was shown: %s", worse.items[0]);
+	err_set(err, ERR_REFUSED, "the ACLs have changed since the plan was shown (%s)", worse.items[0]);
 	return err_hint(err, "run this command again to see the new plan");
 }
 

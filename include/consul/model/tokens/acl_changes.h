@@ -12,6 +12,8 @@ enum acl_change_kind {
 	ACL_CHANGE_REMOVES_TOKEN,
 	ACL_CHANGE_REPLACES_OBJECT, /* A policy, a role or an auth method gets another version. */
 	ACL_CHANGE_ADDS_METHOD,     /* An auth method or a binding rule lets more clients log in. */
+	ACL_CHANGE_ADDS_OBJECT,     /* A policy or a role returns. */
+	ACL_CHANGE_REMOVES_OBJECT,
 	ACL_CHANGE_KINDS,
 };
 
@@ -19,6 +21,8 @@ struct acl_change {
 	enum acl_change_kind kind;
 	char *id;
 	char *text; /* Names the object. It is safe to print, and contains no secret. */
+	/* The token stays as it is, but an object to which it links returns. The API hides such a link. */
+	bool is_indirect;
 };
 
 /* The struct must be zero-initialized. */

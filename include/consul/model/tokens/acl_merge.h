@@ -12,7 +12,8 @@
  * If the snapshot has such a token too, its version is used, unless that would take away a permission that the plugin
  * has granted. A kept token brings the policies, roles and auth methods that the snapshot does not have. Names are unique
  * in Consul, so if the snapshot has such a name with another ID, the token is linked to that ID instead. Auth methods of
- * the type "kubernetes" keep their current version, because their reviewer JWT belongs to this Kubernetes cluster.
+ * the type "kubernetes" keep their current version, because their reviewer JWT belongs to this Kubernetes cluster. Such
+ * a method is removed only if it is older than the snapshot and missing from it, because another restore has brought it.
  */
 #ifndef CONSUL_MODEL_TOKENS_ACL_MERGE_H
 #define CONSUL_MODEL_TOKENS_ACL_MERGE_H
@@ -27,6 +28,7 @@ struct acl_merge_request {
 	const struct token_record *record; /* Only its entries and options are used. */
 	const struct strv *held;           /* The secrets of the tokens in this installation's Secrets, sorted. */
 	const char *own;                   /* The secret of the caller's token, or NULL. */
+	int64_t saved_index;               /* The snapshot's Raft index. */
 };
 
 /* Replaces *ret with the result, which is sorted. */

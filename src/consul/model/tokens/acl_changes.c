@@ -17,11 +17,14 @@ void acl_changes_release(struct acl_changes *changes)
 }
 
 /* Takes ownership of `text`. */
-static void add_change(struct acl_changes *changes, enum acl_change_kind kind, const struct acl_item *item, char *text)
+static struct acl_change *add_change(struct acl_changes *changes, enum acl_change_kind kind,
+                                     const struct acl_item *item, char *text)
 {
-	*ARRAY_PUSH(changes->items, changes->count) =
-	    (struct acl_change){ kind, xstrdup(item->id), str_visible(text, 0) };
+	struct acl_change *change = ARRAY_PUSH(changes->items, changes->count);
+
+	*change = (struct acl_change){ .kind = kind, .id = xstrdup(item->id), .text = str_visible(text, 0) };
 	free(text);
+	return change;
 }
 
 static char *describe_token(const struct acl_item *token)
@@ -52,12 +55,18 @@ static void add_links(struct strv *parts, const char *verb, const struct strv *n
 		strv_addf(parts, "%s %s", verb, list);
 }
 
+static bool is_same_version(const struct acl_item *item, const struct acl_item *other)
+{
+	return str_equal(item->id, other->id) && item->index == other->index;
+}
+
 static void compare_token(const struct acl_set *before, const struct acl_set *after, const struct acl_item *token,
                           struct acl_changes *changes)
 {
 	const struct acl_item *former = acl_set_find_token(before, token);
 	_cleanup_strv_ struct strv had = STRV_INIT, has = STRV_INIT, parts = STRV_INIT;
 	_cleanup_free_ char *name = NULL, *text = NULL;
+	struct acl_change *change;
 
 	if (!former && !str_equal(token->id, ACL_ANONYMOUS_TOKEN)) {
 		add_change(changes, kind_of_addition(after, token), token, describe_token(token));
@@ -76,7 +85,8 @@ static void compare_token(const struct acl_set *before, const struct acl_set *af
 		return;
 	name = describe_token(token);
 	text = strv_join(&parts, "; ", "; ");
-	add_change(changes, ACL_CHANGE_RELINKS_TOKEN, token, xasprintf("%s: %s", name, text));
+	change = add_change(changes, ACL_CHANGE_RELINKS_TOKEN, token, xasprintf("%s: %s", name, text));
+	change->is_indirect = former && is_same_version(former, token);
 }
 
 /* Consul rewrites its built-in policies itself. */
@@ -85,21 +95,30 @@ static bool is_built_in(const struct acl_item *policy)
 	return str_equal(policy->id, ACL_MANAGEMENT_POLICY) || str_starts_with(policy->name, "builtin/");
 }
 
+static const struct acl_item *find_object(const struct acl_set *set, enum acl_kind kind, const struct acl_item *item)
+{
+	const struct acl_item *by_id = acl_set_find(set, kind, item->id);
+
+	return by_id ? by_id : acl_set_find_name(set, kind, item->scope, item->name);
+}
+
 static void compare_objects(const struct acl_set *before, const struct acl_set *after, enum acl_kind kind,
                             const char *noun, struct acl_changes *changes)
 {
-	ARRAY_FOR_EACH (item, after->of[kind].items, after->of[kind].count) {
-		const struct acl_item *former = acl_set_find(before, kind, item->id);
+	const bool allows_logins = kind == ACL_KIND_METHOD || kind == ACL_KIND_RULE;
+	const enum acl_change_kind addition = allows_logins ? ACL_CHANGE_ADDS_METHOD : ACL_CHANGE_ADDS_OBJECT;
 
-		if (!former)
-			former = acl_set_find_name(before, kind, item->scope, item->name);
-		if (is_built_in(item) || (former && str_equal(former->id, item->id) && former->index == item->index))
+	ARRAY_FOR_EACH (item, after->of[kind].items, after->of[kind].count) {
+		const struct acl_item *former = find_object(before, kind, item);
+
+		if (is_built_in(item) || (former && is_same_version(former, item)))
 			continue;
-		if (former)
-			add_change(changes, ACL_CHANGE_REPLACES_OBJECT, item, xasprintf("%s %s", noun, item->name));
-		else if (kind == ACL_KIND_METHOD || kind == ACL_KIND_RULE)
-			add_change(changes, ACL_CHANGE_ADDS_METHOD, item, xasprintf("%s %s", noun, item->name));
+		add_change(changes, former ? ACL_CHANGE_REPLACES_OBJECT : addition, item,
+		           xasprintf("%s %s", noun, item->name));
 	}
+	ARRAY_FOR_EACH (item, before->of[kind].items, before->of[kind].count)
+		if (!is_built_in(item) && !find_object(after, kind, item))
+			add_change(changes, ACL_CHANGE_REMOVES_OBJECT, item, xasprintf("%s %s", noun, item->name));
 }
 
 static int compare_changes(const void *left, const void *right)

@@ -11,6 +11,7 @@ struct merge {
 	struct acl_set kept; /* The current objects that the result gets. */
 	struct strv roles;   /* The IDs of the current roles that the kept objects need. */
 	struct strv policies;
+	struct strv revived_methods; /* The IDs of the current auth methods that came with another restore. */
 };
 
 static void merge_release(struct merge *merge)
@@ -19,6 +20,7 @@ static void merge_release(struct merge *merge)
 	acl_set_release(&merge->kept);
 	strv_release(&merge->roles);
 	strv_release(&merge->policies);
+	strv_release(&merge->revived_methods);
 }
 
 /* ------------------------------------------------------------------------------------------------ tokens */
@@ -36,11 +38,17 @@ static const struct token_entry *find_client(const struct merge *merge, const st
 	return entry && entry->state == TOKEN_CURRENT ? entry : NULL;
 }
 
+static bool serves_pods(const struct merge *merge, const struct acl_item *method)
+{
+	return method->is_kubernetes && !strv_contains(&merge->revived_methods, method->id);
+}
+
 static bool can_log_in_again(const struct merge *merge, const struct acl_item *token)
 {
 	const struct acl_item *method = acl_set_find(merge->request->current, ACL_KIND_METHOD, token->method);
 
-	return method && (method->is_kubernetes || acl_set_find(merge->request->saved, ACL_KIND_METHOD, method->id));
+	return method &&
+	       (serves_pods(merge, method) || acl_set_find(merge->request->saved, ACL_KIND_METHOD, method->id));
 }
 
 static bool is_needed(const struct merge *merge, const struct acl_item *token)
@@ -142,7 +150,7 @@ static bool has_kept_login(const struct merge *merge, const struct acl_item *met
 
 static bool keeps_method(const struct merge *merge, const struct acl_item *method)
 {
-	if (method->is_kubernetes)
+	if (serves_pods(merge, method))
 		return true;
 	if (acl_set_find(merge->request->saved, ACL_KIND_METHOD, method->id))
 		return false;
@@ -187,11 +195,34 @@ static void keep_all(struct merge *merge, enum acl_kind kind,
 			keep(merge, kind, item);
 }
 
+/* The index of another cluster's method says nothing about its age, but its logins do. */
+static bool predates_snapshot(const struct acl_merge_request *request, const struct acl_item *method)
+{
+	const struct acl_list *tokens = &request->current->of[ACL_KIND_TOKEN];
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		if (str_equal(token->method, method->id) && token->created_at < request->saved_at)
+			return true;
+	return method->index < request->saved_index;
+}
+
+static void find_revived_methods(struct merge *merge)
+{
+	const struct acl_merge_request *request = merge->request;
+	const struct acl_list *methods = &request->current->of[ACL_KIND_METHOD];
+
+	ARRAY_FOR_EACH (method, methods->items, methods->count)
+		if (!acl_set_find(request->saved, ACL_KIND_METHOD, method->id) && predates_snapshot(request, method))
+			strv_add(&merge->revived_methods, method->id);
+}
+
 /* Each step can add IDs that a later step keeps. */
 static void choose_current(struct merge *merge)
 {
 	const struct acl_set *current = merge->request->current;
 
+	if (merge->shares_token)
+		find_revived_methods(merge);
 	keep_all(merge, ACL_KIND_OTHER, keeps_other);
 	keep_all(merge, ACL_KIND_TOKEN, keeps_token);
 	keep_all(merge, ACL_KIND_METHOD, keeps_method);

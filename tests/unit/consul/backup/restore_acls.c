@@ -31,6 +31,7 @@ enum fact_bit {
 	ASKS = 1 << 18,
 	DECLINES = 1 << 19,
 	SAME_ANONYMOUS = 1 << 20,
+	INTERRUPTED = 1 << 21, /* A restore of the ACLs has not finished. */
 };
 
 static const struct choice_case {
@@ -52,7 +53,9 @@ static const struct choice_case {
 	{ "a request", IS_PEER | SHARES | ASKS, ACLS_RESTORED, false },
 
 	{ "a proven loss", IN_LOSS | PROVEN, ACLS_RESTORED, false },
-	{ "a proven loss after an interrupted upload", IN_LOSS | PROVEN | SHARES, ACLS_RESTORED, false },
+	{ "a proven loss after an interrupted upload", IN_LOSS | PROVEN | SHARES | INTERRUPTED, ACLS_RESTORED, false },
+	{ "a proven loss that another tool has restored", IN_LOSS | PROVEN | SHARES, ACLS_KEPT, false },
+	{ "a snapshot from after a proven loss", IS_PEER | PROVEN | SHARES, ACLS_KEPT, false },
 	{ "a proven loss, declined", IN_LOSS | PROVEN | DECLINES, ACLS_KEPT, false },
 	{ "a suspected loss", IN_LOSS | SUSPECTED, ACLS_RESTORED, false },
 	{ "a suspected loss that the tokens contradict", IN_LOSS | SUSPECTED | SHARES, ACLS_KEPT, false },
@@ -133,6 +136,8 @@ static struct acl_choice choose(unsigned facts)
 	leader.view.self.role = RAFT_LEADER;
 	leader.view.self.version = facts & ENTERPRISE_SERVER ? enterprise : NULL;
 	strv_add(&run.voters, facts & IN_RUN ? "aaaaaaaa" : "bbbbbbbb");
+	run.restore.snapshot = facts & INTERRUPTED ? xstrdup("1-2-3") : NULL;
+	run.restore.restores_acls = true;
 	strv_add(&held, "s-held");
 	fill_lineage(facts, &state.lineage);
 	fill_tokens(facts, &saved, &current);

@@ -2,6 +2,7 @@
 #include "consul/model/tokens/acl_changes.h"
 
 #include "acl_scene.h"
+#include "consul/backup/restore_plan.h"
 #include "consul/model/tokens/client_key.h"
 
 #define MANAGES "'Policies':[{'ID':'" ACL_MANAGEMENT_POLICY "'}]"
@@ -26,8 +27,8 @@ static void add_to_both(unsigned char type, const char *members)
 
 static void expect_changes(const char *wanted)
 {
-	static const char *const kinds[ACL_CHANGE_KINDS] = { "management", "token",   "login", "relink",
-		                                             "remove",     "replace", "method" };
+	static const char *const kinds[ACL_CHANGE_KINDS] = { "management", "token",  "login",  "relink", "remove",
+		                                             "replace",    "method", "object", "delete" };
 	_cleanup_(acl_changes_release) struct acl_changes changes = { 0 };
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
@@ -87,7 +88,23 @@ Test(acl_changes, a_token_gains_a_deleted_policy_that_returns)
 {
 	add_to_both(TOKEN, "'AccessorID':'a','SecretID':'s','Description':'ci','Policies':[{'ID':'p1'}]");
 	add_record(&after, POLICY, "'ID':'p1','Name':'write'");
-	expect_changes("relink: a ci: gains policy write\n");
+	add_record(&before, ROLE, "'ID':'r1','Name':'newer'");
+	expect_changes("relink: a ci: gains policy write\nobject: policy write\ndelete: role newer\n");
+}
+
+/* The plan is made from the API's lists, which hide the link. The upload must not look worse than that plan. */
+Test(acl_changes, a_policy_that_returns_is_no_risk_of_an_unchanged_token)
+{
+	_cleanup_(acl_changes_release) struct acl_changes changes = { 0 };
+	_cleanup_promises_ struct promises risks = { 0 };
+
+	add_to_both(TOKEN, "'AccessorID':'a','SecretID':'a','Policies':[{'ID':'p1'}]");
+	add_token(&before, "b", "'ModifyIndex':9");
+	add_token(&after, "b", "'Policies':[{'ID':'p1'}]");
+	add_record(&after, POLICY, "'ID':'p1','Name':'write'");
+	acl_changes_list(&before, &after, NOW_S, &changes);
+	restore_plan_access_risks(&changes, &risks);
+	cr_expect(risks.count == 1 && promises_have(&risks, RISK_WEAKENS, "b"));
 }
 
 Test(acl_changes, lists_replaced_objects_and_new_ways_to_log_in)

@@ -57,7 +57,7 @@ static void merge(void)
 	_cleanup_set_ struct acl_set result = { 0 };
 
 	strv_sort(&held);
-	acl_merge(&(struct acl_merge_request){ &saved, &current, SAVED_AT, &record, &held, own }, &result);
+	acl_merge(&(struct acl_merge_request){ &saved, &current, SAVED_AT, &record, &held, own, 0 }, &result);
 	acl_set_release(&merged);
 	ARRAY_FOR_EACH (list, result.of, ACL_KINDS)
 		ARRAY_FOR_EACH (item, list->items, list->count)
@@ -122,6 +122,7 @@ Test(acl_merge, keeps_the_tokens_of_the_secrets_the_caller_and_the_current_clien
 Test(acl_merge, keeps_the_tokens_of_the_plugin_the_chart_and_logins_only_if_they_are_newer)
 {
 	share_a_token();
+	add_record(&saved, METHOD, "'Name':'k8s','Type':'kubernetes'");
 	add_record(&current, METHOD, "'Name':'k8s','Type':'kubernetes'");
 	add_record(&current, METHOD, "'Name':'sso','Type':'jwt'");
 	add_token(&current, "plugin", NEWER "," OF_PLUGIN);
@@ -196,6 +197,20 @@ Test(acl_merge, a_kept_token_brings_its_roles_and_policies)
 	merge();
 	expect_ids(ACL_KIND_ROLE, "r1");
 	expect_ids(ACL_KIND_POLICY, "p1 p2");
+}
+
+Test(acl_merge, an_undo_removes_the_kubernetes_auth_method_that_the_restore_has_brought)
+{
+	share_a_token();
+	add_record(&current, METHOD, "'Name':'new','Type':'kubernetes'");
+	add_record(&current, METHOD, "'Name':'revived','Type':'kubernetes'");
+	add_record(&current, RULE, "'ID':'b1','AuthMethod':'revived','BindType':'service','BindName':'web'");
+	add_token(&current, "came-with-it", OLDER ",'AuthMethod':'revived'");
+	add_token(&current, "since-then", NEWER ",'AuthMethod':'revived'");
+	merge();
+	expect_ids(ACL_KIND_METHOD, "new");
+	expect_ids(ACL_KIND_RULE, "");
+	expect_ids(ACL_KIND_TOKEN, "shared");
 }
 
 Test(acl_merge, a_kept_login_brings_its_auth_method)
