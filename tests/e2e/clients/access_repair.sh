@@ -67,8 +67,11 @@ fi
 
 client token alice --write-prefix shop/
 alice=$out
+client token audit --policy builtin/global-read-only --expires 8h
+audit=$out
 plugin snapshot restore "$scratch/early.snap" -n "$namespace" --yes --no-undo
 check 'a token survives the restore of an older snapshot' responds 200 "$alice" PUT kv/shop/a
+check 'a token with a built-in policy also survives' responds 200 "$audit" GET kv/?keys
 check 'the restore does not bring a revoked token back' is_listed bob '.permissions == "reads keys shop/" and (.accessors | length) == 1'
 lose_token "$alice"
 client token alice
