@@ -294,12 +294,24 @@ void api_unmark_key(struct api *api)
 	json_set(json_member(metadata, "annotations"), OPEN_ACCESS_ANNOTATION_KEY, NULL);
 }
 
+static void sort_keys(cJSON *object)
+{
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+
+	JSON_FOR_EACH (member, object)
+		strv_add(&keys, member->string);
+	strv_sort(&keys);
+	ARRAY_FOR_EACH (key, keys.items, keys.count)
+		json_set(object, *key, cJSON_DetachItemFromObjectCaseSensitive(object, *key));
+}
+
 /* The API server returns fields in a fixed order. Of the plugin's objects, only this one has several orders. */
 static void order_fields(cJSON *set)
 {
 	cJSON *spec = json_member(set, "spec");
 
 	json_set(spec, "template", cJSON_DetachItemFromObject(spec, "template"));
+	sort_keys(json_member(json_member(set, "metadata"), "annotations"));
 }
 
 /* Returns the object as it would be stored. */
