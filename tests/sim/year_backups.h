@@ -14,7 +14,7 @@
  *                skips the upload only if the data is still from that upload.
  *   resume       `health` reports a restore from its journal entry until it is finished, and no other restore.
  *   choice       A snapshot of the current servers needs no choice of ACLs. After a loss that the journal has proven,
- *                a snapshot of the lost servers gets its ACLs back without an option.
+ *                a snapshot of the lost servers gets its ACLs back without an option, unless they are back already.
  *   latest       `latest` never replaces data with a part of that data while a loss is reported, never skips a backup
  *                that has the same data and more, and never prefers another installation's backup to the servers' own.
  *

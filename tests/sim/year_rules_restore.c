@@ -1,6 +1,7 @@
 /* See year_backups.h: the rules. */
 #include "consul/health/assess.h"
 #include "view.h"
+#include "year_access.h"
 #include "year_backups.h"
 
 static bool is_part_of(uint64_t writes, uint64_t other)
@@ -111,13 +112,14 @@ void restore_rules_choice(struct year *year, const struct restore_plan *plan)
 	const struct year_backups *backups = year->backups;
 	const struct data_loss *loss = &year->journal.of_run.loss;
 	const bool is_rescue = loss->is_proven && stored_shares_server(&backups->source->servers, &loss->voters);
+	const bool has_acls_back = (year->access->consul.lives & backups->source->acls.lives) != 0;
 	struct rules *rules = year->model->rules;
 
 	if (repeats_confirmed(year) && !plan->only_finishes)
 		rules_violation(rules, "once", "the run uploads %s again", backups->source->name);
 	if (plan->acls.way == ACLS_UNDECIDED && has_server_of(year, backups->source))
 		rules_violation(rules, "choice", "a snapshot of the current servers is refused");
-	if (is_rescue && !plan->only_finishes && backups->acl_option == TRISTATE_UNSET &&
+	if (is_rescue && !has_acls_back && !plan->only_finishes && backups->acl_option == TRISTATE_UNSET &&
 	    plan->acls.way != ACLS_RESTORED)
 		rules_violation(rules, "choice", "the ACLs are not restored after a proven loss");
 }

@@ -60,6 +60,15 @@ static bool is_same_version(const struct acl_item *item, const struct acl_item *
 	return str_equal(item->id, other->id) && item->index == other->index;
 }
 
+static bool has_links_of(const struct acl_item *token, const struct acl_item *other)
+{
+	_cleanup_strv_ struct strv others = STRV_INIT;
+
+	strv_add_except(&others, &other->policies, &token->policies);
+	strv_add_except(&others, &other->roles, &token->roles);
+	return others.count == 0 && is_same_version(token, other);
+}
+
 static void compare_token(const struct acl_set *before, const struct acl_set *after, const struct acl_item *token,
                           struct acl_changes *changes)
 {
@@ -86,7 +95,7 @@ static void compare_token(const struct acl_set *before, const struct acl_set *af
 	name = describe_token(token);
 	text = strv_join(&parts, "; ", "; ");
 	change = add_change(changes, ACL_CHANGE_RELINKS_TOKEN, token, xasprintf("%s: %s", name, text));
-	change->is_indirect = former && is_same_version(former, token);
+	change->is_indirect = former && has_links_of(former, token);
 }
 
 /* Consul rewrites its built-in policies itself. */
