@@ -40,6 +40,8 @@ static bool run_grant(struct access_run *run)
 	const struct token_ops ops = access_ops(run);
 
 	given.lifetime_s = run->client != APPLICATION && chance(access, 300) ? ACCESS_LIFETIME_S : 0;
+	if (run->is_repair)
+		given.lifetime_s = 0;
 	trace(access->model, "access: grant %#x to %s%s", run->given, access_clients[run->client],
 	      given.lifetime_s ? " --expires 8h" : "");
 	access_rules_request(access, run->client, run->given);
@@ -171,9 +173,9 @@ struct acl_data year_access_of_other_cluster(struct year_access *access)
 static void grant_again(struct year_access *access, int client)
 {
 	const unsigned granted = access->truth[access->printed[client]].granted;
-	_cleanup_(access_run_release) struct access_run run = { .access = access,
-		                                                .client = client,
-		                                                .given = granted & ~(unsigned)READS_ALL };
+	_cleanup_(access_run_release) struct access_run run = {
+		.access = access, .client = client, .is_repair = true, .given = granted & ~(unsigned)READS_ALL
+	};
 
 	if (!run_grant(&run))
 		rules_violation(access->rules, "access", "the command that repairs a restored token fails");

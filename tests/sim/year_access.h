@@ -155,6 +155,7 @@ struct access_run {
 	int overlaps_at;     /* The operation before which `overlap` runs, or 0. */
 	void (*overlap)(struct access_run *run);
 	bool is_removal;
+	bool is_repair;      /* The user repeats the earlier options, and so does not change the expiry. */
 	int record_version;  /* At the last read. */
 	int64_t waited_ms;
 	struct token_record record;

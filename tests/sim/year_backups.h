@@ -86,6 +86,8 @@ struct year_backups {
 
 	struct pending_restore pending;
 	bool may_be_pending; /* The journal may still report a restore, although `pending` has none. */
+	uint64_t doubtful_writes[8]; /* The first_writes of those restores. */
+	size_t doubtful_count;
 	struct {
 		uint64_t replaced_writes;
 		int life;
@@ -145,7 +147,7 @@ void restore_rules_latest(struct year *year, const struct cluster_state *state, 
 
 /* Returns the writes that the removal of this copy may make unrecoverable. */
 uint64_t restore_rules_removal(const struct promises *approved, const struct backup_file *copy);
-void restore_rules_retries(struct year *year, uint64_t newest_writes);
+void restore_rules_retries(struct year *year, uint64_t newest_writes, int64_t stored);
 void restore_rules_choice(struct year *year, const struct restore_plan *plan);
 
 /* A run calls these functions after each journal entry, before the upload, and before and after the last steps. */

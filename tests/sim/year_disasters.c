@@ -218,6 +218,7 @@ static void retry_in_script(struct year *year)
 	const int runs = random_int(&backups->random, UNDO_COPIES_MAX + 1, RETRIES_MAX);
 	const bool has_writer = chance(year, 500);
 	const int newest = backups->write_count;
+	const int64_t earlier_copies = year->story->totals->undo_copies;
 
 	if (!source || !backups->schedule.exists || newest + runs >= FOREIGN_WRITE)
 		return;
@@ -231,7 +232,7 @@ static void retry_in_script(struct year *year)
 			backups_write_keys(year, 1);
 	}
 	if (works(year))
-		restore_rules_retries(year, (uint64_t)1 << newest);
+		restore_rules_retries(year, (uint64_t)1 << newest, year->story->totals->undo_copies - earlier_copies);
 }
 
 static void follow_health(struct year *year)

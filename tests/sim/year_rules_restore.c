@@ -45,14 +45,15 @@ uint64_t restore_rules_removal(const struct promises *approved, const struct bac
 	return copy->is_copy && promises_have(approved, RISK_DELETES, copy->name) ? copy->writes : 0;
 }
 
-void restore_rules_retries(struct year *year, uint64_t newest_writes)
+void restore_rules_retries(struct year *year, uint64_t newest_writes, int64_t stored)
 {
 	const struct year_backups *backups = year->backups;
 	int copies = 0;
 
 	ARRAY_FOR_EACH (file, backups->files, backups->file_count)
 		copies += file->is_copy && !file->is_removed;
-	if (copies > UNDO_COPIES_MAX)
+	/* Only a run that stores a copy removes any, and only the ones that the run before it has selected. */
+	if (copies > UNDO_COPIES_MAX && stored > 1)
 		rules_violation(year->model->rules, "retries", "%d undo copies remain", copies);
 	if (newest_writes & ~restore_rules_recoverable(backups))
 		rules_violation(year->model->rules, "retries", "the only copy of the newest writes was removed");
@@ -62,6 +63,10 @@ void restore_rules_retries(struct year *year, uint64_t newest_writes)
 
 void restore_rules_forget(struct year_backups *backups, bool is_certain)
 {
+	if (is_certain)
+		backups->doubtful_count = 0;
+	else if (backups->pending.file && backups->doubtful_count < ARRAY_SIZE(backups->doubtful_writes))
+		backups->doubtful_writes[backups->doubtful_count++] = backups->pending.first_writes;
 	backups->may_be_pending = !is_certain && (backups->may_be_pending || backups->pending.file);
 	backups->pending = (struct pending_restore){ 0 };
 }
@@ -161,11 +166,22 @@ static void check_copy(struct year *year, const char *name, uint64_t writes)
 		                copy ? copy->name : "the missing copy");
 }
 
+/* The journal may still know an attempt from before the servers were replaced, and then starts with that attempt. */
+static bool precedes_doubtful_attempt(const struct year_backups *backups, const struct backup_file *copy)
+{
+	ARRAY_FOR_EACH (writes, backups->doubtful_writes, backups->doubtful_count)
+		if (copy && copy->writes == *writes)
+			return true;
+	return false;
+}
+
 void restore_rules_undo(struct year *year, const struct journal_restore *record)
 {
 	const struct pending_restore *pending = &year->backups->pending;
 
 	check_copy(year, record->undo, year->backups->uploaded.replaced_writes);
+	if (precedes_doubtful_attempt(year->backups, backups_find(year->backups, record->earlier_undo)))
+		return;
 	if (pending->is_repeated && pending->first_writes != 0)
 		check_copy(year, record->earlier_undo, pending->first_writes);
 }
