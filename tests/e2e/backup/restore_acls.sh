@@ -74,8 +74,12 @@ check 'a restore without the plugin locks the owner out' is_denied api acl/token
 restore lost --restore-acls=false --yes
 expect 'a token that may have been revoked is not recreated' 4 'may have been revoked'
 restore lost --restore-acls --yes
-expect "with the snapshot's ACLs, the plugin mends that" 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
+expect "with the snapshot's ACLs, the token is recreated, but no unread token is removed" 4 \
+	'does not recognize the token in secret/m-consul-bootstrap-acl-token' 'stops working' 'run this command again'
 check "the Secret's token works again" api acl/tokens
+restore lost --restore-acls --yes
+expect 'the next plan names that token, and completes' 0 'These tokens stop working' '^HEALTHY'
+check "the Secret's token still works" api acl/tokens
 
 again=$namespace owner=$token
 new_namespace acls-open
