@@ -29,7 +29,7 @@ static inline void pack_value(struct buf *out, const cJSON *json) // NOLINT(misc
 {
 	if (cJSON_IsString(json)) {
 		pack_text(out, json->valuestring);
-	} else if (cJSON_IsNumber(json) && str_ends_with(json->string, "Time")) {
+	} else if (cJSON_IsNumber(json) && json->string && str_ends_with(json->string, "Time")) {
 		pack_number(out, 0xaf01, 2);
 		pack_number(out, (uint64_t)json->valueint + 62135596800, 8);
 		pack_number(out, 0xffff, 6);
