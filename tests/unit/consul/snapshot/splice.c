@@ -66,9 +66,11 @@ static void add_payload(struct random *random, struct buf *out, size_t length)
 {
 	const uint64_t mask = random_chance(random, 500) ? UINT64_MAX : 0x0101010101010101;
 
-	for (size_t at = 0; at < length; at += sizeof(mask))
-		archive_append(out, &(uint64_t){ random_next(random) & mask },
-		               length - at < sizeof(mask) ? length - at : sizeof(mask));
+	for (size_t at = 0; at < length; at += sizeof(mask)) {
+		const uint64_t word = random_next(random) & mask;
+
+		archive_append(out, &word, length - at < sizeof(word) ? length - at : sizeof(word));
+	}
 }
 
 /* These are the formats of the MessagePack specification. A format without length_bytes may have a length in `mask`. */
