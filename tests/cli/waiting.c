@@ -113,7 +113,10 @@ Test(waiting, a_restore_writes_no_acl_after_the_lease_is_lost)
 	cr_expect_eq(apiserver_count(api, "PATCH", "*/secrets/*"), 0);
 	cr_expect_eq(result.exit_code, 1, "exit code %d", result.exit_code);
 	cr_expect(cli_says(&result, "was taken over by " OTHER), "%s", result.error_output);
-	cr_expect(cli_says(&result, "to finish the restore: kubectl consul snapshot restore"));
+	/* Without the Lease, the upload cannot be recorded, so the same command would upload again. */
+	cli_assert_says(&result, "the data was restored, but that could not be recorded in the journal");
+	cli_assert_says(&result, "to see what is left to do: kubectl consul health");
+	cr_expect_not(cli_says(&result, "kubectl consul snapshot restore"), "%s", result.error_output);
 	secured_stop(&secured);
 }
 
