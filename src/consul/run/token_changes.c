@@ -156,7 +156,9 @@ static int give_back(const struct token_ops *ops, const struct token_record *rec
 		if (token_entry_difference(record, entry, &addition.missing) == TOKEN_OUTDATED)
 			*ARRAY_PUSH(additions, count) = addition;
 	}
-	status = count > 0 ? ops->extend(ops->context, additions, count, err) : 0;
+	if (!additions)
+		return 0;
+	status = ops->extend(ops->context, additions, count, err);
 	ARRAY_FOR_EACH (addition, additions, count) {
 		if (status == 0)
 			report_addition(ops, addition);
