@@ -128,6 +128,7 @@ bool live_has_acls(const struct live *live, size_t index);
 /* live_acl.c. live_check_token returns false if it has answered with a refusal. */
 bool live_check_token(struct live *live, size_t index, const struct apiserver_request *request,
                       struct http_answer *answer);
+char *live_format_time(int64_t wall_s, int milliseconds); /* Returns a new string in the format of Consul's API. */
 void live_answer_acl(struct live *live, const struct apiserver_request *request, struct http_answer *answer);
 
 /* live_data.c. Returns false if the request is not about keys, the catalog or snapshots. */

@@ -90,10 +90,18 @@ static bool resolve_links(const struct live *live, cJSON *token)
 	return true;
 }
 
+char *live_format_time(int64_t wall_s, int milliseconds)
+{
+	_cleanup_free_ char *text = clock_format_rfc3339(wall_s);
+
+	return xasprintf("%.*s.%03dZ", (int)strlen(text) - 1, text, milliseconds);
+}
+
+/* The tokens of a new Raft log get other milliseconds than those of the lost one, however fast the machine is. */
 static void put_token(struct live *live, cJSON *token, bool is_new, struct http_answer *answer)
 {
 	const cJSON *tokens = json_get(live->data, "tokens");
-	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
+	_cleanup_free_ char *now = live_format_time(clock_wall_s(), (int)live->state.generation);
 
 	if (!json_get(token, "SecretID"))
 		json_set(token, "SecretID", new_id(live));

@@ -48,12 +48,17 @@ static bool is_base64(const char *member)
 
 /* ------------------------------------------------------------------------------------------------ saving */
 
-/* Appends a byte, and then a big-endian number of `width` bytes. */
+/* Appends a big-endian number of `width` bytes. */
+static void pack_number(struct buf *out, uint64_t number, int width)
+{
+	while (width-- > 0)
+		archive_append(out, &(unsigned char){ (unsigned char)(number >> (8 * width)) }, 1);
+}
+
 static void pack_head(struct buf *out, unsigned char first, uint64_t number, int width)
 {
 	archive_append(out, &first, 1);
-	while (width-- > 0)
-		archive_append(out, &(unsigned char){ (unsigned char)(number >> (8 * width)) }, 1);
+	pack_number(out, number, width);
 }
 
 static void pack_bytes(struct buf *out, const void *bytes, size_t length)
@@ -65,12 +70,13 @@ static void pack_bytes(struct buf *out, const void *bytes, size_t length)
 /* The format of Go's Time.MarshalBinary: a version, the seconds, the nanoseconds, and the offset -1 for UTC. */
 static void add_time(struct buf *out, const char *text)
 {
-	int64_t seconds;
+	int64_t wall_ms;
 
-	if (clock_parse_rfc3339(text, &seconds) < 0)
+	if (!clock_scan_ms(text, &wall_ms))
 		abort();
-	pack_head(out, 1, (uint64_t)(seconds + GO_EPOCH_S), 8);
-	archive_append(out, "\0\0\0\0\xff\xff", 6);
+	pack_head(out, 1, (uint64_t)(wall_ms / 1000 + GO_EPOCH_S), 8);
+	pack_number(out, (uint64_t)(wall_ms % 1000) * 1000000, 4);
+	archive_append(out, "\xff\xff", 2);
 }
 
 static void pack_string(struct buf *out, const cJSON *value)
@@ -255,11 +261,14 @@ static cJSON *unpack_string(struct msgpack value, const char *member)
 	const struct msgpack bytes = msgpack_bytes(value);
 	_cleanup_free_ char *text = NULL;
 	uint64_t seconds = 0;
+	uint32_t nanoseconds = 0;
 
 	if (is_time(member) && bytes.length == GO_TIME_BYTES) {
 		for (size_t i = 1; i <= sizeof(seconds); i++)
 			seconds = seconds << 8 | bytes.data[i];
-		text = clock_format_rfc3339((int64_t)seconds - GO_EPOCH_S);
+		for (size_t i = 1; i <= sizeof(nanoseconds); i++)
+			nanoseconds = nanoseconds << 8 | bytes.data[sizeof(seconds) + i];
+		text = live_format_time((int64_t)seconds - GO_EPOCH_S, (int)(nanoseconds / 1000000));
 	} else if (is_base64(member)) {
 		text = base64_encode(bytes.data, bytes.length);
 	} else {

@@ -44,14 +44,15 @@ static bool has_held_token(const struct acl_facts *facts)
 
 /*
  * Returns whether the cluster's ACLs have the same origin as the snapshot's. Users can replace all other tokens, but
- * Consul creates the anonymous token only once for each Raft log.
+ * Consul creates the anonymous token only once for each Raft log. Seconds are too coarse to identify that token,
+ * because a pipeline can deploy several clusters at once.
  */
 static bool shares_acls(const struct acl_facts *facts)
 {
 	const struct acl_item *saved = acl_set_find(facts->saved, ACL_KIND_TOKEN, ACL_ANONYMOUS_TOKEN);
 	const struct acl_item *current = acl_set_find(facts->current, ACL_KIND_TOKEN, ACL_ANONYMOUS_TOKEN);
 
-	if (saved && current && saved->created_at > 0 && saved->created_at == current->created_at)
+	if (saved && current && saved->created_ms > 0 && saved->created_ms == current->created_ms)
 		return true;
 	return acl_set_shares_token(facts->current, facts->saved);
 }

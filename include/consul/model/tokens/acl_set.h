@@ -37,6 +37,7 @@ struct acl_item {
 	char *role;   /* The name of the role that a binding rule grants. */
 	struct strv policies, roles; /* The IDs to which a token or a role links. */
 	int64_t created_at, expires_at; /* expires_at is 0 if the token does not expire. */
+	int64_t created_ms;             /* created_at in milliseconds */
 	int64_t index;                  /* ModifyIndex */
 	bool is_kubernetes;             /* The type of an auth method. */
 	unsigned char *record;          /* The type byte and the value in the snapshot, or NULL. Secret. */

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "util/clock.h"
+
 #define GO_EPOCH_S ((uint64_t)62135596800) /* From the year 1 to 1970. */
 
 enum { GO_TIME_BYTES = 15 };
@@ -55,17 +57,39 @@ static char *read_text(struct source source, const char *name)
 	return xstrdup(text ? text : "");
 }
 
-/* Go's Time.MarshalBinary writes a version byte, and then the seconds since the year 1 in eight bytes. */
-static int64_t read_time(struct source source, const char *name)
+static uint64_t read_big_endian(const unsigned char *bytes, size_t length)
 {
-	const struct msgpack bytes = msgpack_bytes(msgpack_member(source.record, name));
-	uint64_t seconds = 0;
+	uint64_t number = 0;
 
-	if (source.json)
-		return json_time_at(source.json, name);
-	for (size_t i = 1; bytes.length >= GO_TIME_BYTES && i <= sizeof(seconds); i++)
-		seconds = seconds << 8 | bytes.data[i];
-	return seconds > GO_EPOCH_S && seconds < 2 * GO_EPOCH_S ? (int64_t)(seconds - GO_EPOCH_S) : 0;
+	for (size_t i = 0; i < length; i++)
+		number = number << 8 | bytes[i];
+	return number;
+}
+
+/* Go's Time.MarshalBinary writes a version byte, the seconds since the year 1, and then the nanoseconds. */
+static int64_t decode_go_time_ms(struct msgpack bytes)
+{
+	uint64_t seconds, nanoseconds;
+
+	if (bytes.length < GO_TIME_BYTES)
+		return 0;
+	seconds = read_big_endian(bytes.data + 1, sizeof(uint64_t));
+	nanoseconds = read_big_endian(bytes.data + 1 + sizeof(uint64_t), sizeof(uint32_t));
+	if (seconds <= GO_EPOCH_S || seconds >= 2 * GO_EPOCH_S)
+		return 0;
+	return (int64_t)((seconds - GO_EPOCH_S) * 1000 + nanoseconds / 1000000);
+}
+
+/* Returns the milliseconds since 1970, or 0 if the time is missing or earlier. */
+static int64_t read_time_ms(struct source source, const char *name)
+{
+	int64_t wall_ms = 0;
+
+	if (!source.json)
+		return decode_go_time_ms(msgpack_bytes(msgpack_member(source.record, name)));
+	if (!clock_scan_ms(json_string_or(source.json, name, ""), &wall_ms))
+		return 0;
+	return wall_ms > 0 ? wall_ms : 0;
 }
 
 static int64_t read_index(struct source source)
@@ -105,8 +129,9 @@ static void decode_token(struct source source, struct acl_item *token)
 {
 	replace_string(&token->id, read_text(source, "AccessorID"));
 	replace_string(&token->name, read_text(source, "Description"));
-	token->created_at = read_time(source, "CreateTime");
-	token->expires_at = read_time(source, "ExpirationTime");
+	token->created_ms = read_time_ms(source, "CreateTime");
+	token->created_at = token->created_ms / 1000;
+	token->expires_at = read_time_ms(source, "ExpirationTime") / 1000;
 	if (str_equal(token->secret, "<hidden>"))
 		replace_string(&token->secret, xstrdup(""));
 }
@@ -192,6 +217,7 @@ struct acl_item *acl_set_add_copy(struct acl_set *set, enum acl_kind kind, const
 		                   .method = xstrdup(item->method),
 		                   .role = xstrdup(item->role),
 		                   .created_at = item->created_at,
+		                   .created_ms = item->created_ms,
 		                   .expires_at = item->expires_at,
 		                   .index = item->index,
 		                   .is_kubernetes = item->is_kubernetes,

@@ -97,9 +97,10 @@ static void fill_lineage(unsigned facts, struct lineage *lineage)
 		strv_add(&lineage->loss.voters, facts & IN_LOSS ? SAVED_SERVER : "cccccccc");
 }
 
+/* Unless the anonymous token is the same, the two clusters have created theirs within one second. */
 static void fill_tokens(unsigned facts, struct acl_set *saved, struct acl_set *current)
 {
-	add_token(saved, ACL_ANONYMOUS_TOKEN, "'CreateTime':100");
+	add_token(saved, ACL_ANONYMOUS_TOKEN, "'CreateTime':100.25");
 	if (!(facts & NO_TOKENS))
 		add_token(saved, "saved", "");
 	if (facts & (HELD_RECREATED | HELD_MISSING | UNRECOGNIZED))
@@ -109,7 +110,7 @@ static void fill_tokens(unsigned facts, struct acl_set *saved, struct acl_set *c
 	add_record(current, TOKEN, facts & HIDDEN ? "'AccessorID':'own'" : "'AccessorID':'own','SecretID':'own'");
 	if (!(facts & HIDDEN))
 		add_token(current, ACL_ANONYMOUS_TOKEN,
-		          facts & SAME_ANONYMOUS ? "'CreateTime':100" : "'CreateTime':200");
+		          facts & SAME_ANONYMOUS ? "'CreateTime':100.25" : "'CreateTime':100.5");
 	if (facts & SHARES)
 		add_token(current, "saved", "");
 	if (facts & HELD_RECREATED)

@@ -32,7 +32,8 @@ static inline void pack_value(struct buf *out, const cJSON *json) // NOLINT(misc
 	} else if (cJSON_IsNumber(json) && json->string && str_ends_with(json->string, "Time")) {
 		pack_number(out, 0xaf01, 2);
 		pack_number(out, (uint64_t)json->valueint + 62135596800, 8);
-		pack_number(out, 0xffff, 6);
+		pack_number(out, (uint64_t)((json->valuedouble - json->valueint) * 1e9), 4);
+		pack_number(out, 0xffff, 2);
 	} else if (cJSON_IsNumber(json)) {
 		pack_number(out, 0xce00000000 + (uint64_t)json->valueint, 5);
 	} else {
