@@ -18,6 +18,7 @@
 #include "util/err.h"
 #include "util/mem.h"
 #include "util/str.h"
+#include "util/str_index.h"
 
 /*
  * The static analyzer reads one file at a time, so it cannot see that cJSON's type checks return false for NULL. These
@@ -96,6 +97,21 @@ static inline const cJSON *json_first(const cJSON *json)
  * Loops over the values of an array or object, and declares `item` as a const pointer to each value. json may be NULL.
  */
 #define JSON_FOR_EACH(item, json) for (const cJSON *item = json_first(json); (item); (item) = (item)->next)
+
+/*
+ * json_get searches the members one by one. An index finds a member of a large object in constant time. It borrows the
+ * members, so it becomes invalid when one of them is removed or replaced. A zero-initialized index is empty.
+ */
+struct json_index {
+	struct str_index names;
+	const cJSON **members;
+	size_t count;
+};
+
+struct json_index json_index_of(const cJSON *obj) __attribute__((warn_unused_result)); /* obj may be NULL. */
+void json_index_add(struct json_index *index, const cJSON *member); /* The first member of a name stays. */
+const cJSON *json_index_get(const struct json_index *index, const char *key); /* key may be NULL. */
+void json_index_release(struct json_index *index);
 
 /* --------------------------------------------------------------------------------- field tables
  * Each row maps the path of a JSON value to the struct member that receives the value:

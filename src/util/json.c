@@ -658,14 +658,57 @@ int json_parse_all(const char *text, size_t length, const struct json_limits *li
 	return 0;
 }
 
+/* ---------------------------------------------------------------------------------------- large objects */
+
+struct json_index json_index_of(const cJSON *obj)
+{
+	struct json_index index = { 0 };
+
+	JSON_FOR_EACH (member, obj)
+		json_index_add(&index, member);
+	return index;
+}
+
+void json_index_add(struct json_index *index, const cJSON *member)
+{
+	if (!member->string || str_index_find(&index->names, member->string, NULL))
+		return;
+	str_index_set(&index->names, member->string, index->count);
+	*ARRAY_PUSH(index->members, index->count) = member;
+}
+
+const cJSON *json_index_get(const struct json_index *index, const char *key)
+{
+	size_t position;
+
+	return str_index_find(&index->names, key, &position) ? index->members[position] : NULL;
+}
+
+void json_index_release(struct json_index *index)
+{
+	str_index_release(&index->names);
+	free(index->members);
+	*index = (struct json_index){ 0 };
+}
+
 bool json_equal(const cJSON *a, const cJSON *b)
 {
+	enum { SEARCHED_MAX = 64 };
+	_cleanup_(json_index_release) struct json_index index = { 0 };
 	const cJSON *next = json_first(b);
 
 	if (!json_first(a) || !next || cJSON_IsObject(a) != cJSON_IsObject(b))
 		return a && b ? cJSON_Compare(a, b, true) : a == b;
+	if (cJSON_IsObject(b) && cJSON_GetArraySize(b) > SEARCHED_MAX)
+		index = json_index_of(b);
 	JSON_FOR_EACH (item, a) {
-		if (!next || !json_equal(item, cJSON_IsObject(a) ? json_get(b, item->string) : next))
+		const cJSON *other = next;
+
+		if (index.count > 0)
+			other = json_index_get(&index, item->string);
+		else if (cJSON_IsObject(a))
+			other = json_get(b, item->string);
+		if (!next || !json_equal(item, other))
 			return false;
 		next = next->next;
 	}

@@ -69,8 +69,7 @@ int agent_call(struct kube_client *client, const struct server *server, const st
 
 /*
  * Sends all calls in parallel, each as agent_call does. Consecutive calls to the same server share a tunnel, which uses
- * the token and endpoint of the first of these calls. Each call has its own err, so the function fails only when
- * interrupted.
+ * the endpoint of the first of these calls. Each call has its own err, so the function fails only when interrupted.
  */
 int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
 		   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

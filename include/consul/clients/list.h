@@ -3,6 +3,7 @@
  *
  * A client is found if any of its parts exists: a token, its Secret, or its record. The functions
  * block. With ACLs, they need acl = "read". A Kubernetes object that the user may not read results in a note.
+ * The number of tunnels does not depend on the number of clients, and the Secrets are read concurrently.
  */
 #ifndef CONSUL_CLIENTS_LIST_H
 #define CONSUL_CLIENTS_LIST_H
@@ -44,6 +45,7 @@ struct client_list {
 	struct token_record record; /* Its tokens omit the logins and the anonymous token. */
 	size_t login_tokens;
 	struct strv notes; /* What could not be read. */
+	struct str_index positions; /* Private: finds the entries until they are sorted. */
 };
 
 /*
@@ -55,8 +57,21 @@ int client_list_read(struct client_list *list, bool everywhere, struct err *err)
 /* Reads and compares only the record and the tokens. client_list_read includes this step. */
 int client_list_read_record(struct client_list *list, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Reads policies for token_record_policy(&list->record, NAME), through one tunnel: those of the listed clients' tokens,
+ * those of the anonymous token, and those in more_names, which may be NULL. Does nothing without ACLs.
+ */
+int client_list_read_policies(struct client_list *list, const struct strv *more_names, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Returns the entry of the client with this key (consul/model/tokens/client_key.h), or NULL. The other kinds are found
+ * by client_key("agent", NULL, SERVERS_NAMESPACE), likewise for "dataplane" and "snapshot", and client_key("dns", NULL, NULL).
+ */
+const struct client_entry *client_list_find(const struct client_list *list, const char *key);
+
 /* Reads the tokens' policies, and returns the object that clients.schema.json describes. It contains no secret. */
-int client_list_describe(const struct client_list *list, cJSON **ret_json, struct err *err)
+int client_list_describe(struct client_list *list, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* The list can be read again afterward. */

@@ -74,10 +74,6 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds the token's policies, except for global-management, to an object whose keys are their names. */
-int acl_policy_read_linked(const struct acl_caller *caller, const cJSON *token, cJSON *policies, struct err *err)
-	__attribute__((warn_unused_result));
-
 /* Creates the policy of a grant, unless a policy with that name exists. */
 int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));

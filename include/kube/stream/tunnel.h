@@ -96,6 +96,7 @@ struct kube_tunnel_call {
 	enum kube_method method;
 	const char *path; /* "/v1/agent/members" */
 	const char *body; /* The request body, or NULL. */
+	const char *token; /* Replaces the tunnel's ACL token (secret), unless it is NULL. "" sends no token. */
 	size_t body_length; /* 0 if `body` is a NUL-terminated string. */
 	/*
 	 * If file_size is not 0, the request body is the first file_size bytes of the regular file `file`, instead of

@@ -67,11 +67,10 @@ void agent_calls_release(struct agent_call *calls, size_t count)
 static struct kube_tunnel *open_tunnel(struct kube_client *client, const struct access *access,
                                        const struct agent_call *call)
 {
-	const char *token = call->token ? call->token : access_token(access);
 	const struct agent_endpoint endpoint =
 	    call->endpoint.port ? call->endpoint : agent_endpoint_of(&call->server->agent);
 	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&call->server->pod, endpoint, str_is_empty(token) ? NULL : token);
+	    agent_tunnel_options(&call->server->pod, endpoint, access_token(access));
 
 	return kube_tunnel_open(client, &options);
 }
@@ -82,6 +81,7 @@ static struct kube_tunnel_call request_of(const struct agent_call *call)
 		.method = call->method,
 		.path = call->path,
 		.body = call->body,
+		.token = call->token,
 		.body_length = call->body_length,
 		.file = call->file,
 		.file_size = call->file_size,

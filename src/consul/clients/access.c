@@ -44,11 +44,7 @@ static int read_record(void *context, struct token_record **ret_record, struct e
 	if (list->count == 0 || !run->grant)
 		return 0;
 	list->record.held = xstrdup_null(list->items->held);
-	list->record.policies = cJSON_CreateObject();
-	JSON_FOR_EACH (token, run->grant->given && !run->has_written ? list->items->tokens : NULL)
-		if (acl_policy_read_linked(list->client->caller, token, list->record.policies, err) < 0)
-			return -1;
-	return 0;
+	return run->grant->given && !run->has_written ? client_list_read_policies(list, NULL, err) : 0;
 }
 
 /* The run continues without the record, because a leaked token must be revoked even if Kubernetes rejects the write. */

@@ -5,7 +5,8 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/observe/inventory/inventory.h"
 #include "consul/observe/inventory/token_holders.h"
-#include "kube/objects/secret.h"
+#include "consul/security/acl_lookup.h"
+#include "kube/rest/batch.h"
 #include "util/clock.h"
 
 /* These clients have a Secret in the servers' namespace. */
@@ -33,6 +34,7 @@ void client_list_release(struct client_list *list)
 	ARRAY_FOR_EACH (entry, list->items, list->count)
 		entry_release(entry);
 	free(list->items);
+	str_index_release(&list->positions);
 	strv_release(&list->notes);
 	cJSON_Delete(list->config_map);
 	err_release(&list->unread_record);
@@ -43,10 +45,12 @@ void client_list_release(struct client_list *list)
 /* Finds or adds an entry. The pointer is valid until the next call. */
 static struct client_entry *entry_of(struct client_list *list, const char *kind, const char *name, const char *place)
 {
-	ARRAY_FOR_EACH (entry, list->items, list->count)
-		if (str_equal(entry->kind, kind) && str_equal(entry->name, name) &&
-		    str_equal(entry->namespace_name, place))
-			return entry;
+	_cleanup_free_ char *identity = xasprintf("%s\n%s\n%s", kind, name ? name : "\n", place ? place : "\n");
+	size_t position;
+
+	if (str_index_find(&list->positions, identity, &position))
+		return &list->items[position];
+	str_index_set(&list->positions, identity, list->count);
 	*ARRAY_PUSH(list->items, list->count) = (struct client_entry){
 		.kind = xstrdup(kind),
 		.name = xstrdup_null(name),
@@ -82,6 +86,8 @@ static int take_token(void *context, const cJSON *token, struct err *err)
 	if (!accessor)
 		return err_set(err, ERR_PROTOCOL, "Consul listed an ACL token without an AccessorID");
 	if (str_equal(accessor, ACL_ANONYMOUS_TOKEN)) {
+		json_free_secret(list->record.anonymous);
+		list->record.anonymous = cJSON_Duplicate(token, true);
 		if (grants_is_attached(token, CLIENT_DNS_POLICY))
 			entry = entry_of(list, "dns", NULL, NULL);
 	} else if (!str_is_empty(json_string_at(token, "AuthMethod"))) {
@@ -184,24 +190,46 @@ static int search_secrets(struct client_list *list, struct err *err)
 	return 0;
 }
 
-static int read_secret(struct client_list *list, struct client_entry *entry, struct err *err)
+static int take_secret(struct client_list *list, struct client_entry *entry, struct kube_call *call, struct err *err)
 {
-	const struct acl_caller *caller = list->client->caller;
 	const struct cluster_state *state = list->client->state;
-	_cleanup_json_secret_ cJSON *secret = NULL;
 
-	if (secret_read(caller->client, entry->namespace_name, entry->secret_name, caller->deadline_ms, &secret, err) <
-	        0 &&
-	    err->kind != ERR_NOT_FOUND) {
+	if (call->err.kind != ERR_NOT_FOUND && err_move(err, &call->err) < 0) {
+		err_wrap(err, "secret/%s", entry->secret_name);
 		entry->status = CLIENT_NOT_CHECKED;
 		return note_unread(list, err);
 	}
-	err_release(err);
-	if (manifest_is_ours(secret) ||
-	    client_secret_is_of_app(secret, state->namespace_name, state->set.name, entry->name))
-		entry->secret = TAKE(secret);
+	if (!err_is_set(&call->err) && !cJSON_IsObject(call->json))
+		return err_set(err, ERR_PROTOCOL, "secret/%s: the response is not a Secret", entry->secret_name);
+	if (manifest_is_ours(call->json) ||
+	    client_secret_is_of_app(call->json, state->namespace_name, state->set.name, entry->name))
+		entry->secret = TAKE(call->json);
 	else
 		entry->status = CLIENT_SECRET_MISSING;
+	return 0;
+}
+
+static bool lacks_secret(const struct client_entry *entry)
+{
+	return entry->secret_name && !entry->secret;
+}
+
+/* Reads the Secrets that the search has not found. */
+static int read_secrets(struct client_list *list, struct err *err)
+{
+	const struct acl_caller *caller = list->client->caller;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(caller->client, caller->deadline_ms);
+	size_t position = 0;
+
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		if (lacks_secret(entry))
+			kube_batch_get(&batch,
+			               kube_object_path(KUBE_SECRETS, entry->namespace_name, entry->secret_name));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		if (lacks_secret(entry) && take_secret(list, entry, batch.calls[position++], err) < 0)
+			return -1;
 	return 0;
 }
 
@@ -229,24 +257,43 @@ static const cJSON *choose_token(const struct client_list *list, const struct cl
 	return newest;
 }
 
-/* Sets the entry's token and status. Consul hides the secrets in its list from some users, and in old versions. */
-static int check_token(const struct client_list *list, struct client_entry *entry, struct err *err)
+/* Finds the token that each Secret holds. Consul hides the secrets in its list from some users, and in old versions. */
+static int identify_held_tokens(struct client_list *list, struct err *err)
 {
-	_cleanup_secret_ char *stored = entry->secret ? token_holders_secret_token(entry->secret) : NULL;
+	_cleanup_(strv_release_secret) struct strv secrets = STRV_INIT;
+	_cleanup_strv_ struct strv accessors = STRV_INIT;
+	_cleanup_free_ size_t *owners = xcalloc(list->count + 1, sizeof(*owners));
 
-	entry->token = choose_token(list, entry);
-	if (stored && str_equal(stored, json_string_at(entry->token, "SecretID")))
-		entry->held = xstrdup(json_string_at(entry->token, "AccessorID"));
-	else if (stored && acl_token_find(list->client->caller, stored, &entry->held, err) < 0)
-		return -1;
-	JSON_FOR_EACH (token, entry->tokens)
-		if (str_equal(json_string_at(token, "AccessorID"), entry->held)) {
-			entry->token = token;
-			return 0;
+	ARRAY_FOR_EACH (entry, list->items, list->count) {
+		_cleanup_secret_ char *stored = entry->secret ? token_holders_secret_token(entry->secret) : NULL;
+		const cJSON *likely = choose_token(list, entry);
+
+		if (!stored)
+			continue;
+		if (str_equal(stored, json_string_at(likely, "SecretID"))) {
+			entry->held = xstrdup(json_string_at(likely, "AccessorID"));
+			continue;
 		}
+		owners[secrets.count] = (size_t)(entry - list->items);
+		strv_take(&secrets, TAKE(stored));
+	}
+	if (acl_lookup_accessors(list->client->caller, &secrets, &accessors, err) < 0)
+		return -1;
+	for (size_t i = 0; i < accessors.count; i++)
+		if (*accessors.items[i])
+			list->items[owners[i]].held = xstrdup(accessors.items[i]);
+	return 0;
+}
+
+/* Sets the entry's token and status. */
+static void check_token(const struct client_list *list, struct client_entry *entry)
+{
+	entry->token = entry->held ? json_find(entry->tokens, "AccessorID", entry->held) : NULL;
+	if (entry->token)
+		return;
+	entry->token = choose_token(list, entry);
 	if (entry->secret || !entry->token)
 		entry->status = entry->held ? CLIENT_OTHER_TOKEN : CLIENT_TOKEN_MISSING;
-	return 0;
 }
 
 /* Replaces the status if the record tells more. */
@@ -276,28 +323,18 @@ static void compare_with_record(const struct client_list *list, struct client_en
 			entry->status = CLIENT_REVIVED;
 }
 
-/* Completes the entry, or releases it if it is not wanted or no part of the client exists. */
-static int inspect(struct client_list *list, struct client_entry *entry, bool everywhere, struct err *err)
+static bool is_wanted(const struct client_secret *client, const struct client_entry *entry, bool everywhere)
 {
-	const struct client_secret *client = list->client;
-	const bool is_wanted =
-	    !client->kind || (str_equal(entry->kind, client->kind) && str_equal(entry->name, client->grant.service) &&
-	                      (everywhere || str_equal(entry->namespace_name, client->namespace_name)));
+	if (!client->kind)
+		return true;
+	if (!str_equal(entry->kind, client->kind) || !str_equal(entry->name, client->grant.service))
+		return false;
+	return everywhere || str_equal(entry->namespace_name, client->namespace_name);
+}
 
-	if (is_wanted && entry->secret_name && !entry->secret && read_secret(list, entry, err) < 0)
-		return -1;
-	if (!is_wanted || (!entry->secret && !entry->record && !entry->current && !json_first(entry->tokens))) {
-		entry_release(entry);
-		return 0;
-	}
-	if (!client->caller->server && entry->status == CLIENT_OK)
-		entry->status = CLIENT_NOT_CHECKED;
-	if (!client->has_token)
-		return 0;
-	if (check_token(list, entry, err) < 0)
-		return -1;
-	compare_with_record(list, entry);
-	return 0;
+static bool has_any_part(const struct client_entry *entry)
+{
+	return entry->secret || entry->record || entry->current || json_first(entry->tokens);
 }
 
 /* Released entries have no kind, and are sorted last. */
@@ -312,6 +349,42 @@ static int compare_entries(const void *left, const void *right)
 		if (!str_equal(pairs[i][0], pairs[i][1]))
 			return pairs[i][0] && pairs[i][1] ? strcmp(pairs[i][0], pairs[i][1])
 			                                  : !pairs[i][0] - !pairs[i][1];
+	return 0;
+}
+
+/* Also removes the released entries. No entry can be added afterward. */
+static void sort_entries(struct client_list *list)
+{
+	str_index_release(&list->positions);
+	qsort(list->items, list->count, sizeof(*list->items), compare_entries);
+	while (list->count > 0 && !list->items[list->count - 1].kind)
+		list->count--;
+}
+
+static int inspect_clients(struct client_list *list, bool everywhere, struct err *err)
+{
+	const struct client_secret *client = list->client;
+
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		if (!is_wanted(client, entry, everywhere))
+			entry_release(entry);
+	if (read_secrets(list, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		if (!has_any_part(entry))
+			entry_release(entry);
+	sort_entries(list);
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		if (!client->caller->server && entry->status == CLIENT_OK)
+			entry->status = CLIENT_NOT_CHECKED;
+	if (!client->has_token)
+		return 0;
+	if (identify_held_tokens(list, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (entry, list->items, list->count) {
+		check_token(list, entry);
+		compare_with_record(list, entry);
+	}
 	return 0;
 }
 
@@ -330,13 +403,41 @@ int client_list_read(struct client_list *list, bool everywhere, struct err *err)
 		entry_of(list, client->kind, client->grant.service, client->namespace_name);
 	ARRAY_FOR_EACH (own, own_kinds, ARRAY_SIZE(own_kinds))
 		entry_of(list, own->kind, NULL, client->state->namespace_name);
+	return inspect_clients(list, everywhere, err);
+}
+
+const struct client_entry *client_list_find(const struct client_list *list, const char *key)
+{
+	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
+	_cleanup_(entry_release) struct client_entry wanted = { .kind = xstrdup_null(parts.kind),
+		                                                .name = xstrdup_null(parts.name),
+		                                                .namespace_name = xstrdup_null(parts.namespace_name) };
+
+	if (list->count == 0)
+		return NULL;
+	return bsearch(&wanted, list->items, list->count, sizeof(*list->items), compare_entries);
+}
+
+static void add_policy_names(const cJSON *token, struct strv *names)
+{
+	JSON_FOR_EACH (link, json_get(token, "Policies"))
+		if (json_string_at(link, "Name"))
+			strv_add(names, json_string_at(link, "Name"));
+}
+
+int client_list_read_policies(struct client_list *list, const struct strv *more_names, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (!list->client->has_token)
+		return 0;
 	ARRAY_FOR_EACH (entry, list->items, list->count)
-		if (inspect(list, entry, everywhere, err) < 0)
-			return -1;
-	qsort(list->items, list->count, sizeof(*list->items), compare_entries);
-	while (list->count > 0 && !list->items[list->count - 1].kind)
-		list->count--;
-	return 0;
+		JSON_FOR_EACH (token, entry->tokens)
+			add_policy_names(token, &names);
+	add_policy_names(list->record.anonymous, &names);
+	if (more_names)
+		strv_add_all(&names, more_names);
+	return acl_lookup_policies(list->client->caller, &names, &list->record, err);
 }
 
 static cJSON *time_json(int64_t at)
@@ -347,7 +448,7 @@ static cJSON *time_json(int64_t at)
 }
 
 /* The policies are read by name, because clients share them, and old versions of Consul cannot expand a token. */
-static void add_summary(struct strv *summaries, const cJSON *listed, const cJSON *policies)
+static void add_summary(struct strv *summaries, const cJSON *listed, const struct token_record *record)
 {
 	_cleanup_json_secret_ cJSON *token = cJSON_Duplicate(listed, true);
 	cJSON *expanded = cJSON_AddArrayToObject(token, "ExpandedPolicies");
@@ -355,13 +456,13 @@ static void add_summary(struct strv *summaries, const cJSON *listed, const cJSON
 
 	JSON_FOR_EACH (link, json_get(token, "Policies"))
 		if (json_string_at(link, "Name"))
-			cJSON_AddItemToArray(expanded,
-			                     cJSON_Duplicate(json_get(policies, json_string_at(link, "Name")), true));
+			cJSON_AddItemToArray(
+			    expanded, cJSON_Duplicate(token_record_policy(record, json_string_at(link, "Name")), true));
 	summary = acl_summary(token);
 	strv_add_once(summaries, summary);
 }
 
-static cJSON *describe(const struct client_entry *entry, const cJSON *policies)
+static cJSON *describe(const struct client_entry *entry, const struct token_record *record)
 {
 	static const char *const statuses[] = {
 		"ok",      "secret-missing",      "token-missing",       "other-token", "not-checked",
@@ -374,10 +475,10 @@ static cJSON *describe(const struct client_entry *entry, const cJSON *policies)
 	_cleanup_free_ char *summary = NULL;
 
 	if (entry->token)
-		add_summary(&summaries, entry->token, policies);
+		add_summary(&summaries, entry->token, record);
 	JSON_FOR_EACH (each, entry->tokens) {
 		cJSON_AddItemToArray(accessors, json_string(json_string_at(each, "AccessorID")));
-		add_summary(&summaries, each, policies);
+		add_summary(&summaries, each, record);
 	}
 	summary = entry->token ? strv_join(&summaries, "; another token: ", "; another token: ") : NULL;
 	return json_object(
@@ -429,20 +530,17 @@ static void add_others(const struct client_list *list, bool wants_management, cJ
 	}
 }
 
-int client_list_describe(const struct client_list *list, cJSON **ret_json, struct err *err)
+int client_list_describe(struct client_list *list, cJSON **ret_json, struct err *err)
 {
 	const struct client_secret *client = list->client;
 	const bool has_acls = client->has_token;
-	_cleanup_json_ cJSON *policies = cJSON_CreateObject();
 	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *others = cJSON_CreateArray();
 	int64_t other_count;
 
-	ARRAY_FOR_EACH (entry, list->items, list->count) {
-		JSON_FOR_EACH (token, entry->tokens)
-			if (acl_policy_read_linked(client->caller, token, policies, err) < 0)
-				return -1;
-		cJSON_AddItemToArray(items, describe(entry, policies));
-	}
+	if (client_list_read_policies(list, NULL, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (entry, list->items, list->count)
+		cJSON_AddItemToArray(items, describe(entry, &list->record));
 	add_others(list, true, others);
 	add_others(list, false, others);
 	other_count = cJSON_GetArraySize(others) + (int64_t)list->login_tokens;

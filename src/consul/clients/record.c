@@ -130,6 +130,21 @@ static int delete_unchanged(const struct client_record *record, const cJSON *liv
 	return deleted ? 0 : err_set(err, ERR_CONFLICT, "the ConfigMap has changed");
 }
 
+/* Returns the merge patch that turns the entries in `before` into those in `after`. */
+static cJSON *changed_entries(const cJSON *before, const cJSON *after)
+{
+	_cleanup_(json_index_release) struct json_index old = json_index_of(before), wanted = json_index_of(after);
+	cJSON *changes = cJSON_CreateObject();
+
+	JSON_FOR_EACH (value, after)
+		if (!json_equal(value, json_index_get(&old, value->string)))
+			cJSON_AddItemToObject(changes, value->string, cJSON_Duplicate(value, true));
+	JSON_FOR_EACH (value, before)
+		if (value->string && !json_index_get(&wanted, value->string))
+			cJSON_AddItemToObject(changes, value->string, cJSON_CreateNull());
+	return changes;
+}
+
 int client_record_replace(const struct client_record *record, const cJSON *live, const cJSON *data, struct err *err)
 {
 	cJSON *changes, *metadata;
@@ -138,10 +153,7 @@ int client_record_replace(const struct client_record *record, const cJSON *live,
 		return create(record, cJSON_Duplicate(data, true), err);
 	if (!json_first(data) && json_string_at(live, "metadata.uid"))
 		return delete_unchanged(record, live, err);
-	changes = cJSON_Duplicate(data, true);
-	JSON_FOR_EACH (value, json_get(live, "data"))
-		if (value->string && !json_get(data, value->string))
-			json_set(changes, value->string, cJSON_CreateNull());
+	changes = changed_entries(json_get(live, "data"), data);
 	metadata = json_object("resourceVersion", json_string(json_string_at(live, "metadata.resourceVersion")), NULL);
 	if (send_patch(record, json_object("metadata", metadata, "data", changes, NULL), err) == 0)
 		return 0;

@@ -95,21 +95,6 @@ int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **r
 	return acl_get(caller, path, NULL, ret_json, err);
 }
 
-int acl_policy_read_linked(const struct acl_caller *caller, const cJSON *token, cJSON *policies, struct err *err)
-{
-	JSON_FOR_EACH (link, json_get(token, "Policies")) {
-		const char *name = json_string_at(link, "Name");
-		cJSON *policy = NULL;
-
-		if (!name || json_get(policies, name) || str_equal(json_string_at(link, "ID"), ACL_MANAGEMENT_POLICY))
-			continue;
-		if (acl_policy_read(caller, name, &policy, err) < 0)
-			return -1;
-		json_set(policies, name, policy);
-	}
-	return 0;
-}
-
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
 	_cleanup_json_ cJSON *policy = NULL;

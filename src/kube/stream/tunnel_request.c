@@ -225,13 +225,13 @@ static void on_done(void *context, CURL *easy, CURLcode code)
 
 static void set_headers(struct tunnel_request *request)
 {
-	const char *token = request->tunnel->options.token;
+	const char *token = request->call->token ? request->call->token : request->tunnel->options.token;
 
 	/* Disable "Expect: 100-continue", which would cost a round trip. */
 	libcurl_append(&request->headers, "Expect:");
 	if (request->call->body)
 		libcurl_append(&request->headers, "Content-Type: application/json");
-	if (token) {
+	if (!str_is_empty(token)) {
 		_cleanup_buf_ struct buf line = { .max = BUF_TEXT_MAX, .secret = true };
 
 		buf_adds(&line, "X-Consul-Token: ");

@@ -6,6 +6,7 @@
  *
  *     CLIENT_KEY   the options of the client's current token (grants.h)
  *     ACCESSOR_ID  {"client":CLIENT_KEY,"state":"current","at":SECONDS,"expires":SECONDS,"index":NUMBER}
+ *     declared     an object whose members are named after the clients that the values file declares
  *     log          [{"at":SECONDS,"user":TEXT,"client":CLIENT_KEY,"action":"granted","options":TEXT}]
  *
  * Earlier releases ignore the keys that contain no dot. A missing or damaged value means "unknown".
@@ -18,8 +19,9 @@
 
 #define CLIENTS_SUFFIX   "-clients"
 #define TOKEN_RECORD_LOG "log"
+#define TOKEN_RECORD_DECLARED "declared"
 
-/* The record keeps all current tokens, and at most this many other tokens and log entries. */
+/* Besides the current tokens, the record keeps at most this many other tokens and log entries. */
 enum { TOKEN_RECORD_FORMER_MAX = 1000, TOKEN_RECORD_LOG_MAX = 100 };
 
 enum token_status {
@@ -40,19 +42,28 @@ struct token_entry {
 	int64_t index;
 	bool is_recorded;    /* False for a token that was recognized by its description. The next write records it. */
 	const cJSON *listed; /* Points into token_record.tokens. NULL if Consul does not have the token. */
+	size_t previous;     /* Private: the position of the client's previous entry plus one, or 0. */
 };
 
-/* The caller sets the members of the first group, and then calls token_record_compare. The struct owns its members. */
+/*
+ * The caller sets the members of the first group, and then calls token_record_compare. The struct owns its members.
+ * The lookups take constant time. They use indexes, so `data` and `policies` must not be edited after the comparison.
+ */
 struct token_record {
-	cJSON *data;     /* NULL if the record is missing or was not read. */
-	cJSON *tokens;   /* An array of Consul's tokens. Those from logins may be omitted. */
-	cJSON *policies; /* Optional: one client's policies by name. */
-	char *held;      /* Optional: the accessor ID of the token in that client's Secret. */
+	cJSON *data;      /* NULL if the record is missing or was not read. */
+	cJSON *tokens;    /* An array of Consul's tokens. Those from logins may be omitted. */
+	cJSON *anonymous; /* Optional: the anonymous token as Consul lists it. */
+	cJSON *policies;  /* Optional: an object with policies by name, for token_record_policy. */
+	char *held;       /* Optional: the accessor ID of the token in one client's Secret. */
 	char *installation; /* See client_accessor_mark. */
 	int64_t now_s;
 
 	struct token_entry *entries;
 	size_t count;
+
+	/* The following members are private. */
+	struct str_index by_accessor, last_of_client;
+	struct json_index data_index, policy_index;
 };
 
 enum token_difference {
@@ -77,6 +88,19 @@ struct token_entry *token_record_add(struct token_record *record, const char *ac
 struct token_entry *token_record_find(const struct token_record *record, const char *accessor);
 struct token_entry *token_record_current(const struct token_record *record, const char *client);
 
+/* Loops over the entries of one client, from the last to the first. The loop body must not add an entry. */
+#define TOKEN_RECORD_FOR_CLIENT(entry, record, client)                                             \
+	for (struct token_entry *entry = token_record_last(record, client); (entry);               \
+	     (entry) = token_record_previous(record, entry))
+struct token_entry *token_record_last(const struct token_record *record, const char *client);
+struct token_entry *token_record_previous(const struct token_record *record, const struct token_entry *entry);
+
+/* Returns the policy with its Rules, or NULL if Consul has none of that name, or if it was not read. `name` may be NULL. */
+const cJSON *token_record_policy(const struct token_record *record, const char *name);
+
+/* Adds a policy that the record does not have yet. Takes ownership of `policy`. */
+void token_record_add_policy(struct token_record *record, const char *name, cJSON *policy);
+
 /* Returns the client's recorded options for grants_decode, or NULL. */
 const char *token_record_options(const struct token_record *record, const char *client);
 
@@ -91,7 +115,11 @@ bool token_entry_is_older_than_record(const struct token_entry *entry);
 enum token_difference token_entry_difference(const struct token_record *record, const struct token_entry *entry,
 					     struct grants *ret_missing);
 
-/* Returns the data for the ConfigMap as a new object, within the limits. Unknown keys are preserved. */
+/*
+ * Returns the data for the ConfigMap as a new object, within the limits. Unknown keys are preserved. A token is omitted
+ * a day after it has expired. If it was current, the client's options are omitted too, unless the client is declared or
+ * has another valid token.
+ */
 cJSON *token_record_encode(const struct token_record *record) __attribute__((warn_unused_result));
 
 /* Adds a log entry to the result of token_record_encode. Takes ownership of `event`. */

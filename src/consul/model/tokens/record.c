@@ -14,7 +14,12 @@ void token_record_release(struct token_record *record)
 	free(record->entries);
 	cJSON_Delete(record->data);
 	json_free_secret(record->tokens);
+	json_free_secret(record->anonymous);
 	cJSON_Delete(record->policies);
+	str_index_release(&record->by_accessor);
+	str_index_release(&record->last_of_client);
+	json_index_release(&record->data_index);
+	json_index_release(&record->policy_index);
 	free(record->held);
 	free(record->installation);
 	*record = (struct token_record){ 0 };
@@ -22,42 +27,74 @@ void token_record_release(struct token_record *record)
 
 struct token_entry *token_record_add(struct token_record *record, const char *accessor, const char *client)
 {
-	struct token_entry *entry = ARRAY_PUSH(record->entries, record->count);
+	struct token_entry entry = { .accessor = xstrdup(accessor),
+		                     .client = xstrdup(client),
+		                     .state = TOKEN_FORMER,
+		                     .changed_at = record->now_s };
 
-	*entry = (struct token_entry){ .accessor = xstrdup(accessor),
-		                       .client = xstrdup(client),
-		                       .state = TOKEN_FORMER,
-		                       .changed_at = record->now_s };
-	return entry;
+	if (str_index_find(&record->last_of_client, client, &entry.previous))
+		entry.previous++;
+	str_index_set(&record->last_of_client, client, record->count);
+	str_index_set(&record->by_accessor, accessor, record->count);
+	*ARRAY_PUSH(record->entries, record->count) = entry;
+	return &record->entries[record->count - 1];
 }
 
 struct token_entry *token_record_find(const struct token_record *record, const char *accessor)
 {
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (str_equal(entry->accessor, accessor))
-			return entry;
-	return NULL;
+	size_t position;
+
+	return str_index_find(&record->by_accessor, accessor, &position) ? &record->entries[position] : NULL;
+}
+
+struct token_entry *token_record_last(const struct token_record *record, const char *client)
+{
+	size_t position;
+
+	return str_index_find(&record->last_of_client, client, &position) ? &record->entries[position] : NULL;
+}
+
+struct token_entry *token_record_previous(const struct token_record *record, const struct token_entry *entry)
+{
+	return entry->previous > 0 ? &record->entries[entry->previous - 1] : NULL;
 }
 
 struct token_entry *token_record_current(const struct token_record *record, const char *client)
 {
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (entry->state == TOKEN_CURRENT && str_equal(entry->client, client))
-			return entry;
-	return NULL;
+	struct token_entry *first = NULL;
+
+	TOKEN_RECORD_FOR_CLIENT (entry, record, client)
+		if (entry->state == TOKEN_CURRENT)
+			first = entry;
+	return first;
 }
 
 const char *token_record_options(const struct token_record *record, const char *client)
 {
-	return cJSON_GetStringValue(json_get(record->data, client));
+	if (record->data_index.count == 0)
+		return cJSON_GetStringValue(json_get(record->data, client));
+	return cJSON_GetStringValue(json_index_get(&record->data_index, client));
 }
 
 bool token_record_knows(const struct token_record *record, const char *client)
 {
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (entry->is_recorded && str_equal(entry->client, client))
+	TOKEN_RECORD_FOR_CLIENT (entry, record, client)
+		if (entry->is_recorded)
 			return true;
 	return false;
+}
+
+const cJSON *token_record_policy(const struct token_record *record, const char *name)
+{
+	return json_index_get(&record->policy_index, name);
+}
+
+void token_record_add_policy(struct token_record *record, const char *name, cJSON *policy)
+{
+	if (!record->policies)
+		record->policies = cJSON_CreateObject();
+	cJSON_AddItemToObject(record->policies, name, policy);
+	json_index_add(&record->policy_index, policy);
 }
 
 /* ------------------------------------------------------------------------------------------ comparing */
@@ -111,6 +148,10 @@ static void adopt(struct token_record *record, struct token_entry *entry)
 
 void token_record_compare(struct token_record *record)
 {
+	JSON_FOR_EACH (policy, record->policies)
+		json_index_add(&record->policy_index, policy);
+	JSON_FOR_EACH (value, record->data)
+		json_index_add(&record->data_index, value);
 	JSON_FOR_EACH (value, record->data)
 		decode_entry(record, value);
 	JSON_FOR_EACH (token, record->tokens) {
@@ -197,24 +238,62 @@ static int compare_worth(const void *left, const void *right)
 	return strcmp(a->accessor, b->accessor);
 }
 
-cJSON *token_record_encode(const struct token_record *record)
+static bool expired_long_ago(const struct token_record *record, const struct token_entry *entry)
 {
-	cJSON *data = cJSON_IsObject(record->data) ? cJSON_Duplicate(record->data, true) : cJSON_CreateObject();
+	return entry->expires_at > 0 && entry->expires_at < record->now_s - EXPIRED_KEPT_S;
+}
+
+/* While an earlier token works, the options must stay, because they would otherwise be derived from that token. */
+static bool has_client_expired(const struct token_record *record, const struct token_entry *current,
+                               const struct json_index *declared)
+{
+	if (!expired_long_ago(record, current) || json_index_get(declared, current->client))
+		return false;
+	TOKEN_RECORD_FOR_CLIENT (entry, record, current->client)
+		if (entry->state != TOKEN_REVOKED && token_entry_is_valid(record, entry))
+			return false;
+	return true;
+}
+
+/* Adds the keys that leave the record to ret_omitted: accessor IDs, and the keys of expired clients. */
+static void list_omitted(const struct token_record *record, struct str_index *ret_omitted)
+{
+	_cleanup_json_ cJSON *clients = parse_value(json_index_get(&record->data_index, TOKEN_RECORD_DECLARED));
+	_cleanup_(json_index_release) struct json_index declared = json_index_of(clients);
 	_cleanup_free_ struct token_entry *former = NULL;
 	size_t count = 0;
 
 	ARRAY_FOR_EACH (entry, record->entries, record->count) {
-		if (entry->state == TOKEN_CURRENT)
-			json_set(data, entry->accessor, encode_entry(entry));
-		else if (entry->expires_at > 0 && entry->expires_at < record->now_s - EXPIRED_KEPT_S)
-			json_set(data, entry->accessor, NULL);
-		else
+		if (entry->state != TOKEN_CURRENT && !expired_long_ago(record, entry)) {
 			*ARRAY_PUSH(former, count) = *entry;
+		} else if (entry->state != TOKEN_CURRENT) {
+			str_index_set(ret_omitted, entry->accessor, 0);
+		} else if (has_client_expired(record, entry, &declared)) {
+			str_index_set(ret_omitted, entry->accessor, 0);
+			str_index_set(ret_omitted, entry->client, 0);
+		}
 	}
 	if (count > 0)
 		qsort(former, count, sizeof(*former), compare_worth);
-	for (size_t i = 0; i < count; i++)
-		json_set(data, former[i].accessor, i < TOKEN_RECORD_FORMER_MAX ? encode_entry(&former[i]) : NULL);
+	for (size_t i = TOKEN_RECORD_FORMER_MAX; i < count; i++)
+		str_index_set(ret_omitted, former[i].accessor, 0);
+}
+
+cJSON *token_record_encode(const struct token_record *record)
+{
+	_cleanup_(str_index_release) struct str_index omitted = { 0 };
+	cJSON *data = cJSON_CreateObject();
+
+	list_omitted(record, &omitted);
+	JSON_FOR_EACH (value, record->data) {
+		const char *key = value->string;
+
+		if (key && !token_record_find(record, key) && !str_index_find(&omitted, key, NULL))
+			cJSON_AddItemToObject(data, key, cJSON_Duplicate(value, true));
+	}
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		if (!str_index_find(&omitted, entry->accessor, NULL))
+			cJSON_AddItemToObject(data, entry->accessor, encode_entry(entry));
 	return data;
 }
 
