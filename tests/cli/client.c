@@ -613,7 +613,7 @@ Test(client, read_only_omits_the_service_identity_and_conflicts_with_writes)
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "ServiceIdentities"));
 	ARRAY_FOR_EACH (option, writes, ARRAY_SIZE(writes)) {
 		cli_expect_on(scene.cluster, RUN_ARGV(CI, "--read-only", *option), 1, "cannot be combined");
-		cli_expect_on(scene.cluster, RUN_ARGV(APP, *option), 4, "is read-only");
+		cli_expect_on(scene.cluster, RUN_ARGV(APP, *option), 1, "loses read access to all services and nodes");
 	}
 	cr_expect_eq(count(&scene, "PUT", "/v1/acl/token*"), 1);
 }

@@ -65,11 +65,12 @@ static void answer_catalog(void *context, const struct apiserver_request *reques
 
 static void begin(void)
 {
-	static struct apiserver_route routes[7] = {
+	static struct apiserver_route routes[8] = {
 		{ .pod = "consul-0", .path = "/v1/agent/self", .answer.body = SELF },
 		{ .pod = "*", .path = "/v1/acl/token*", .make = answer_acl },
 		{ .pod = "*", .path = "/v1/catalog/*/*", .make = answer_catalog },
 		{ .pod = "*", .path = "/v1/acl/policy", .answer.body = "{}" },
+		{ .pod = "*", .path = "/v1/acl/policy/name/*", .answer = { .status = 404, .body = "ACL not found" } },
 	};
 	char template[] = "/tmp/kubectl-consul-machine-XXXXXX";
 
@@ -77,8 +78,8 @@ static void begin(void)
 	kept_start(&kept);
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--no-acls", "--tls", "--wait=false", "--skip-preflight"), NULL,
 	            0, "statefulset.apps/consul created");
-	routes[4] = kept.routes[0];
-	routes[5] = (struct apiserver_route){
+	routes[5] = kept.routes[0];
+	routes[6] = (struct apiserver_route){
 		.path = CORE "configmaps/consul-*s",
 		.answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" },
 	};

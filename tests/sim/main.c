@@ -134,8 +134,8 @@ static void print_years(const struct totals *totals)
 	       " attached volumes\n",
 	       totals->refused_restores, totals->undo_copies, totals->manual_restores, totals->attached_volumes);
 	printf("sim: %" PRId64 " grants, %" PRId64 " revocations, %" PRId64 " tokens revoked again, %" PRId64
-	       " permissions given back\n",
-	       totals->grants, totals->revocations, totals->revoked_again, totals->given_back);
+	       " permissions given back, %" PRId64 " deploys of declared clients\n",
+	       totals->grants, totals->revocations, totals->revoked_again, totals->given_back, totals->declarations);
 	printf("sim: %" PRId64 " uploads of the snapshot's ACLs, %" PRId64 " refusals without a choice, %" PRId64
 	       " outdated copies, %" PRId64 " logins lost after the last copy\n",
 	       totals->acl_restores, totals->acl_refusals, totals->drifts, totals->lost_logins);

@@ -33,7 +33,7 @@ struct totals {
 	int64_t rotated_certificates, rotated_cas, paused_cas, rotated_gossip_keys;
 	int64_t resumed;     /* printed commands that the rule "resume" has run */
 	int64_t cells, redirected_cells, impossible_cells, faulty_cells; /* see story_matrix.c */
-	int64_t grants, revocations, revoked_again, given_back; /* see year_access.h */
+	int64_t grants, revocations, revoked_again, given_back, declarations; /* see year_access.h */
 	int64_t acl_restores, acl_refusals, drifts, lost_logins; /* see year_access_restore.h */
 	int64_t killed_restores, reported_restores, finished_restores; /* finished: without another upload */
 	int64_t endings[ENDINGS], followed, obstacles, outside_repairs; /* see story_operator.c */

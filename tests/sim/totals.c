@@ -41,6 +41,7 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->revocations += from->revocations;
 	to->revoked_again += from->revoked_again;
 	to->given_back += from->given_back;
+	to->declarations += from->declarations;
 	to->acl_restores += from->acl_restores;
 	to->acl_refusals += from->acl_refusals;
 	to->drifts += from->drifts;

@@ -4,7 +4,7 @@
 #define chance(access_, permille_) random_chance(&(access_)->random, permille_)
 #define any(access_, low_, high_)  random_int(&(access_)->random, low_, high_)
 
-enum { APPLICATION = ACCESS_CLIENTS - 1, KILL_PERMILLE = 200 };
+enum { APPLICATION = ACCESS_APPLICATION, KILL_PERMILLE = 200 };
 
 static struct access_run begin_run(struct year_access *access, int client)
 {
@@ -38,6 +38,8 @@ static bool run_grant(struct access_run *run)
 	_cleanup_(token_plan_release) struct token_plan plan = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 	const struct token_ops ops = access_ops(run);
+	const struct token_request request = { .client = access_clients[run->client], .given = &given, .user = "user" };
+	struct token_record *record = NULL;
 
 	given.lifetime_s = run->client != APPLICATION && chance(access, 300) ? ACCESS_LIFETIME_S : 0;
 	if (run->is_repair)
@@ -45,12 +47,13 @@ static bool run_grant(struct access_run *run)
 	trace(access->model, "access: grant %#x to %s%s", run->given, access_clients[run->client],
 	      given.lifetime_s ? " --expires 8h" : "");
 	access_rules_request(access, run->client, run->given);
-	if (token_changes_grant(&ops, &(struct token_request){ access_clients[run->client], &given, "user" }, &plan,
-	                        &err) < 0) {
+	if (ops.read(ops.context, &record, &err) < 0 || token_plan_grant(record, &request, &plan, &err) < 0 ||
+	    token_changes_grant(&ops, &plan, 1, &err) < 0) {
 		check_failure(run, &err);
 		return false;
 	}
-	access_rules_printed(run, access_token_number(plan.accessor), given.lifetime_s);
+	access_rules_printed(run, access_token_number(plan.accessor), given.lifetime_s,
+	                     access_permissions_of_grants(&plan.grants));
 	access->totals->grants++;
 	return true;
 }
@@ -58,15 +61,15 @@ static bool run_grant(struct access_run *run)
 static void run_removal(struct access_run *run, bool overlaps)
 {
 	struct year_access *access = run->access;
-	_cleanup_strv_ struct strv revoked = STRV_INIT;
+	_cleanup_strv_ struct strv clients = STRV_INIT, revoked = STRV_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	const struct token_ops ops = access_ops(run);
 
 	trace(access->model, "access: remove %s", access_clients[run->client]);
 	run->is_removal = true;
 	access_rules_removal_begins(access, run->client);
-	if (token_changes_revoke(&ops, &(struct token_request){ access_clients[run->client], NULL, "user" }, &revoked,
-	                         &err) < 0) {
+	strv_add(&clients, access_clients[run->client]);
+	if (token_changes_revoke(&ops, &clients, "user", &revoked, &err) < 0) {
 		check_failure(run, &err);
 		return;
 	}
@@ -91,8 +94,7 @@ static void overlap(struct access_run *outer)
 		return;
 	}
 	run.given = choose_options(access);
-	if (run_grant(&run) && is_same && run.client == APPLICATION)
-		outer->also_given = run.given;
+	run_grant(&run);
 }
 
 static struct access_run begin_client_run(struct year_access *access)
@@ -117,6 +119,14 @@ static void remove_client(struct year_access *access)
 	_cleanup_(access_run_release) struct access_run run = begin_client_run(access);
 
 	run_removal(&run, false);
+}
+
+static void deploy(struct year_access *access)
+{
+	_cleanup_(access_run_release) struct access_run run = begin_run(access, -1);
+
+	run.killed_at *= any(access, 1, 2);
+	access_deploy(&run);
 }
 
 /* ------------------------------------------------------------------------------------------------ data */
@@ -253,6 +263,19 @@ static void detach_policy(struct year_access *access)
 	access->truth[token].granted = 0;
 }
 
+static void attach_by_hand(struct year_access *access)
+{
+	const int token = choose_token(access, 0, APPLICATION);
+	const unsigned permission = chance(access, 700) ? MANAGES : HAS_ROLE;
+
+	if (token == 0)
+		return;
+	trace(access->model, "access: a user attaches %#x to token %d", permission, token);
+	access_set_permissions(access, &access->consul, token, access->consul.tokens[token].permissions | permission);
+	access->truth[token].granted &= access->consul.tokens[token].permissions;
+	access->truth[token].withdrawn = 0;
+}
+
 static void create_by_hand(struct year_access *access)
 {
 	const int token = access_create(access, &access->consul, (struct token_truth){ .client = OF_USER },
@@ -339,6 +362,7 @@ static void happen(struct year_access *access, bool during_restore)
 		{ edit_description, 5, 0 }, { detach_policy, 3, 1 },  { year_access_lose_record, 2, 0 },
 		{ create_by_hand, 6, 1 },   { revoke_by_hand, 7, 3 }, { rotate_by_hand, 2, 0 },
 		{ toggle_anonymous, 3, 1 }, { log_in, 6, 6 },         { log_out, 4, 8 },
+		{ attach_by_hand, 4, 0 },   { deploy, 14, 0 },
 	};
 	size_t chosen = 0;
 	int sum = 0;

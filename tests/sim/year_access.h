@@ -9,8 +9,11 @@
  *   permissions  No permission grows unasked.
  *   revocation   No token is revoked unless the user asked for that.
  *   access       A completed grant or restore leaves the access that was asked for, with a token of this cluster.
+ *   withdrawn    A permission that a completed run has taken from a token does not return with a restore.
+ *   recorded     The record never lists a permission that no command has asked for.
  *
- * year_access_restore.h has the other rules for restores. These events have their own random numbers, and add to their
+ * year_access_restore.h has the other rules for restores, and year_access_declared.c those for a values file.
+ * These events have their own random numbers, and add to their
  * own clock, so they do not change the rest of a year. Their ACLs are enabled whatever the servers' settings are.
  */
 #ifndef SIM_YEAR_ACCESS_H
@@ -22,7 +25,7 @@
 
 #define ACCESS_INSTALLATION "uid-of-this-cluster"
 
-enum { ACCESS_CLIENTS = 3, ACCESS_TOKENS_MAX = 320, ACCESS_LIFETIME_S = 8 * 3600 };
+enum { ACCESS_CLIENTS = 3, ACCESS_APPLICATION = 2, ACCESS_TOKENS_MAX = 320, ACCESS_LIFETIME_S = 8 * 3600 };
 
 /* Each permission is a bit, and stands for one policy or role. The plugin's commands grant only the first six. */
 enum {
@@ -49,7 +52,8 @@ struct token_truth {
 	/* A loss of the record resets the following members. */
 	bool is_known;     /* A completed run has printed it, or has restored it from another cluster. */
 	bool is_revoked;   /* A removal has completed. */
-	unsigned granted;  /* What it had when it was last printed. */
+	unsigned granted;  /* What it had from the plugin when it was last printed. */
+	unsigned withdrawn; /* What a completed run has taken away, until anybody asks for it again. */
 	int64_t granted_index; /* Its ModifyIndex at that time. */
 
 	unsigned detached; /* What a user has detached since the last request for it, and since the last restore. */
@@ -59,6 +63,7 @@ struct token_truth {
 struct acl_data {
 	struct acl_version {
 		bool exists, is_edited;
+		bool lacks_identity; /* The service identity is no permission here, but the plugin compares it. */
 		unsigned permissions;
 		int64_t modify_index;
 	} tokens[ACCESS_TOKENS_MAX];
@@ -91,6 +96,11 @@ struct year_access {
 	unsigned asked[ACCESS_CLIENTS]; /* Since the client's last removal. */
 	int printed[ACCESS_CLIENTS];    /* The token of the last grant, or 0 if a later run may have replaced it. */
 	bool has_lost_data;
+
+	unsigned in_file[ACCESS_CLIENTS];     /* What the values file declares, or 0. */
+	bool is_declared[ACCESS_CLIENTS];     /* By a completed run. A loss of the record resets it. */
+	bool may_be_declared[ACCESS_CLIENTS]; /* Also by a killed run. */
+	unsigned edited_policies;
 };
 
 struct year_access *year_access_new(struct model *model, struct rules *rules, struct totals *totals);
@@ -121,6 +131,13 @@ bool access_is_valid_in(const struct year_access *access, const struct acl_data 
 int access_find_secret(const struct year_access *access, const struct acl_data *data, int secret);
 
 struct grants access_grants(unsigned permissions);
+unsigned access_permissions_of_grants(const struct grants *grants);
+unsigned access_permissions_of_token(const cJSON *token);
+int access_client_number(const char *key);
+
+/* Returns the permissions that the options stand for. Without a prefix, --read-only of `client token` has all keys. */
+unsigned access_meaning(int client, unsigned given);
+
 char *access_accessor(const struct year_access *access, int token);
 char *access_secret_text(int secret);
 int access_token_number(const char *accessor);
@@ -133,7 +150,8 @@ void access_replace_data(struct year_access *access, const struct acl_data *data
 
 /* Returns Consul's list of tokens, or an object that maps the names of the clients' policies to the policies. */
 cJSON *access_list(const struct year_access *access, const struct acl_data *data);
-cJSON *access_policies(void);
+cJSON *access_policies(const struct year_access *access);
+cJSON *access_token_json(const struct year_access *access, const struct acl_data *data, int token);
 
 /* Replaces *ret with the data as a sorted set. */
 void access_encode_set(const struct year_access *access, const struct acl_data *data, struct acl_set *ret);
@@ -146,15 +164,14 @@ struct acl_data access_decode_set(struct year_access *access, const struct acl_s
 /* One run of the plugin. */
 struct access_run {
 	struct year_access *access;
-	int client;          /* -1 for a restore. */
+	int client;          /* -1 for a restore and for a deploy. */
 	unsigned given;
-	unsigned also_given; /* By an overlapping run for the same application. */
 	unsigned present;    /* What the client's valid tokens allowed when the run read them. */
 	int calls;           /* The number of operations so far. */
 	int killed_at;       /* The operation before which the run is killed, or 0. */
 	int overlaps_at;     /* The operation before which `overlap` runs, or 0. */
 	void (*overlap)(struct access_run *run);
-	bool is_removal;
+	bool is_removal, is_deploy;
 	bool is_repair;      /* The user repeats the earlier options, and so does not change the expiry. */
 	int record_version;  /* At the last read. */
 	int64_t waited_ms;
@@ -166,12 +183,17 @@ extern const char *const access_clients[ACCESS_CLIENTS];
 struct token_ops access_ops(struct access_run *run);
 void access_run_release(struct access_run *run);
 
+/* -------------------------------------------------------------------------------- year_access_declared.c */
+
+void access_deploy(struct access_run *run);
+
 /* ----------------------------------------------------------------------------------- year_rules_access.c */
 
 void access_rules_request(struct year_access *access, int client, unsigned given);
 void access_rules_read(struct access_run *run);
-void access_rules_write(const struct access_run *run, int token, unsigned permissions, bool is_new);
-void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s);
+void access_rules_write(const struct access_run *run, int token, unsigned permissions);
+void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s, unsigned recorded);
+void access_rules_saved(struct year_access *access);
 void access_rules_removal_begins(struct year_access *access, int client);
 void access_rules_delete(const struct access_run *run, int token);
 void access_rules_removed(struct year_access *access, int client, bool overlaps);

@@ -50,6 +50,28 @@ struct grants access_grants(unsigned permissions)
 	return grants;
 }
 
+unsigned access_permissions_of_grants(const struct grants *grants)
+{
+	return (strv_contains(&grants->of[GRANT_READ], "a/") ? READS_A : 0u) |
+	       (strv_contains(&grants->of[GRANT_READ], "b/") ? READS_B : 0u) |
+	       (grants->of[GRANT_WRITE].count > 0 ? WRITES_A : 0u) | (grants->of[GRANT_LOCK].count > 0 ? LOCKS_C : 0u) |
+	       (grants->is_read_only ? READ_ONLY : 0u) | (grants->reads_all_keys ? READS_ALL : 0u) |
+	       (grants->of[GRANT_POLICY].count > 0 ? MANAGES : 0u);
+}
+
+int access_client_number(const char *key)
+{
+	for (int client = 0; client < ACCESS_CLIENTS; client++)
+		if (str_equal(access_clients[client], key))
+			return client;
+	abort();
+}
+
+unsigned access_meaning(int client, unsigned given)
+{
+	return given == READ_ONLY && client != ACCESS_APPLICATION ? given | READS_ALL : given;
+}
+
 char *access_accessor(const struct year_access *access, int token)
 {
 	char *accessor;
@@ -134,11 +156,6 @@ static const cJSON *granted_policies(void)
 	return policies;
 }
 
-cJSON *access_policies(void)
-{
-	return cJSON_Duplicate(granted_policies(), true);
-}
-
 static const char *object_name(int bit)
 {
 	static const char *const others[] = { "kubectl-consul-probe", "operators", "global-management", "web" };
@@ -146,6 +163,26 @@ static const char *object_name(int bit)
 	if (bit >= GRANTED_PERMISSIONS)
 		return others[bit - GRANTED_PERMISSIONS];
 	return json_string_at(cJSON_GetArrayItem(granted_policies(), bit), "Name");
+}
+
+cJSON *access_policies(const struct year_access *access)
+{
+	cJSON *policies = cJSON_Duplicate(granted_policies(), true);
+
+	for (int bit = 0; bit < GRANTED_PERMISSIONS; bit++)
+		if (access->edited_policies >> bit & 1)
+			json_set(json_member(policies, object_name(bit)), "Rules", json_string("acl = \"write\""));
+	return policies;
+}
+
+unsigned access_permissions_of_token(const cJSON *token)
+{
+	unsigned permissions = 0;
+
+	for (int bit = 0; bit < PERMISSIONS; bit++)
+		if (json_find(json_get(token, 1u << bit == HAS_ROLE ? "Roles" : "Policies"), "Name", object_name(bit)))
+			permissions |= 1u << bit;
+	return permissions;
 }
 
 static enum acl_kind object_kind(int bit)
@@ -180,10 +217,11 @@ static char *describe(const struct token_truth *truth, const struct acl_version 
 	return xstrdup(truth->client == OF_PROBE ? "the probe" CLIENT_DESCRIPTION_END : "");
 }
 
-static cJSON *token_json(const struct year_access *access, const struct acl_data *data, int token)
+cJSON *access_token_json(const struct year_access *access, const struct acl_data *data, int token)
 {
 	const struct token_truth *truth = &access->truth[token];
 	const struct acl_version *version = &data->tokens[token];
+	const bool has_identity = truth->client == ACCESS_APPLICATION && !version->lacks_identity;
 	_cleanup_free_ char *accessor = access_accessor(access, token), *secret = access_secret_text(truth->secret);
 	_cleanup_free_ char *description = describe(truth, version);
 	_cleanup_free_ char *expires = truth->expires_at ? clock_format_rfc3339(truth->expires_at) : NULL;
@@ -201,6 +239,8 @@ static cJSON *token_json(const struct year_access *access, const struct acl_data
 	                   "ExpirationTime", json_string(expires),
 	                   "Policies", links_json(data, version->permissions & ~(unsigned)HAS_ROLE),
 	                   "Roles", links_json(data, version->permissions & HAS_ROLE),
+	                   "ServiceIdentities", has_identity ?
+	                       json_array(json_object("ServiceName", json_string("web"), NULL)) : NULL,
 	                   NULL);
 	/* clang-format on */
 }
@@ -219,7 +259,7 @@ cJSON *access_list(const struct year_access *access, const struct acl_data *data
 
 	for (int token = 1; token <= access->token_count; token++)
 		if (access->truth[token].client >= 0 && is_listed(access, data, token))
-			cJSON_AddItemToArray(list, token_json(access, data, token));
+			cJSON_AddItemToArray(list, access_token_json(access, data, token));
 	return list;
 }
 
@@ -235,7 +275,7 @@ void access_encode_set(const struct year_access *access, const struct acl_data *
 	acl_set_release(ret);
 	for (int token = 1; token <= access->token_count; token++)
 		if (is_listed(access, data, token))
-			add_item(ret, ACL_KIND_TOKEN, token_json(access, data, token));
+			add_item(ret, ACL_KIND_TOKEN, access_token_json(access, data, token));
 	for (int bit = 0; bit < PERMISSIONS; bit++)
 		if (data->objects[bit] != 0)
 			add_item(ret, object_kind(bit), object_json(data, bit));

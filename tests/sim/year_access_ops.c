@@ -1,14 +1,6 @@
 /* See year_access.h: Consul's ACL API, the ConfigMap and the Secret, as the plugin's loops see them. */
 #include "year_access.h"
 
-static unsigned permissions_of(const struct grants *grants)
-{
-	return (strv_contains(&grants->of[GRANT_READ], "a/") ? READS_A : 0u) |
-	       (strv_contains(&grants->of[GRANT_READ], "b/") ? READS_B : 0u) |
-	       (grants->of[GRANT_WRITE].count > 0 ? WRITES_A : 0u) | (grants->of[GRANT_LOCK].count > 0 ? LOCKS_C : 0u) |
-	       (grants->is_read_only ? READ_ONLY : 0u) | (grants->reads_all_keys ? READS_ALL : 0u);
-}
-
 void access_run_release(struct access_run *run)
 {
 	token_record_release(&run->record);
@@ -23,11 +15,6 @@ static int begin_call(struct access_run *run, struct err *err)
 	return err_set(err, ERR_INTERRUPTED, "killed");
 }
 
-static bool has_secret(const struct access_run *run)
-{
-	return run->client >= 0 && client_key_has_secret(access_clients[run->client]);
-}
-
 static int read_record(void *context, struct token_record **ret_record, struct err *err)
 {
 	struct access_run *run = context;
@@ -38,14 +25,16 @@ static int read_record(void *context, struct token_record **ret_record, struct e
 	token_record_release(&run->record);
 	run->record = (struct token_record){ .data = cJSON_Duplicate(access->record, true),
 		                             .tokens = access_list(access, &access->consul),
-		                             .policies = access_policies(),
+		                             .anonymous = access_token_json(access, &access->consul, ANONYMOUS_TOKEN),
+		                             .policies = access_policies(access),
 		                             .installation = xstrdup(ACCESS_INSTALLATION),
 		                             .now_s = access_now(access) };
-	if (has_secret(run) && access_is_valid(access, access->held))
-		run->record.held = access_accessor(access, access->held);
 	run->record_version = access->record_version;
 	access_rules_read(run);
 	token_record_compare(&run->record);
+	ARRAY_FOR_EACH (entry, run->record.entries, run->record.count)
+		entry->is_held =
+		    access_token_number(entry->accessor) == access->held && access_is_valid(access, access->held);
 	*ret_record = &run->record;
 	return 0;
 }
@@ -62,74 +51,94 @@ static int save_record(void *context, const cJSON *data, struct err *err)
 	cJSON_Delete(access->record);
 	access->record = cJSON_Duplicate(data, true);
 	access->record_version++;
+	access_rules_saved(access);
 	return 0;
 }
 
 static void create_token(struct access_run *run, struct token_plan *plan)
 {
 	struct year_access *access = run->access;
+	const unsigned permissions = access_permissions_of_token(plan->edits->token);
 	const struct token_truth truth = {
-		.client = run->client,
-		.expires_at = plan->grants.lifetime_s ? access_now(access) + plan->grants.lifetime_s : 0,
+		.client = access_client_number(plan->client),
+		.expires_at =
+		    json_get(plan->edits->token, "ExpirationTTL") ? access_now(access) + plan->grants.lifetime_s : 0,
 		.is_marked = true,
 	};
 	const int token = access_create(access, &access->consul, truth, 0);
 
-	access_rules_write(run, token, permissions_of(&plan->grants), true);
-	access_set_permissions(access, &access->consul, token, permissions_of(&plan->grants));
+	access_rules_write(run, token, permissions);
+	access_set_permissions(access, &access->consul, token, permissions);
+	access->consul.tokens[token].lacks_identity = !json_first(json_get(plan->edits->token, "ServiceIdentities"));
 	plan->accessor = access_accessor(access, token);
-	if (has_secret(run))
-		access->held = token;
-	trace(access->model, "access: token %d is created with the permissions %#x", token,
-	      permissions_of(&plan->grants));
+	trace(access->model, "access: token %d is created with the permissions %#x", token, permissions);
 }
 
-static int write_token(void *context, const char *client, struct token_plan *plan, struct err *err)
+/* Consul replaces all links of the token. */
+static int write_edit(struct access_run *run, const struct token_edit *edit, struct err *err)
 {
-	struct access_run *run = context;
 	struct year_access *access = run->access;
-	struct acl_version *version;
-	unsigned added;
-	int token;
+	const int token = access_token_number(json_string_at(edit->token, "AccessorID"));
+	const unsigned permissions = access_permissions_of_token(edit->token);
 
-	(void)client;
 	if (begin_call(run, err) < 0)
 		return -1;
-	if (plan->is_new) {
-		create_token(run, plan);
-		return 0;
-	}
-	token = access_token_number(plan->accessor);
-	version = &access->consul.tokens[token];
 	if (!access_is_valid(access, token))
 		return err_set(err, ERR_CONFLICT, "the token has just been revoked");
-	added = permissions_of(&plan->grants) & ~version->permissions;
-	access_rules_write(run, token, added, false);
-	if (added == 0)
-		return 0;
-	trace(access->model, "access: token %d gets the permissions %#x", token, added);
-	access_set_permissions(access, &access->consul, token, version->permissions | added);
-	access->totals->given_back += run->client < 0;
+	if (token != ANONYMOUS_TOKEN)
+		access_rules_write(run, token, permissions & ~access->consul.tokens[token].permissions);
+	/* This run's options replace those of an overlapping run, even if this run is killed next. */
+	if (run->given != 0) {
+		access->truth[token].granted &= permissions;
+		access->truth[token].withdrawn &= ~permissions;
+	}
+	trace(access->model, "access: token %d gets the permissions %#x", token, permissions);
+	access_set_permissions(access, &access->consul, token, permissions);
+	access->consul.tokens[token].lacks_identity = !json_first(json_get(edit->token, "ServiceIdentities"));
+	access->totals->given_back += run->client < 0 && !run->is_deploy;
 	return 0;
 }
 
-static int extend_tokens(void *context, struct token_addition *additions, size_t count, struct err *err)
+static int write_plans(void *context, struct token_plan *plans, size_t count, struct err *err)
 {
-	ARRAY_FOR_EACH (addition, additions, count) {
-		struct token_plan plan = { .accessor = addition->entry->accessor, .grants = addition->missing };
+	struct access_run *run = context;
 
-		if (write_token(context, addition->entry->client, &plan, &addition->err) < 0 &&
-		    addition->err.kind == ERR_INTERRUPTED)
-			return err_move(err, &addition->err);
+	ARRAY_FOR_EACH (plan, plans, count) {
+		if (begin_call(run, err) < 0)
+			return -1;
+		if (plan->is_new)
+			create_token(run, plan);
+		if (client_key_has_secret(plan->client) && (plan->is_new || run->is_deploy))
+			run->access->held = access_token_number(plan->accessor);
+		ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count)
+			if (!edit->is_new && write_edit(run, edit, err) < 0)
+				return -1;
 	}
 	return 0;
 }
 
-static int delete_token(void *context, const char *accessor, struct err *err)
+static int edit_tokens(void *context, struct token_edit *const *edits, size_t count, struct err *err)
+{
+	ARRAY_FOR_EACH (edit, edits, count)
+		if (write_edit(context, *edit, &(*edit)->err) < 0 && (*edit)->err.kind == ERR_INTERRUPTED)
+			return err_move(err, &(*edit)->err);
+	return 0;
+}
+
+static int replace_policies(void *context, const cJSON *policies, struct err *err)
 {
 	struct access_run *run = context;
+	_cleanup_json_ cJSON *token = json_object("Policies", cJSON_Duplicate(policies, true), NULL);
+
+	if (begin_call(run, err) < 0)
+		return -1;
+	run->access->edited_policies &= ~access_permissions_of_token(token);
+	return 0;
+}
+
+static int delete_token(struct access_run *run, int token, struct err *err)
+{
 	struct year_access *access = run->access;
-	const int token = access_token_number(accessor);
 
 	if (begin_call(run, err) < 0)
 		return -1;
@@ -140,7 +149,15 @@ static int delete_token(void *context, const char *accessor, struct err *err)
 	trace(access->model, "access: token %d is deleted", token);
 	access->consul.tokens[token].exists = false;
 	access->consul.index++;
-	access->totals->revoked_again += !run->is_removal;
+	access->totals->revoked_again += !run->is_removal && !run->is_deploy;
+	return 0;
+}
+
+static int delete_tokens(void *context, const struct strv *accessors, struct err *err)
+{
+	ARRAY_FOR_EACH (accessor, accessors->items, accessors->count)
+		if (delete_token(context, access_token_number(*accessor), err) < 0)
+			return -1;
 	return 0;
 }
 
@@ -166,8 +183,9 @@ struct token_ops access_ops(struct access_run *run)
 		.progress = &silent,
 		.read = read_record,
 		.save = save_record,
-		.write = write_token,
-		.extend = extend_tokens,
-		.revoke = delete_token,
+		.write = write_plans,
+		.edit = edit_tokens,
+		.replace_policies = replace_policies,
+		.revoke = delete_tokens,
 	};
 }

@@ -8,14 +8,14 @@ static bool has_secret(int client)
 
 void access_rules_request(struct year_access *access, int client, unsigned given)
 {
-	/* Without a prefix, --read-only of `client token` stands for all keys. */
-	if (given == READ_ONLY && !has_secret(client))
-		given |= READS_ALL;
+	given = access_meaning(client, given);
 	access->asked[client] |= given;
 	access->printed[client] = 0;
 	for (int token = 1; token <= access->token_count; token++)
-		if (access->truth[token].client == client)
+		if (access->truth[token].client == client) {
 			access->truth[token].detached &= ~given;
+			access->truth[token].withdrawn &= ~given;
+		}
 }
 
 /* A new token may also get the permissions that the client has through a valid token that was not revoked. */
@@ -27,10 +27,10 @@ static unsigned present_permissions(const struct year_access *access, int client
 		if (access->truth[token].client == client && !access->truth[token].is_revoked &&
 		    access_is_valid(access, token))
 			permissions |= access->consul.tokens[token].permissions;
-	return permissions;
+	return permissions & ((1u << GRANTED_PERMISSIONS) - 1);
 }
 
-void access_rules_write(const struct access_run *run, int token, unsigned permissions, bool is_new)
+void access_rules_write(const struct access_run *run, int token, unsigned permissions)
 {
 	struct year_access *access = run->access;
 	const struct token_truth *truth = &access->truth[token];
@@ -39,8 +39,8 @@ void access_rules_write(const struct access_run *run, int token, unsigned permis
 	if (run->client >= 0)
 		access->asked[truth->client] |= run->present;
 	allowed = access->asked[truth->client];
-	if (is_new && !has_secret(truth->client) && run->given != 0)
-		allowed = run->given | (run->given == READ_ONLY ? READS_ALL : 0u);
+	if (run->given != 0)
+		allowed = access_meaning(truth->client, run->given);
 	/* After a loss of data, Raft's indexes start over, and no longer show whether an edit is newer than the record.
 	 */
 	if (!access->has_lost_data)
@@ -56,7 +56,21 @@ void access_rules_read(struct access_run *run)
 		run->present |= present_permissions(run->access, run->client);
 }
 
-void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s)
+void access_rules_saved(struct year_access *access)
+{
+	for (int client = 0; client < ACCESS_CLIENTS; client++) {
+		const char *options = cJSON_GetStringValue(json_get(access->record, access_clients[client]));
+		_cleanup_(grants_release) struct grants grants = { 0 };
+		_cleanup_err_ struct err err = ERR_INIT;
+
+		if (options && grants_decode(&grants, options, &err) == 0 && grants.of[GRANT_POLICY].count > 0)
+			rules_violation(access->rules, "recorded",
+			                "a policy that was attached by hand is recorded for %s",
+			                access_clients[client]);
+	}
+}
+
+void access_rules_printed(const struct access_run *run, int token, int64_t lifetime_s, unsigned recorded)
 {
 	struct year_access *access = run->access;
 	struct token_truth *truth = &access->truth[token];
@@ -70,15 +84,17 @@ void access_rules_printed(const struct access_run *run, int token, int64_t lifet
 		                token);
 	if (truth->is_foreign && (truth->is_marked || truth->is_known) && !truth->is_adopted)
 		rules_violation(access->rules, "access", "token %d of another cluster was printed", token);
-	if ((run->given | run->also_given) & ~permissions)
-		rules_violation(access->rules, "access", "token %d lacks a permission that was asked for", token);
+	if (run->given != 0 && permissions != access_meaning(run->client, run->given))
+		rules_violation(access->rules, "access", "token %d has other permissions than were asked for", token);
 	if (has_secret(run->client) && token != access->held && access->held != 0)
 		rules_violation(access->rules, "access", "token %d is not the token in the Secret", token);
 	if (lifetime_s > 0 && truth->expires_at - access_now(access) < lifetime_s / 2)
 		rules_violation(access->rules, "access", "token %d was printed, but is nearly expired", token);
 	truth->is_known = true;
 	truth->is_adopted = truth->is_foreign;
-	truth->granted = permissions;
+	if (run->given != 0)
+		truth->withdrawn |= truth->granted & ~permissions;
+	truth->granted = permissions & recorded;
 	truth->granted_index = access->consul.tokens[token].modify_index;
 	access->printed[run->client] = token;
 }
@@ -146,11 +162,19 @@ void access_rules_none_revived(struct year_access *access, const char *when)
 
 void access_rules_given_back(struct year_access *access)
 {
-	ARRAY_FOR_EACH (token, access->printed, ACCESS_CLIENTS)
-		if (access_is_valid(access, *token) &&
-		    (access->truth[*token].granted & ~access->consul.tokens[*token].permissions))
+	ARRAY_FOR_EACH (token, access->printed, ACCESS_CLIENTS) {
+		const struct token_truth *truth = &access->truth[*token];
+		const unsigned permissions = access->consul.tokens[*token].permissions;
+
+		if (!access_is_valid(access, *token))
+			continue;
+		if (truth->granted & ~permissions)
 			rules_violation(access->rules, "access", "token %d is missing a permission after a restore",
 			                *token);
+		if (truth->withdrawn & permissions)
+			rules_violation(access->rules, "withdrawn", "a restore gives token %d the permissions %#x back",
+			                *token, truth->withdrawn & permissions);
+	}
 }
 
 void access_rules_record_lost(struct year_access *access)
@@ -159,6 +183,8 @@ void access_rules_record_lost(struct year_access *access)
 		struct token_truth *truth = &access->truth[token];
 
 		truth->is_known = truth->is_revoked = false;
-		truth->granted = 0;
+		truth->granted = truth->withdrawn = 0;
 	}
+	for (int client = 0; client < ACCESS_CLIENTS; client++)
+		access->is_declared[client] = false;
 }

@@ -9,9 +9,10 @@
 
 #include "consul/clients/list.h"
 #include "consul/model/tokens/plan.h"
+#include "consul/run/approval.h"
 
-/* Writes a token and whatever holds it. `client->new_accessor` is set if the token must be created. */
-typedef int client_writer(void *context, const struct client_secret *client, struct err *err);
+/* Writes a token and whatever holds it. `token` is NULL without ACLs. new_accessor is set if the token must be created. */
+typedef int client_writer(void *context, const char *token, const char *new_accessor, struct err *err);
 
 struct client_grant {
 	/* The caller sets these members. All pointers are borrowed, and may be NULL. */
@@ -19,14 +20,15 @@ struct client_grant {
 	const cJSON *texts;         /* As for client_secret_write. */
 	client_writer *write;       /* Replaces the writing of the token and of the Secret. */
 	void *context;
+	const struct approval_user *user; /* Approves the loss of a permission. Required with `given`. */
 
 	/* The results. The caller releases `grants` and `token`, even after a failure. */
-	struct grants grants; /* The given and the earlier options. */
-	char *token;          /* NULL without ACLs and after a dry run. It is set before `write` is called. */
+	struct grants grants; /* The options that the client has afterward. */
+	char *token;          /* NULL without ACLs and after a dry run. */
 	bool has_changed;     /* The contents of an existing Secret have changed. */
 };
 
-/* Creates or updates the client, and records its token and options. */
+/* Creates or updates the client, and records its token and options. Fails as approval_obtain does. */
 int client_access_give(const struct client_secret *client, struct client_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));
 

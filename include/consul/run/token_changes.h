@@ -8,10 +8,10 @@
 #ifndef CONSUL_RUN_TOKEN_CHANGES_H
 #define CONSUL_RUN_TOKEN_CHANGES_H
 
-#include "consul/model/tokens/plan.h"
+#include "consul/plan/declared_access.h"
 #include "consul/run/poller.h"
 
-/* One implementation is in consul/clients/access.c, and the simulation has another. */
+/* One implementation is in consul/clients/access_run.c, and the simulation has another. */
 struct token_ops {
 	void *context;
 	struct poller poller; /* Paces and limits the attempts. */
@@ -21,25 +21,33 @@ struct token_ops {
 	int (*read)(void *context, struct token_record **ret_record, struct err *err);
 	/* Replaces the record's data. Fails with ERR_CONFLICT if the record has changed since the last `read`. */
 	int (*save)(void *context, const cJSON *data, struct err *err);
-	/* Creates the plan's token, or attaches its policies. For a new token, sets plan->accessor first. */
-	int (*write)(void *context, const char *client, struct token_plan *plan, struct err *err);
-	/* Attaches policies to existing tokens, and sets the error of each addition that Consul refuses. */
-	int (*extend)(void *context, struct token_addition *additions, size_t count, struct err *err);
-	/* Deletes a token. It is not an error if the token does not exist. */
-	int (*revoke)(void *context, const char *accessor, struct err *err);
+	/* Writes the plans' edits, and the Secrets that hold their tokens. For a new token, sets plan->accessor first. */
+	int (*write)(void *context, struct token_plan *plans, size_t count, struct err *err);
+	/* Writes existing tokens, and sets the error of each edit that Consul refuses. */
+	int (*edit)(void *context, struct token_edit *const *edits, size_t count, struct err *err);
+	int (*replace_policies)(void *context, const cJSON *policies, struct err *err);
+	/* Deletes tokens. It is not an error if a token does not exist. */
+	int (*revoke)(void *context, const struct strv *accessors, struct err *err);
 };
 
-/* Gives the client a token, and revokes its revived tokens again. The caller releases *ret_plan even after a failure. */
-int token_changes_grant(const struct token_ops *ops, const struct token_request *request, struct token_plan *ret_plan,
-			struct err *err) __attribute__((warn_unused_result));
+/* Carries out the plans, which must be of different clients, and revokes their revived tokens again. */
+int token_changes_grant(const struct token_ops *ops, struct token_plan *plans, size_t count, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Revokes all tokens of the client, and adds their accessor IDs to `revoked`. Succeeds only if Consul lists none. */
-int token_changes_revoke(const struct token_ops *ops, const struct token_request *request, struct strv *revoked,
+/* Revokes all tokens of the clients, and adds their accessor IDs to `revoked`. Succeeds only if Consul lists none. */
+int token_changes_revoke(const struct token_ops *ops, const struct strv *clients, const char *user, struct strv *revoked,
 			 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Revokes all revived tokens again, such as a token that was revoked during an upload. With gives_back, also attaches
- * recorded permissions that are newer than the restored ACLs. A permission that cannot be attached is only a warning.
+ * Stores the plan's declaration, and then changes the policies and the tokens. The leaving clients must have been revoked,
+ * because no later run would know them.
+ */
+int token_changes_declare(const struct token_ops *ops, struct access_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Revokes all revived tokens again, such as a token that was revoked during an upload. With gives_back, also repeats
+ * the grants and withdrawals that are newer than the restored ACLs. A token that cannot be written is only a warning.
  */
 int token_changes_repair(const struct token_ops *ops, bool gives_back, struct err *err) __attribute__((warn_unused_result));
 

@@ -44,14 +44,6 @@ int acl_token_find(const struct acl_caller *caller, const char *token, char **re
 int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * Adds all policies, roles and identities of `wanted` to the token with the same SecretID, and keeps the token's other
- * permissions. `wanted` has the format that acl_token_read returns. Creates the token if it does not exist. Policies
- * and roles are linked by name, and must already exist.
- */
-int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool *ret_changed, struct err *err)
-	__attribute__((warn_unused_result));
-
 /* Passes each token to `take`. The list is streamed, because logins can create thousands of tokens. */
 int acl_token_each(const struct acl_caller *caller, json_stream_fn *take, void *context, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,6 +1,6 @@
 /*
- * consul/security/client_secret.h - manages the ACL token of an application, of Prometheus or of the UI, and the Secret
- * in that client's namespace.
+ * consul/security/client_secret.h - manages the Secret with the ACL token of an application, of Prometheus or of the
+ * UI, in that client's namespace.
  *
  * The Secret is marked with the labels from consul/model/tls/client_copy.h. A Secret without these labels is never
  * changed. The functions block, and report each change to progress. Required RBAC permissions in the client's
@@ -21,11 +21,8 @@ struct client_secret {
 	const char *namespace_name, *name; /* both are NULL for `client token`, which has no Secret and no service identity */
 	const char *token_key;
 	const char *format;     /* for CLIENT_ANNOTATION_FORMAT, or NULL */
-	struct acl_grant grant; /* the token's permissions; grant.service, if set, is the client's name */
-	const struct acl_grant *policies; /* additional policies for the token; a policy without rules must already exist */
-	size_t policy_count;
-	const char *new_accessor; /* the accessor ID of the token to create, or NULL if the token exists */
-	bool is_read_only;        /* a new token gets no service identity */
+	struct acl_grant grant; /* grant.service, if set, is the client's name */
+	bool replaces_token;    /* a token that the user has written to the Secret is overwritten */
 	int64_t lifetime_s; /* for a new token; 0 if it does not expire */
 	bool uses_agent; /* the application connects through its node's client agent (CLIENT_ANNOTATION_THROUGH) */
 	bool has_token; /* ACLs are enabled */
@@ -33,20 +30,13 @@ struct client_secret {
 };
 
 /*
- * Writes `token` and the entries of `texts`, a JSON object of strings, to the Secret, and then calls
- * client_secret_write_token. `token` is NULL if ACLs are disabled. An entry that the user has edited is left unchanged.
+ * Writes `token` and the entries of `texts`, a JSON object of strings, to the Secret. `token` is NULL if
+ * ACLs are disabled. An entry that the user has edited is left unchanged.
  * If the user has edited the CA, the function fails with ERR_CONFLICT instead. Fails with ERR_REFUSED if the Secret
  * is not this client's. Sets *ret_changed if the contents of an existing Secret have changed.
  */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, const char *token, bool *ret_changed,
 			struct err *err) __attribute__((warn_unused_result));
-
-/* Checks that the policies can be attached. Call it before any change. */
-int client_secret_check_policies(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));
-
-/* Creates the token in Consul, or adds its policies. */
-int client_secret_write_token(const struct client_secret *secret, const char *token, struct err *err)
-	__attribute__((warn_unused_result));
 
 /* Deletes the Secret, unless it belongs to another client or cluster. */
 int client_secret_remove(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));

@@ -14,11 +14,6 @@
 	"Any program that can reach the servers can read all services and nodes, with their addresses, tags and "      \
 	"health checks, using DNS or HTTP. This policy grants no access to keys, and no write access."
 
-static const struct acl_grant grant = {
-	.policy = CLIENT_DNS_POLICY,
-	.rules = "node_prefix \"\" { policy = \"read\" }\nservice_prefix \"\" { policy = \"read\" }",
-};
-
 static const struct option dns_option_table[] = {
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
 	              .help = "Revoke the permissions that this command granted to the anonymous token."),
@@ -93,11 +88,11 @@ static int set_policy(struct client_run *run, struct err *err)
 	const bool wanted = !run->options->remove;
 	bool had = false, is_open;
 
-	if ((wanted && acl_policy_check(&run->caller, &grant, err) < 0) ||
+	if ((wanted && acl_policy_check(&run->caller, &links_dns_policy, err) < 0) ||
 	    client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
 		return -1;
 	is_open = wanted && run->self->acls_allow != 1 && seen->dns_name && seen->dns_code == 0;
-	if (acl_anonymous_set(&run->caller, &grant, wanted, run->secret.dry_run || is_open, &had, err) < 0)
+	if (acl_anonymous_set(&run->caller, &links_dns_policy, wanted, run->secret.dry_run || is_open, &had, err) < 0)
 		return -1;
 	if (is_open && !had) {
 		cmd_notify(run->context,
@@ -105,8 +100,8 @@ static int set_policy(struct client_run *run, struct err *err)
 		           seen->dns_name);
 		return 0;
 	}
-	cmd_notify(run->context, "ACL policy %s %s the anonymous token%s", grant.policy, changes[wanted][had],
-	           run->secret.dry_run ? " (dry run)" : "");
+	cmd_notify(run->context, "ACL policy %s %s the anonymous token%s", links_dns_policy.policy,
+	           changes[wanted][had], run->secret.dry_run ? " (dry run)" : "");
 	if (wanted)
 		client_tell_rights(run, RIGHTS);
 	return 0;

@@ -4,21 +4,15 @@
 #include "util/format.h"
 #include "util/json.h"
 
-#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyz0123456789"
-
 enum { CLIENT_NAME_MAX = 63, LOCK_RIGHTS = 2 };
 
-/* Consul must accept the name for a service identity, and the name must be short enough for a DNS label. */
 int client_check_options(const struct client_options *options, const char *noun, const char *name, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(name, CLIENT_NAME_MAX);
-	size_t length = strlen(name);
 
-	if (length == 0 || length > CLIENT_NAME_MAX || strspn(name, ALPHANUMERIC "-_") != length ||
-	    !strchr(ALPHANUMERIC, name[0]) || !strchr(ALPHANUMERIC, name[length - 1])) {
+	if (!grants_is_name(name)) {
 		err_set(err, ERR_USAGE, "invalid %s name \"%s\"", noun, shown);
-		return err_hint(err, "use at most %d lower-case letters and digits, with - or _ between them",
-		                CLIENT_NAME_MAX);
+		return err_hint(err, "use " GRANTS_NAME_RULE);
 	}
 	if (options->remove && (grants_count(&options->grants) > 0 || options->expires ||
 	                        options->through != THROUGH_AUTO || options->address_format))

@@ -302,20 +302,20 @@ static int write_all(struct machine_run *run, const char *new_accessor, struct e
 	                     "to add it, run this command again with --overwrite");
 }
 
-static int write_machine(void *context, const struct client_secret *wanted, struct err *err)
+static int write_machine(void *context, const char *token, const char *new_accessor, struct err *err)
 {
 	struct machine_run *run = context;
 	const struct client_record trial = record_of(run, true);
 
-	run->client.token = xstrdup_null(run->grant.token);
-	run->has_new_token = wanted->new_accessor != NULL;
+	run->client.token = xstrdup_null(token);
+	run->has_new_token = new_accessor != NULL;
 	if (make_files(run, err) < 0)
 		return -1;
 	if (run->dry_run)
 		return 0;
 	if (client_record_save(&trial, run->name, machine_encode(&run->files.machine), err) < 0)
 		return -1;
-	return write_all(run, wanted->new_accessor, err);
+	return write_all(run, new_accessor, err);
 }
 
 static int open_machine(struct machine_run *run, struct err *err)

@@ -154,8 +154,6 @@ static int run_prometheus(const struct cmd_context *context, int *ret_exit_code,
 	run.secret.name = run.secret_name = client_secret_name(cluster_state_target(&run.state), "prometheus", NULL);
 	run.secret.format = format_choices[run.options->format];
 	run.secret.token_key = MANIFEST_KEY_TOKEN;
-	run.secret.grant.policy = "kubectl-consul-prometheus";
-	run.secret.grant.rules = "agent_prefix \"\" { policy = \"read\" }";
 	return options->remove ? client_access_revoke(&run.secret, !options->namespace_name, err)
 	                       : connect_prometheus(&run, err);
 }

@@ -1,6 +1,7 @@
 #include "run.h"
 
 #include "cmd/common/choose_server.h"
+#include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
@@ -116,7 +117,8 @@ void client_release(struct client_run *run)
 int client_give(struct client_run *run, const struct grants *given, const cJSON *texts, bool *ret_changed,
                 struct err *err)
 {
-	struct client_grant grant = { .given = given, .texts = texts };
+	const struct approval_user user = confirm_user(run->context, run->options->yes);
+	struct client_grant grant = { .given = given, .texts = texts, .user = &user };
 	const int status = client_access_give(&run->secret, &grant, err);
 
 	run->grants = grant.grants;

@@ -29,6 +29,7 @@ struct client_options {
 	bool keeps_registrations;
 	bool has_host_port;
 	bool remove;
+	bool yes;
 	bool overwrite;
 	enum cmd_format detail;
 	enum change_dry_run dry_run;
@@ -50,14 +51,16 @@ struct client_options {
 	              .help = "Like --write-prefix, but also allow locks. This gives control of all sessions, and "    \
 	                      "read access to the agents. Can be repeated."),                                          \
 	CLIENT_OPTION(grants.of[GRANT_POLICY], OPTION_LIST, "policy", .value_name = "NAME",                            \
-	              .help = "Attach this existing ACL policy to the token. Can be repeated.")
+	              .help = "Attach this existing ACL policy to the token. Can be repeated."),                      \
+	CLIENT_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',                                                          \
+	              .help = "Do not ask for confirmation before the client loses a permission that the options omit.")
 
 struct client_run {
 	const struct cmd_context *context;
 	const struct client_options *options; /* If NULL, client_open sets this to the options of `context`. */
 	bool may_lack_servers; /* client_open also succeeds after `uninstall`. It then sets no_servers, and leaves self NULL. */
 	struct err no_servers;
-	struct grants grants; /* The given and the remembered options. */
+	struct grants grants; /* The options that the client has. */
 	struct consul_cluster *cluster;
 	struct cluster_state state;
 	const struct self *self;  /* The leader's settings. */

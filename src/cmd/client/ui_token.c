@@ -4,18 +4,6 @@
 #include "consul/model/labels.h"
 #include "run.h"
 
-/*
- * The rules omit "acl", which lists tokens, and "agent", which reads the servers' logs and settings. They also omit
- * "operator", which could read the private key of the mesh CA before Consul 1.8.6 (CVE-2020-28053).
- */
-static const struct acl_grant read_only = {
-	.policy = "kubectl-consul-ui",
-	.rules = "service_prefix \"\" { policy = \"read\" }\n"
-	         "node_prefix \"\" { policy = \"read\" }\n"
-	         "key_prefix \"\" { policy = \"read\" }\n"
-	         "session_prefix \"\" { policy = \"read\" }",
-};
-
 /* Calls client_open, and sets up run->secret for the UI token. */
 static int open_run(struct client_run *run, struct err *err)
 {
@@ -28,7 +16,6 @@ static int open_run(struct client_run *run, struct err *err)
 	run->secret.name = run->secret_name =
 	    client_secret_name(cluster_state_target(&run->state), CLIENT_KIND_UI, NULL);
 	run->secret.token_key = MANIFEST_KEY_TOKEN;
-	run->secret.grant = read_only;
 	return 0;
 }
 

@@ -1,245 +1,173 @@
 #include "consul/clients/access.h"
 
+#include "access_run.h"
 #include "consul/model/inventory/client_secrets.h"
-#include "consul/observe/inventory/token_holders.h"
-#include "consul/run/token_changes.h"
-#include "consul/security/acl_additions.h"
 #include "util/format.h"
-#include "util/random.h"
-
-#define AGAIN_MS ((int64_t)200)
-
-/* The context of the token_ops. */
-struct access_run {
-	struct client_list list;    /* The last read. */
-	struct client_grant *grant; /* NULL unless the run gives access. */
-	bool has_written;
-	struct err unsaved; /* Why the record is not updated. */
-};
-
-static void access_run_release(struct access_run *run)
-{
-	client_list_release(&run->list);
-	err_release(&run->unsaved);
-}
 
 static char *key_of(const struct client_secret *client)
 {
 	return client_key(client->kind, client->grant.service, client->namespace_name);
 }
 
-/* ------------------------------------------------------------------------------------------ operations */
+/* ------------------------------------------------------------------------------------------------ give */
 
-static int read_record(void *context, struct token_record **ret_record, struct err *err)
+struct giving {
+	struct access_run run;
+	struct token_request request;
+	struct token_plan plan;
+	const struct client_grant *grant;
+};
+
+static void giving_release(struct giving *giving)
 {
-	struct access_run *run = context;
-	struct client_list *list = &run->list;
+	access_run_release(&giving->run);
+	token_plan_release(&giving->plan);
+}
 
-	client_list_release(list);
-	*ret_record = &list->record;
-	if (!list->client->kind)
-		return client_list_read_record(list, err);
-	if (client_list_read(list, false, err) < 0)
+static int make_plan(void *context, struct promises *ret, struct err *err)
+{
+	struct giving *giving = context;
+	const struct token_ops ops = access_run_ops(&giving->run);
+	_cleanup_strv_ struct strv policies = STRV_INIT, removed = STRV_INIT;
+	struct token_record *record = NULL;
+
+	token_plan_release(&giving->plan);
+	if (ops.read(ops.context, &record, err) < 0)
 		return -1;
-	if (list->count == 0 || !run->grant)
-		return 0;
-	list->record.held = xstrdup_null(list->items->held);
-	return run->grant->given && !run->has_written ? client_list_read_policies(list, NULL, err) : 0;
-}
-
-/* The run continues without the record, because a leaked token must be revoked even if Kubernetes rejects the write. */
-static int save_record(void *context, const cJSON *data, struct err *err)
-{
-	struct access_run *run = context;
-	const struct client_secret *client = run->list.client;
-
-	if (!err_is_set(&run->unsaved) && err_is_set(&run->list.unread_record))
-		err_copy(&run->unsaved, &run->list.unread_record);
-	if (err_is_set(&run->unsaved))
-		return 0;
-	if (client_record_replace(&(struct client_record){ client, CLIENTS_SUFFIX, false }, run->list.config_map, data,
-	                          err) == 0)
-		return 0;
-	if (err->kind == ERR_CONFLICT || err->kind == ERR_INTERRUPTED)
+	token_plan_list_policies(record, &giving->request, &policies);
+	if (!giving->grant->write && client_list_read_policies(&giving->run.list, &policies, err) < 0)
 		return -1;
-	err_wrap(err, "cannot update configmap/%s" CLIENTS_SUFFIX, client->state->set.name);
-	err_move(&run->unsaved, err);
+	if (token_plan_grant(record, &giving->request, &giving->plan, err) < 0)
+		return -1;
+	/* Otherwise, the plan removes only links whose withdrawal the user has approved before. */
+	if (giving->plan.is_stated)
+		token_plan_list_removed(&giving->plan, &removed);
+	ARRAY_FOR_EACH (link, removed.items, removed.count)
+		promises_add(ret, RISK_REPLACES, *link, "the client loses %s", *link);
 	return 0;
 }
 
-static int extend_tokens(void *context, struct token_addition *additions, size_t count, struct err *err)
+static char *describe_links(const struct token_record *record, const struct strv *links)
 {
-	const struct access_run *run = context;
+	_cleanup_strv_ struct strv phrases = STRV_INIT;
 
-	return acl_additions_write(run->list.client->caller, additions, count, err);
+	ARRAY_FOR_EACH (link, links->items, links->count)
+		strv_take(&phrases, token_plan_describe_link(record, NULL, *link));
+	return strv_join(&phrases, ", ", " and ");
 }
 
-static int delete_token(void *context, const char *accessor, struct err *err)
+static void advise_addition(const struct giving *giving)
 {
-	const struct access_run *run = context;
+	const struct approval_user *user = giving->grant->user;
+	_cleanup_(grants_release) struct grants all = { 0 };
+	_cleanup_err_ struct err advice = ERR_INIT;
+	_cleanup_free_ char *options = NULL;
 
-	return acl_token_delete(run->list.client->caller, accessor, err);
+	if (user->yes ||
+	    !token_plan_find_addition(&giving->run.list.record, &giving->plan, giving->request.given, &all))
+		return;
+	options = grants_text(&all, giving->request.given);
+	err_set(&advice, ERR_REFUSED, "%s", "");
+	user->hint(user->context, "To keep that access, and add to it instead", options + (*options == ' '), &advice);
+	if (advice.hint)
+		user->notify(user->context, advice.hint);
 }
 
-/* A recorded policy that is missing cannot be skipped, because it may have denied a part of a prefix. */
-static int check_recorded_policies(const struct client_secret *client, const struct token_plan *plan, struct err *err)
+static int show_plan(void *context, bool asks, struct err *err)
 {
-	const struct strv *names = &plan->recorded.of[GRANT_POLICY];
+	const struct giving *giving = context;
+	_cleanup_strv_ struct strv removed = STRV_INIT;
+	_cleanup_free_ char *client = client_key_text(giving->plan.client), *phrase = NULL;
 
-	for (size_t i = 0; plan->uses_record && i < names->count; i++)
-		if (acl_policy_check(client->caller, &(struct acl_grant){ .policy = names->items[i] }, err) < 0) {
-			err_wrap(err, "cannot restore the options in configmap/%s" CLIENTS_SUFFIX,
-			         client->state->set.name);
-			return err_add_hint(err, "to start over", TOKEN_START_OVER);
-		}
+	(void)asks, (void)err;
+	token_plan_list_removed(&giving->plan, &removed);
+	if (removed.count == 0 || !giving->plan.is_stated)
+		return 0;
+	phrase = describe_links(&giving->run.list.record, &removed);
+	progress_notify(giving->run.list.client->progress, "The options state the whole access, so %s loses %s.",
+	                client, phrase);
+	advise_addition(giving);
 	return 0;
 }
 
-/* Sets *ret_token to the secret of the plan's token. For a new token, also chooses the accessor ID. */
-static int choose_secret(const struct access_run *run, struct token_plan *plan, char **ret_token, struct err *err)
+static void explain_options(const struct giving *giving, const struct client_entry *entry)
 {
-	const struct client_list *list = &run->list;
-
-	if (plan->is_new) {
-		if (random_uuid(&plan->accessor, err) < 0)
-			return -1;
-		client_accessor_mark(plan->accessor, list->record.installation);
-		return random_uuid(ret_token, err);
-	}
-	if (!str_equal(plan->accessor, list->record.held))
-		return acl_token_secret(list->client->caller, plan->accessor, ret_token, err);
-	*ret_token = token_holders_secret_token(list->items->secret);
-	return 0;
-}
-
-static void explain_plan(const struct access_run *run, const char *key, const struct token_plan *plan)
-{
-	const struct client_secret *client = run->list.client;
-	const struct client_entry *entry = run->list.count > 0 ? run->list.items : &(struct client_entry){ 0 };
-	_cleanup_free_ char *kept = run->grant->given ? grants_text(&plan->grants, run->grant->given) : NULL;
+	const struct client_secret *client = giving->run.list.client;
+	const struct token_plan *plan = &giving->plan;
 	_cleanup_free_ char *dropped = grants_text(&plan->recorded, &plan->grants);
+	_cleanup_free_ char *ungranted = describe_links(&giving->run.list.record, &plan->ungranted);
 
-	if (!str_is_empty(kept))
-		progress_notify(client->progress, "Earlier options are kept until you use --remove:%s", kept);
+	if (plan->is_stated)
+		return;
 	if (*dropped)
 		progress_notify(client->progress,
 		                "The token is missing these recorded options, so they are forgotten:%s", dropped);
-	if (client->has_token && run->grant->given && !entry->record && !entry->token &&
-	    json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
+	if (*ungranted && plan->is_new)
+		progress_notify(client->progress, "The new token does not get %s, which the plugin has not granted.",
+		                ungranted);
+	else if (*ungranted)
+		progress_notify(
+		    client->progress,
+		    "Warning: the token has %s, which the plugin has not granted. To take that away, pass the "
+		    "client's permission options.",
+		    ungranted);
+	if (client->has_token && !entry->record && !entry->token && json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
 		progress_notify(client->progress, "Warning: found no record of this client's options. If its earlier "
 		                                  "token had prefixes or policies, pass those options again.");
+}
+
+static void explain_plan(const struct giving *giving)
+{
+	const struct client_list *list = &giving->run.list;
+	const struct progress *progress = list->client->progress;
+	const struct token_plan *plan = &giving->plan;
+
+	if (giving->grant->given)
+		explain_options(giving, list->count > 0 ? list->items : &(struct client_entry){ 0 });
 	if (plan->reason == TOKEN_REASON_NEARLY_EXPIRED)
-		progress_notify(client->progress,
-		                "The existing token has less than half of its lifetime left, so it is "
-		                "replaced. It keeps working until it expires.");
+		progress_notify(progress, "The existing token has less than half of its lifetime left, so it is "
+		                          "replaced. It keeps working until it expires.");
 	if (plan->reason == TOKEN_REASON_COPIED)
-		progress_notify(client->progress, "The existing token was restored from another installation, so it is "
-		                                  "not used.");
-	if (!plan->is_new && str_starts_with(key, CLIENT_KIND_TOKEN "."))
-		progress_notify(client->progress, "The token %s already exists, so no token was created.", entry->name);
+		progress_notify(progress,
+		                "The existing token was restored from another installation, so it is not used.");
+	if (!plan->is_new && str_starts_with(plan->client, CLIENT_KIND_TOKEN "."))
+		progress_notify(progress, "The token %s already exists, so no token was created.",
+		                list->client->grant.service);
 }
 
-static int write_token(void *context, const char *key, struct token_plan *plan, struct err *err)
+static void report_links(const struct client_secret *client, const struct strv *links, const char *change)
 {
-	struct access_run *run = context;
-	struct client_grant *grant = run->grant;
-	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
-	_cleanup_strv_ struct strv strings = STRV_INIT;
-	_cleanup_free_ struct acl_grant *policies = grants_policies(&plan->grants, &strings);
-	_cleanup_secret_ char *token = NULL;
-	struct client_secret wanted = *run->list.client;
-	const bool is_first = !run->has_written;
+	ARRAY_FOR_EACH (link, links->items, links->count)
+		progress_notify(client->progress, "ACL %s %s%s", *link, change, client->dry_run ? " (dry run)" : "");
+}
 
-	wanted.kind = parts.kind;
-	wanted.grant.service = parts.name;
-	wanted.namespace_name = parts.namespace_name;
-	wanted.policies = policies;
-	wanted.policy_count = grants_count(&plan->grants);
-	wanted.lifetime_s = plan->grants.lifetime_s;
-	wanted.is_read_only = plan->grants.is_read_only;
-	if (wanted.has_token) {
-		if (check_recorded_policies(&wanted, plan, err) < 0)
-			return -1;
-		if (client_secret_check_policies(&wanted, err) < 0)
-			return -1;
-		if (choose_secret(run, plan, &token, err) < 0)
-			return -1;
+static void report_edits(const struct giving *giving)
+{
+	const struct client_secret *client = giving->run.list.client;
+	const struct token_plan *plan = &giving->plan;
+	_cleanup_strv_ struct strv added = STRV_INIT, removed = STRV_INIT;
+
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count) {
+		if (edit->is_new)
+			progress_notify(client->progress, "ACL token created%s", client->dry_run ? " (dry run)" : "");
+		ARRAY_FOR_EACH (link, edit->added.items, edit->added.count)
+			if (!edit->is_new || (links_policy_of(*link) && giving->grant->given))
+				strv_add(&added, *link);
 	}
-	wanted.new_accessor = plan->is_new ? plan->accessor : NULL;
-	if (!is_first)
-		return client_secret_write_token(&wanted, token, err);
-	explain_plan(run, key, plan);
-	run->has_written = true;
-	grant->token = TAKE(token);
-	if (grant->write)
-		return grant->write(grant->context, &wanted, err);
-	if (wanted.name)
-		return client_secret_write(&wanted, grant->texts, grant->token, &grant->has_changed, err);
-	return client_secret_write_token(&wanted, grant->token, err);
+	token_plan_list_removed(plan, &removed);
+	report_links(client, &added, "attached");
+	report_links(client, &removed, "detached");
 }
 
-static struct token_ops ops_of(struct access_run *run)
-{
-	const struct client_secret *client = run->list.client;
-	struct token_ops ops = {
-		.context = run,
-		.poller = poller_on_client(client->caller->client, AGAIN_MS, client->caller->deadline_ms),
-		.progress = client->progress,
-		.read = read_record,
-		.save = save_record,
-		.write = write_token,
-		.extend = extend_tokens,
-		.revoke = delete_token,
-	};
-
-	ops.poller.lease = client->caller->lease;
-	return ops;
-}
-
-/* ------------------------------------------------------------------------------------------------ give */
-
-/* A policy that the plugin has created is the same as the option that it stands for. */
-static int normalize(const struct client_secret *client, const struct grants *given, struct grants *ret,
-                     struct err *err)
-{
-	grants_add(ret, given, NULL);
-	ret->lifetime_s = given->lifetime_s;
-	strv_release(&ret->of[GRANT_POLICY]);
-	ARRAY_FOR_EACH (name, given->of[GRANT_POLICY].items, given->of[GRANT_POLICY].count) {
-		_cleanup_json_ cJSON *policy = NULL;
-
-		if (client->has_token && str_starts_with(*name, "kubectl-consul-") &&
-		    acl_policy_read(client->caller, *name, &policy, err) < 0)
-			return -1;
-		grants_add_policy(ret, *name, json_string_at(policy, "Rules"));
-	}
-	return 0;
-}
-
-static int pretend_grant(struct access_run *run, const struct token_request *request, struct token_plan *plan,
-                         struct err *err)
-{
-	struct token_record *record = NULL;
-	int status;
-
-	if (read_record(run, &record, err) < 0)
-		return -1;
-	if (token_plan_grant(record, request, plan, err) < 0)
-		return -1;
-	status = write_token(run, request->client, plan, err);
-	free_secret(TAKE(run->grant->token));
-	return status;
-}
-
-static void warn_of_other_tokens(const struct access_run *run, const char *key, const struct token_plan *plan)
+static void warn_of_other_tokens(const struct access_run *run, const struct token_plan *plan)
 {
 	const struct token_record *record = &run->list.record;
 	const struct client_secret *client = run->list.client;
 	size_t count = 0;
 
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		count += str_equal(entry->client, key) && !str_equal(entry->accessor, plan->accessor) &&
-		         entry->state != TOKEN_REVOKED && token_entry_is_valid(record, entry);
+	TOKEN_RECORD_FOR_CLIENT (entry, record, plan->client)
+		count += !str_equal(entry->accessor, plan->accessor) && entry->state != TOKEN_REVOKED &&
+		         token_entry_is_valid(record, entry);
 	if (count > 0 && plan->reason == TOKEN_REASON_RENEWED)
 		progress_notify(
 		    client->progress,
@@ -251,31 +179,66 @@ static void warn_of_other_tokens(const struct access_run *run, const char *key, 
 		    count, PLURAL(count));
 }
 
+static int carry_out(struct giving *giving, struct client_grant *grant, struct err *err)
+{
+	const struct client_secret *client = giving->run.list.client;
+	const struct token_ops ops = access_run_ops(&giving->run);
+	struct access_target target = {
+		.secret = *client, .texts = grant->texts, .write = grant->write, .context = grant->context
+	};
+	int status;
+
+	giving->run.targets = &target;
+	if (client->dry_run)
+		status = ops.write(ops.context, &giving->plan, 1, err);
+	else
+		status = token_changes_grant(&ops, &giving->plan, 1, err);
+	giving->run.targets = NULL;
+	grant->has_changed = target.has_changed;
+	if (client->dry_run)
+		free_secret(target.token);
+	else
+		grant->token = target.token;
+	return status;
+}
+
 int client_access_give(const struct client_secret *client, struct client_grant *grant, struct err *err)
 {
-	_cleanup_(access_run_release) struct access_run run = { .list.client = client, .grant = grant };
-	_cleanup_(token_plan_release) struct token_plan plan = { 0 };
-	_cleanup_(grants_release) struct grants given = { 0 };
+	static const struct grants none;
 	_cleanup_free_ char *key = key_of(client);
-	const struct token_request request = { key, &given, client->user };
-	const struct token_ops ops = ops_of(&run);
+	_cleanup_(giving_release) struct giving giving = {
+		.run.list.client = client,
+		.request = { .client = key,
+		             .given = grant->given ? grant->given : &none,
+		             .user = client->user,
+		             .without_acls = !client->has_token },
+		.grant = grant,
+	};
+	_cleanup_(approval_release) struct approval approval = {
+		.context = &giving, .plan = make_plan, .show = show_plan, .is_dry_run = client->dry_run
+	};
+	struct access_run *run = &giving.run;
 
-	if (grant->given && normalize(client, grant->given, &given, err) < 0)
+	if (grant->user)
+		approval.user = *grant->user;
+	if (approval_obtain(&approval, err) < 0)
 		return -1;
-	if ((client->dry_run ? pretend_grant(&run, &request, &plan, err)
-	                     : token_changes_grant(&ops, &request, &plan, err)) < 0)
+	explain_plan(&giving);
+	if (carry_out(&giving, grant, err) < 0)
 		return -1;
-	grants_add(&grant->grants, &plan.grants, NULL);
-	warn_of_other_tokens(&run, key, &plan);
-	if (err_is_transient(&run.unsaved)) {
-		err_move(err, &run.unsaved);
+	if (!grant->write)
+		report_edits(&giving);
+	grants_add(&grant->grants, &giving.plan.grants, NULL);
+	warn_of_other_tokens(run, &giving.plan);
+	if (err_is_transient(&run->unsaved)) {
+		err_move(err, &run->unsaved);
 		err_wrap(err, "the client has a token, but was not recorded");
 		return err_hint(err, "run this command again, so that a restore keeps the client's access");
 	}
-	if (err_is_set(&run.unsaved))
+	if (err_is_set(&run->unsaved))
 		progress_notify(client->progress, "Warning: the client was not recorded%s: %s",
 		                grant->given ? ", so if the token is lost, you must repeat its options" : "",
-		                run.unsaved.message);
+		                run->unsaved.message);
 	return 0;
 }
 
@@ -313,16 +276,16 @@ int client_access_revoke_tokens(const struct client_secret *client, size_t *ret_
 	_cleanup_(access_run_release) struct access_run run = { .list.client = client };
 	_cleanup_strv_ struct strv revoked = STRV_INIT;
 	_cleanup_free_ char *key = key_of(client), *lookalike = NULL;
-	const struct token_ops ops = ops_of(&run);
+	const struct token_ops ops = access_run_ops(&run);
 	struct token_record *record = NULL;
 
-	if (read_record(&run, &record, err) < 0)
+	if (ops.read(ops.context, &record, err) < 0)
 		return -1;
 	lookalike = xstrdup_null(find_lookalike(&run.list, key));
 	*ret_count = run.list.count > 0 ? (size_t)cJSON_GetArraySize(run.list.items->tokens) : 0;
 	/* Without a known token, the options stay recorded, so that a repeated removal finds the lookalike again. */
 	if (!client->dry_run && (!lookalike || *ret_count > 0)) {
-		if (token_changes_revoke(&ops, &(struct token_request){ key, NULL, client->user }, &revoked, err) < 0)
+		if (token_changes_revoke(&ops, &(struct strv){ &key, 1 }, client->user, &revoked, err) < 0)
 			return -1;
 		*ret_count = revoked.count;
 	}
@@ -425,7 +388,7 @@ int client_access_prepare_restore(const struct client_secret *cluster, const str
                                   struct err *err)
 {
 	_cleanup_(access_run_release) struct access_run run = { .list.client = cluster };
-	const struct token_ops ops = ops_of(&run);
+	const struct token_ops ops = access_run_ops(&run);
 
 	if (token_changes_prepare_restore(&ops, snapshot, err) < 0)
 		return -1;
@@ -438,7 +401,7 @@ int client_access_prepare_restore(const struct client_secret *cluster, const str
 int client_access_repair(const struct client_secret *cluster, bool gives_back, struct err *err)
 {
 	_cleanup_(access_run_release) struct access_run run = { .list.client = cluster };
-	const struct token_ops ops = ops_of(&run);
+	const struct token_ops ops = access_run_ops(&run);
 
 	return token_changes_repair(&ops, gives_back, err);
 }

@@ -31,27 +31,28 @@ static int save(const struct token_ops *ops, const struct token_record *record, 
 	return 0;
 }
 
-/* Deletes the client's revoked tokens that Consul lists, or those of all clients if `client` is NULL. */
-static int delete_revoked(const struct token_ops *ops, const struct token_record *record, const char *client,
+/* Deletes the revoked tokens that Consul lists, of the sorted `clients`, or of all clients if that is NULL. */
+static int delete_revoked(const struct token_ops *ops, const struct token_record *record, const struct strv *clients,
                           struct strv *deleted, bool *ret_found, struct err *err)
 {
-	*ret_found = false;
+	_cleanup_strv_ struct strv accessors = STRV_INIT;
+
 	ARRAY_FOR_EACH (entry, record->entries, record->count) {
 		/* A token that seems to have expired is deleted too, because the server's clock can differ. */
 		if (entry->state != TOKEN_REVOKED || !entry->listed)
 			continue;
-		if (client && !str_equal(entry->client, client))
-			continue;
-		if (ops->revoke(ops->context, entry->accessor, err) < 0)
-			return err_wrap(err, "cannot revoke the ACL token with the accessor ID %s", entry->accessor);
-		strv_add_once(deleted, entry->accessor);
-		*ret_found = true;
+		if (!clients || strv_search(clients, entry->client))
+			strv_add(&accessors, entry->accessor);
 	}
+	*ret_found = accessors.count > 0;
+	if (*ret_found && ops->revoke(ops->context, &accessors, err) < 0)
+		return -1;
+	strv_merge(deleted, &accessors);
 	return 0;
 }
 
 /* Deletes revived tokens until Consul lists none, and returns the record that confirms this. */
-static int revoke_again(const struct token_ops *ops, const char *client, struct token_record **ret_record,
+static int revoke_again(const struct token_ops *ops, const struct strv *clients, struct token_record **ret_record,
                         struct err *err)
 {
 	_cleanup_strv_ struct strv deleted = STRV_INIT;
@@ -61,110 +62,154 @@ static int revoke_again(const struct token_ops *ops, const char *client, struct 
 	while (found) {
 		if (read_again(ops, &poller, ret_record, err) < 0)
 			return -1;
-		if (delete_revoked(ops, *ret_record, client, &deleted, &found, err) < 0)
+		if (delete_revoked(ops, *ret_record, clients, &deleted, &found, err) < 0)
 			return -1;
 	}
-	ARRAY_FOR_EACH (entry, (*ret_record)->entries, (*ret_record)->count) {
-		_cleanup_free_ char *text = client_key_text(entry->client);
+	ARRAY_FOR_EACH (accessor, deleted.items, deleted.count) {
+		const struct token_entry *entry = token_record_find(*ret_record, *accessor);
+		_cleanup_free_ char *text = entry ? client_key_text(entry->client) : NULL;
 
-		if (strv_contains(&deleted, entry->accessor))
+		if (text)
 			progress_notify(ops->progress, "earlier ACL token of %s revoked again", text);
 	}
 	return 0;
 }
 
-/* Deletes the tokens that a grant has recorded as revoked. */
-static int delete_replaced(const struct token_ops *ops, const struct token_record *record, const char *client,
-                           struct err *err)
+static int review(const struct token_record *record, struct token_plan *plans, size_t count, bool *ret_is_visible,
+                  struct err *err)
 {
-	_cleanup_strv_ struct strv deleted = STRV_INIT;
-	bool found;
-
-	if (delete_revoked(ops, record, client, &deleted, &found, err) < 0)
-		return -1;
-	if (found)
-		progress_notify(ops->progress, "earlier ACL token revoked, because it would never expire");
+	*ret_is_visible = true;
+	for (size_t i = 0; i < count && *ret_is_visible; i++)
+		if (token_plan_review(record, &plans[i], ret_is_visible, err) < 0)
+			return -1;
 	return 0;
 }
 
-int token_changes_grant(const struct token_ops *ops, const struct token_request *request, struct token_plan *ret_plan,
-                        struct err *err)
+static int record_grants(const struct token_ops *ops, struct token_plan *plans, size_t count, struct err *err)
 {
-	struct token_record *record = NULL;
 	struct poller poller = ops->poller;
-	bool needs_write = true, is_saved = false;
+	bool is_saved = false;
 
-	if (revoke_again(ops, request->client, &record, err) < 0)
-		return -1;
-	if (token_plan_grant(record, request, ret_plan, err) < 0)
-		return -1;
 	while (!is_saved) {
-		if (needs_write && ops->write(ops->context, request->client, ret_plan, err) < 0)
-			return -1;
+		struct token_record *record = NULL;
+		bool is_visible;
+
 		if (read_again(ops, &poller, &record, err) < 0)
 			return -1;
-		if (token_plan_review(record, request, ret_plan, &needs_write, err) < 0)
+		if (review(record, plans, count, &is_visible, err) < 0)
 			return -1;
-		if (needs_write)
-			continue;
-		if (save(ops, record, token_plan_record_grant(record, request, ret_plan), &is_saved, err) < 0)
+		if (is_visible && save(ops, record, token_plan_record_grants(record, plans, count), &is_saved, err) < 0)
 			return -1;
 	}
-	return client_key_is_ui(request->client) ? delete_replaced(ops, record, request->client, err) : 0;
+	return 0;
 }
 
-int token_changes_revoke(const struct token_ops *ops, const struct token_request *request, struct strv *revoked,
-                         struct err *err)
+int token_changes_grant(const struct token_ops *ops, struct token_plan *plans, size_t count, struct err *err)
 {
+	_cleanup_strv_ struct strv revived = STRV_INIT, outliving = STRV_INIT;
+	struct token_record *record = NULL;
+
+	ARRAY_FOR_EACH (plan, plans, count) {
+		if (plan->has_revived)
+			strv_add(&revived, plan->client);
+		strv_add_all(&outliving, &plan->outliving);
+	}
+	strv_sort(&revived);
+	if (revived.count > 0 && revoke_again(ops, &revived, &record, err) < 0)
+		return -1;
+	if (ops->write(ops->context, plans, count, err) < 0 || record_grants(ops, plans, count, err) < 0)
+		return -1;
+	if (outliving.count == 0)
+		return 0;
+	if (ops->revoke(ops->context, &outliving, err) < 0)
+		return -1;
+	progress_notify(ops->progress, "earlier ACL token revoked, because it would outlive the new one");
+	return 0;
+}
+
+int token_changes_revoke(const struct token_ops *ops, const struct strv *clients, const char *user,
+                         struct strv *revoked, struct err *err)
+{
+	_cleanup_strv_ struct strv sorted = STRV_INIT;
 	struct poller poller = ops->poller;
 	bool found = true;
 
+	strv_add_all(&sorted, clients);
+	strv_sort(&sorted);
 	while (found) {
 		struct token_record *record = NULL;
 		bool is_saved = false;
 
 		if (read_again(ops, &poller, &record, err) < 0)
 			return -1;
-		if (save(ops, record, token_plan_record_revocation(record, request), &is_saved, err) < 0)
+		if (save(ops, record, token_plan_record_revocation(record, &sorted, user), &is_saved, err) < 0)
 			return -1;
-		if (is_saved && delete_revoked(ops, record, request->client, revoked, &found, err) < 0)
+		if (is_saved && delete_revoked(ops, record, &sorted, revoked, &found, err) < 0)
 			return -1;
 	}
 	return 0;
 }
 
-static void report_addition(const struct token_ops *ops, const struct token_addition *addition)
+static int store_declaration(const struct token_ops *ops, const char *text, struct err *err)
 {
-	_cleanup_free_ char *text = client_key_text(addition->entry->client);
+	struct poller poller = ops->poller;
+	bool is_saved = false;
 
-	if (err_is_set(&addition->err))
+	while (!is_saved) {
+		struct token_record *record = NULL;
+		cJSON *data;
+
+		if (read_again(ops, &poller, &record, err) < 0)
+			return -1;
+		data = cJSON_IsObject(record->data) ? cJSON_Duplicate(record->data, true) : cJSON_CreateObject();
+		json_set(data, TOKEN_RECORD_DECLARED, json_string(text));
+		if (save(ops, record, data, &is_saved, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+int token_changes_declare(const struct token_ops *ops, struct access_plan *plan, struct err *err)
+{
+	if (store_declaration(ops, plan->declaration, err) < 0)
+		return -1;
+	if (json_first(plan->resets) && ops->replace_policies(ops->context, plan->resets, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count)
+		if (ops->edit(ops->context, &edit, 1, err) < 0 || err_move(err, &edit->err) < 0)
+			return -1;
+	return token_changes_grant(ops, plan->clients, plan->client_count, err);
+}
+
+static void report_repair(const struct token_ops *ops, const struct token_edit *edit)
+{
+	_cleanup_free_ char *text = client_key_text(edit->client);
+
+	if (err_is_set(&edit->err))
 		progress_notify(ops->progress, "Warning: %s did not get its recorded permissions back: %s", text,
-		                addition->err.message);
+		                edit->err.message);
 	else
 		progress_notify(ops->progress, "recorded permissions of %s restored", text);
 }
 
 static int give_back(const struct token_ops *ops, const struct token_record *record, struct err *err)
 {
-	_cleanup_free_ struct token_addition *additions = NULL;
+	_cleanup_free_ struct token_edit *all = xcalloc(record->count + 1, sizeof(*all));
+	_cleanup_free_ struct token_edit **edits = NULL;
 	size_t count = 0;
-	int status;
+	int status = 0;
 
-	ARRAY_FOR_EACH (entry, record->entries, record->count) {
-		struct token_addition addition = { .entry = entry };
-
-		if (token_entry_difference(record, entry, &addition.missing) == TOKEN_OUTDATED)
-			*ARRAY_PUSH(additions, count) = addition;
+	for (size_t i = 0; i < record->count; i++) {
+		all[i] = token_plan_repair(record, &record->entries[i]);
+		if (!token_edit_is_empty(&all[i]))
+			*ARRAY_PUSH(edits, count) = &all[i];
 	}
-	if (!additions)
-		return 0;
-	status = ops->extend(ops->context, additions, count, err);
-	ARRAY_FOR_EACH (addition, additions, count) {
-		if (status == 0)
-			report_addition(ops, addition);
-		grants_release(&addition->missing);
-		err_release(&addition->err);
-	}
+	if (count > 0)
+		status = ops->edit(ops->context, edits, count, err);
+	for (size_t i = 0; status == 0 && i < count; i++)
+		report_repair(ops, edits[i]);
+	ARRAY_FOR_EACH (edit, all, record->count)
+		token_edit_release(edit);
 	return status;
 }
 

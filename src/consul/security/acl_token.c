@@ -78,16 +78,6 @@ int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *g
 	return acl_put(caller, "/v1/acl/policy", acl_policy_json(grant), "create an ACL policy", err);
 }
 
-/* Returns a new object with copies of the listed members of json. The list of names is terminated by NULL. */
-static cJSON *copy_members(const cJSON *json, const char *const *names)
-{
-	cJSON *copy = cJSON_CreateObject();
-
-	for (; *names; names++)
-		json_set(copy, *names, cJSON_Duplicate(json_get(json, *names), true));
-	return copy;
-}
-
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
 {
 	_cleanup_free_ char *path = acl_path("policy/name", name);
@@ -131,50 +121,6 @@ int acl_token_secret(const struct acl_caller *caller, const char *accessor, char
 int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
 {
 	return acl_get(caller, "/v1/acl/token/self", token, ret_json, err);
-}
-
-/*
- * Adds `link`, such as a policy or a role, to the token's list named `kind`. Returns true if the token did not have the
- * link yet. Policies and roles are identified by name, because their IDs might have changed.
- */
-static bool add_link(cJSON *token, const char *kind, const cJSON *link)
-{
-	const char *name = json_string_at(link, "Name");
-
-	JSON_FOR_EACH (present, json_get(token, kind))
-		if (name ? str_equal(name, json_string_at(present, "Name")) : cJSON_Compare(link, present, true))
-			return false;
-	if (!cJSON_IsArray(json_get(token, kind)))
-		json_set(token, kind, cJSON_CreateArray());
-	cJSON_AddItemToArray(json_member(token, kind),
-	                     name ? json_object("Name", json_string(name), NULL) : cJSON_Duplicate(link, true));
-	return true;
-}
-
-int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool *ret_changed, struct err *err)
-{
-	static const char *const kinds[] = { "Policies", "Roles", "ServiceIdentities", "NodeIdentities",
-		                             "TemplatedPolicies" };
-	static const char *const members[] = {
-		"AccessorID", "SecretID", "Description", "Local", "ExpirationTime", NULL
-	};
-	_cleanup_json_secret_ cJSON *token = NULL;
-	_cleanup_free_ char *path = NULL;
-	const char *accessor;
-
-	if (acl_token_read(caller, json_string_at(wanted, "SecretID"), &token, err) < 0)
-		return -1;
-	accessor = json_string_at(token, "AccessorID");
-	*ret_changed = !accessor;
-	path = accessor ? acl_path("token", accessor) : xstrdup("/v1/acl/token");
-	if (!accessor) {
-		json_free_secret(token);
-		token = copy_members(wanted, members);
-	}
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		JSON_FOR_EACH (link, json_get(wanted, kinds[i]))
-			*ret_changed |= add_link(token, kinds[i], link);
-	return *ret_changed ? acl_put(caller, path, TAKE(token), "write an ACL token", err) : 0;
 }
 
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)

@@ -76,66 +76,6 @@ static void report(const struct client_secret *secret, const char *what, const c
 	                is_secret ? secret->namespace_name : "", secret->dry_run ? " (dry run)" : "");
 }
 
-int client_secret_check_policies(const struct client_secret *secret, struct err *err)
-{
-	ARRAY_FOR_EACH (grant, secret->policies, secret->policy_count)
-		if (acl_policy_check(secret->caller, grant, err) < 0)
-			return -1;
-	return secret->grant.policy ? acl_policy_check(secret->caller, &secret->grant, err) : 0;
-}
-
-/* Creates the policy and links it in `wanted`, unless the token `present` already has it. */
-static int link_policy(const struct client_secret *secret, const struct acl_grant *grant, const cJSON *present,
-                       cJSON *wanted, struct err *err)
-{
-	if (grants_is_attached(present, grant->policy))
-		return 0;
-	if (!json_get(wanted, "Policies"))
-		json_set(wanted, "Policies", cJSON_CreateArray());
-	cJSON_AddItemToArray(json_member(wanted, "Policies"), json_object("Name", json_string(grant->policy), NULL));
-	return grant->rules && !secret->dry_run ? acl_policy_create(secret->caller, grant, err) : 0;
-}
-
-/* One request writes all policies, because the next run would take a partly repaired token for the wanted one. */
-int client_secret_write_token(const struct client_secret *secret, const char *token, struct err *err)
-{
-	const bool is_new = secret->new_accessor != NULL;
-	_cleanup_free_ char *key = client_key(secret->kind, secret->grant.service, secret->namespace_name);
-	_cleanup_free_ char *description = client_key_description(key);
-	_cleanup_json_secret_ cJSON *present = NULL;
-	_cleanup_json_secret_ cJSON *wanted =
-	    json_object("AccessorID", json_string(secret->new_accessor), "SecretID", json_string(token), "Description",
-	                json_string(description), NULL);
-	bool changed;
-
-	if (!is_new && acl_token_read(secret->caller, token, &present, err) < 0)
-		return -1;
-	if (!is_new && !present)
-		return err_set(err, ERR_CONFLICT,
-		               "the ACL token has just expired or been revoked; run this command again");
-	if (is_new && secret->grant.policy && link_policy(secret, &secret->grant, NULL, wanted, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (grant, secret->policies, secret->policy_count)
-		if (link_policy(secret, grant, present, wanted, err) < 0)
-			return -1;
-	if (is_new && secret->name && secret->grant.service && !secret->is_read_only)
-		json_set(wanted, "ServiceIdentities",
-		         json_array(json_object("ServiceName", json_string(secret->grant.service), NULL)));
-	if (secret->lifetime_s)
-		json_set(wanted, "ExpirationTTL", json_stringf("%llds", (long long)secret->lifetime_s));
-	json_set(wanted, "ExpirationTime", json_string(json_string_at(present, "ExpirationTime")));
-	if (!secret->dry_run && (is_new ? acl_put(secret->caller, "/v1/acl/token", cJSON_Duplicate(wanted, true),
-	                                          "create an ACL token", err)
-	                                : acl_token_extend(secret->caller, wanted, &changed, err)) < 0)
-		return -1;
-	if (is_new)
-		report(secret, "ACL token", "created", false);
-	JSON_FOR_EACH (link, secret->policy_count > 0 ? json_get(wanted, "Policies") : NULL)
-		progress_notify(secret->progress, "ACL policy %s attached%s", json_string_at(link, "Name"),
-		                secret->dry_run ? " (dry run)" : "");
-	return 0;
-}
-
 static void annotate_expiry(const struct client_secret *secret, cJSON *json)
 {
 	_cleanup_free_ char *end = clock_format_rfc3339(secret->state->taken_at + secret->lifetime_s);
@@ -149,6 +89,9 @@ static void annotate_expiry(const struct client_secret *secret, cJSON *json)
 static int apply(const struct client_secret *secret, struct apply_object *object, const cJSON *texts, const char *token,
                  struct err *err)
 {
+	const bool has_edited_token =
+	    client_secret_is_edited(object->live, secret->token_key) && !secret->replaces_token;
+	const bool has_edited_ca = client_secret_is_edited(object->live, MANIFEST_KEY_AUTHORITY);
 	/*
 	 * A Secret key that `rotate ca` has patched conflicts with an apply, although both use the same field manager,
 	 * because Kubernetes tracks patches and applies separately. The apply is therefore forced, unless the user has
@@ -156,8 +99,7 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	 */
 	const struct apply_options options = {
 		.mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
-		.force_conflicts = object->live && !client_secret_is_edited(object->live, MANIFEST_KEY_AUTHORITY) &&
-		                   !client_secret_is_edited(object->live, secret->token_key),
+		.force_conflicts = object->live && !has_edited_token && !has_edited_ca,
 		.deadline_ms = secret->caller->deadline_ms,
 	};
 	cJSON *data = cJSON_AddObjectToObject(object->json, "data");
@@ -192,10 +134,6 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	return -1;
 }
 
-/*
- * The Secret is written before the token is created in Consul. In the opposite order, an interruption would leave a
- * token in Consul that no Secret contains.
- */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, const char *token, bool *ret_changed,
                         struct err *err)
 {
@@ -212,11 +150,6 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 		return -1;
 	report(secret, object->resource, apply_change_name(object->change), true);
 	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
-	if (token && client_secret_write_token(secret, token, err) < 0)
-		return err_wrap(err,
-		                "cannot write the ACL token to Consul, so the token in %s may not work until you run "
-		                "this command again successfully",
-		                object->resource);
 	return 0;
 }
 

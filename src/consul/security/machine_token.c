@@ -1,6 +1,7 @@
 #include "consul/security/machine_token.h"
 
 #include "acl_setup.h"
+#include "consul/security/acl_edits.h"
 #include "consul/agent/http.h"
 #include "util/json.h"
 
@@ -90,16 +91,18 @@ int machine_token_create(const struct acl_caller *caller, const char *name, cons
 int machine_token_update(const struct acl_caller *caller, const char *token, bool dry_run, bool *ret_changed,
                          struct err *err)
 {
-	_cleanup_json_secret_ cJSON *wanted =
-	    json_object("SecretID", json_string(token), "Policies", policy_links(), NULL);
+	_cleanup_(token_edit_release) struct token_edit edit = { 0 };
 	_cleanup_json_secret_ cJSON *present = NULL;
+	_cleanup_links_ struct links wanted = { 0 };
 
 	if (acl_token_read(caller, token, &present, err) < 0)
 		return -1;
 	*ret_changed = present && !grants_is_attached(present, grant.policy);
 	if (!*ret_changed || dry_run)
 		return 0;
-	if (acl_policy_create(caller, &grant, err) < 0)
+	links_add_policy(&wanted, &grant);
+	edit = token_edit_of(present, &wanted, NULL);
+	if (acl_edits_write(caller, &(struct token_edit *){ &edit }, 1, err) < 0)
 		return -1;
-	return acl_token_extend(caller, wanted, ret_changed, err);
+	return err_move(err, &edit.err);
 }

@@ -9,8 +9,8 @@
  *   - all tokens, if the cluster shares none with the snapshot, because they were then made for these servers
  * Keeping a current token never widens access, so these rules may keep too much.
  *
- * If the snapshot has such a token too, its version is used, unless that would take away a permission that the plugin
- * has granted. A kept token brings the policies, roles and auth methods that the snapshot does not have. Names are unique
+ * If the snapshot has such a token too, its version is used, unless the plugin has granted or withdrawn a permission
+ * since then. A kept token brings the policies, roles and auth methods that the snapshot does not have. Names are unique
  * in Consul, so if the snapshot has such a name with another ID, the token is linked to that ID instead. Auth methods of
  * the type "kubernetes" keep their current version, because their reviewer JWT belongs to this Kubernetes cluster. Such
  * a method is removed only if it is older than the snapshot and missing from it, because another restore has brought it.

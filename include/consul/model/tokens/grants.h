@@ -30,6 +30,8 @@ struct grants {
 	int64_t lifetime_s;            /* --expires, or 0 */
 	bool is_read_only;             /* --read-only: the token reads services and nodes, and has no service identity */
 	bool reads_all_keys;           /* --read-only of `client token`, without --read-prefix */
+	/* The links (links.h) that were taken from the client's token. A restore must not bring them back. */
+	struct strv withdrawn;
 };
 
 void grants_release(struct grants *grants);
@@ -40,7 +42,7 @@ size_t grants_count(const struct grants *grants);
 /* Returns whether an option grants write access. A policy counts, because its rules can change. */
 bool grants_may_write(const struct grants *grants);
 
-/* Adds the permissions of `from` that `except` does not have. `except` may be NULL. The lifetime is not changed. */
+/* Adds the permissions of `from` that `except` does not have. `except` may be NULL. The other members are not changed. */
 void grants_add(struct grants *grants, const struct grants *from, const struct grants *except);
 
 /* Returns whether the policy with this name is attached to `token`, which is a token in Consul's format. */
@@ -51,6 +53,14 @@ void grants_add_missing(struct grants *grants, const struct grants *from, const 
 
 /* Fails with ERR_USAGE if a prefix or the name of a policy is invalid. */
 int grants_check(const struct grants *grants, struct err *err) __attribute__((warn_unused_result));
+
+/* Returns whether the text can name a token or an application. It must suit a service identity and a DNS label. */
+#define GRANTS_NAME_RULE "at most 63 lower-case letters and digits, with - or _ between them"
+bool grants_is_name(const char *name);
+
+/* Returns NULL if the text can be a key prefix, and otherwise a static clause such as "must be …". */
+const char *grants_prefix_problem(const char *prefix);
+bool grants_is_policy_name(const char *name);
 
 /* Adds the option that creates exactly this policy, or otherwise --policy NAME. `rules` may be NULL. */
 void grants_add_policy(struct grants *grants, const char *name, const char *rules);

@@ -41,6 +41,7 @@ struct token_entry {
 	 */
 	int64_t index;
 	bool is_recorded;    /* False for a token that was recognized by its description. The next write records it. */
+	bool is_held;        /* The client's Secret has this token. The caller sets it after the comparison. */
 	const cJSON *listed; /* Points into token_record.tokens. NULL if Consul does not have the token. */
 	size_t previous;     /* Private: the position of the client's previous entry plus one, or 0. */
 };
@@ -54,7 +55,6 @@ struct token_record {
 	cJSON *tokens;    /* An array of Consul's tokens. Those from logins may be omitted. */
 	cJSON *anonymous; /* Optional: the anonymous token as Consul lists it. */
 	cJSON *policies;  /* Optional: an object with policies by name, for token_record_policy. */
-	char *held;       /* Optional: the accessor ID of the token in one client's Secret. */
 	char *installation; /* See client_accessor_mark. */
 	int64_t now_s;
 
@@ -70,7 +70,7 @@ enum token_difference {
 	TOKEN_AGREES,
 	TOKEN_REVIVED,  /* A revoked token is valid. */
 	TOKEN_LOST,     /* Consul does not have a current token that has not expired. */
-	TOKEN_OUTDATED, /* A current token is older than its recorded options, and is missing some of them. */
+	TOKEN_OUTDATED, /* A current token is older than its recorded options, and misses some or has a withdrawn link. */
 };
 
 void token_record_release(struct token_record *record);

@@ -75,7 +75,7 @@ static bool has_policy_named(const struct acl_set *set, const struct acl_item *t
 	return false;
 }
 
-/* Returns whether `token` has a policy from one of the plugin's commands that its version in the snapshot does not. */
+/* Returns whether one of the plugin's commands has changed the links of `token` since its version in the snapshot. */
 static bool has_later_grant(const struct merge *merge, const struct acl_item *token, const struct acl_item *saved)
 {
 	const struct acl_merge_request *request = merge->request;
@@ -83,8 +83,12 @@ static bool has_later_grant(const struct merge *merge, const struct acl_item *to
 	const char *options = entry ? token_record_options(request->record, entry->client) : NULL;
 	_cleanup_(grants_release) struct grants recorded = { 0 };
 	_cleanup_err_ struct err damaged = ERR_INIT;
+	_cleanup_strv_ struct strv saved_links = STRV_INIT;
 
 	if (options && grants_decode(&recorded, options, &damaged) < 0)
+		return true;
+	acl_set_list_links(request->saved, saved, &saved_links);
+	if (strv_intersect(&saved_links, &recorded.withdrawn))
 		return true;
 	ARRAY_FOR_EACH (id, token->policies.items, token->policies.count) {
 		const struct acl_item *policy = acl_set_find(request->current, ACL_KIND_POLICY, *id);

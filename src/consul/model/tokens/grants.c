@@ -7,7 +7,8 @@
 #include "util/hcl.h"
 #include "util/json.h"
 
-#define POLICY_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
+#define ALPHANUMERIC   "abcdefghijklmnopqrstuvwxyz0123456789"
+#define POLICY_LETTERS ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
 
 /*
  * A lock needs sessions on all nodes, because a session belongs to the node of whichever agent creates it. It also
@@ -15,7 +16,7 @@
  */
 #define LOCK_RULES "\nsession_prefix \"\" { policy = \"write\" }\nagent_prefix \"\" { policy = \"read\" }"
 
-enum { PREFIX_IN_NAME_MAX = 60 };
+enum { PREFIX_IN_NAME_MAX = 60, NAME_LENGTH_MAX = 63 };
 
 /* "list" is read access that also allows recursive reads if the servers have enable_key_list_policy. */
 static const struct {
@@ -40,6 +41,7 @@ void grants_release(struct grants *grants)
 {
 	ARRAY_FOR_EACH (values, grants->of, GRANT_OPTIONS)
 		strv_release(values);
+	strv_release(&grants->withdrawn);
 	*grants = (struct grants){ 0 };
 }
 
@@ -67,25 +69,39 @@ void grants_add(struct grants *grants, const struct grants *from, const struct g
 	grants->reads_all_keys |= from->reads_all_keys && !(except && except->reads_all_keys);
 }
 
-static int check_prefix(const char *option, const char *prefix, struct err *err)
+bool grants_is_name(const char *name)
+{
+	const size_t length = strlen(name);
+
+	if (length == 0 || length > NAME_LENGTH_MAX || strspn(name, ALPHANUMERIC "-_") != length)
+		return false;
+	return strchr(ALPHANUMERIC, name[0]) && strchr(ALPHANUMERIC, name[length - 1]);
+}
+
+const char *grants_prefix_problem(const char *prefix)
 {
 	if (!*prefix || *prefix == '/' || str_ends_with(prefix, "*"))
-		return err_set(err, ERR_USAGE,
-		               "--%s must be a key prefix such as web/, without a leading / or a trailing *", option);
+		return "must be a key prefix such as web/, without a leading / or a trailing *";
 	/* HCL does not process escape sequences after "${", so such a prefix cannot be quoted in a policy. */
 	if (str_has_odd(prefix) || str_has_control(prefix) || strstr(prefix, "${"))
-		return err_set(err, ERR_USAGE, "--%s cannot contain invisible characters or \"${\"", option);
-	return 0;
+		return "cannot contain invisible characters or \"${\"";
+	return NULL;
+}
+
+bool grants_is_policy_name(const char *name)
+{
+	return *name && !name[strspn(name, POLICY_LETTERS "/")];
 }
 
 int grants_check(const struct grants *grants, struct err *err)
 {
 	for (size_t i = 0; i < GRANT_POLICY; i++)
 		ARRAY_FOR_EACH (prefix, grants->of[i].items, grants->of[i].count)
-			if (check_prefix(options[i].name, *prefix, err) < 0)
-				return -1;
+			if (grants_prefix_problem(*prefix))
+				return err_set(err, ERR_USAGE, "--%s %s", options[i].name,
+				               grants_prefix_problem(*prefix));
 	ARRAY_FOR_EACH (name, grants->of[GRANT_POLICY].items, grants->of[GRANT_POLICY].count)
-		if (!**name || (*name)[strspn(*name, POLICY_LETTERS "/")])
+		if (!grants_is_policy_name(*name))
 			return err_set(err, ERR_USAGE,
 			               "--policy must be the name of one ACL policy: letters, digits, - and _");
 	return 0;
@@ -179,6 +195,7 @@ char *grants_encode(const struct grants *grants)
 		json_set(json, options[i].name, grants->of[i].count ? json_strings(&grants->of[i]) : NULL);
 	json_set(json, "read-only", grants->is_read_only ? json_bool(true) : NULL);
 	json_set(json, "all-keys", grants->reads_all_keys ? json_bool(true) : NULL);
+	json_set(json, "withdrawn", grants->withdrawn.count ? json_strings(&grants->withdrawn) : NULL);
 	return json_text_take(json);
 }
 
@@ -194,6 +211,9 @@ int grants_decode(struct grants *grants, const char *text, struct err *err)
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		JSON_FOR_EACH (value, json_get(json, options[i].name))
 			strv_add_once(&grants->of[i], cJSON_IsString(value) ? value->valuestring : "");
+	JSON_FOR_EACH (link, json_get(json, "withdrawn"))
+		if (cJSON_IsString(link))
+			strv_add_once(&grants->withdrawn, link->valuestring);
 	return grants_check(grants, err);
 }
 

@@ -1,334 +1,506 @@
+/* This file plans a grant. plan_record.c has the changes to the record. */
 #include "consul/model/tokens/plan.h"
 
-enum { LOGGED_OPTIONS_MAX = 240 };
+#include "consul/model/inventory/client_secrets.h"
+
+/* The record keeps this many withdrawn links of a client. */
+enum { WITHDRAWN_MAX = 32 };
 
 void token_plan_release(struct token_plan *plan)
 {
+	free(plan->client);
 	free(plan->accessor);
 	grants_release(&plan->grants);
 	grants_release(&plan->recorded);
+	free(plan->recorded_text);
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count)
+		token_edit_release(edit);
+	free(plan->edits);
+	strv_release(&plan->ungranted);
+	strv_release(&plan->outliving);
+	cJSON_Delete(plan->resets);
 	*plan = (struct token_plan){ 0 };
 }
 
-static void set_state(const struct token_record *record, struct token_entry *entry, enum token_status state)
+/* ---------------------------------------------------------------------------------------------- tokens */
+
+static bool is_live(const struct token_record *record, const struct token_entry *entry)
 {
-	if (entry->state != state)
-		entry->changed_at = record->now_s;
-	entry->state = state;
-}
-
-static void add_to_log(cJSON *data, int64_t at, const struct token_request *request, const char *action,
-                       const struct grants *grants)
-{
-	_cleanup_free_ char *text = grants ? grants_text(grants, &(struct grants){ 0 }) : NULL;
-	_cleanup_free_ char *options = str_is_empty(text) ? NULL : str_visible(text + 1, LOGGED_OPTIONS_MAX);
-
-	token_record_log(data, json_object("at", json_int(at), "user", json_string(request->user), "client",
-	                                   json_string(request->client), "action", json_string(action), "options",
-	                                   json_string(options), NULL));
-}
-
-/* ---------------------------------------------------------------------------------------------- grants */
-
-/* Returns the valid token that the client already has, or NULL. */
-static const struct token_entry *find_usable(const struct token_record *record, const char *client)
-{
-	const struct token_entry *entry = client_key_has_secret(client) ? token_record_find(record, record->held)
-	                                                                : token_record_current(record, client);
-
-	if (!entry || !str_equal(entry->client, client) || !token_entry_is_valid(record, entry))
-		return NULL;
-	return entry->state == TOKEN_CURRENT || entry->state == TOKEN_FORMER ? entry : NULL;
+	return entry->state != TOKEN_REVOKED && token_entry_is_valid(record, entry);
 }
 
 static const struct token_entry *find_valid(const struct token_record *record, const char *client,
                                             enum token_status state)
 {
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (entry->state == state && str_equal(entry->client, client) && token_entry_is_valid(record, entry))
+	const struct token_entry *first = NULL;
+
+	TOKEN_RECORD_FOR_CLIENT (entry, record, client)
+		if (entry->state == state && token_entry_is_valid(record, entry))
+			first = entry;
+	return first;
+}
+
+static const struct token_entry *find_held(const struct token_record *record, const char *client)
+{
+	TOKEN_RECORD_FOR_CLIENT (entry, record, client)
+		if (entry->is_held && is_live(record, entry) && entry->state != TOKEN_COPIED)
 			return entry;
 	return NULL;
 }
 
+/* Returns the valid token that the client already has, or NULL. A declared client keeps it even without its Secret. */
+static const struct token_entry *find_usable(const struct token_record *record, const struct token_request *request)
+{
+	const struct token_entry *held = find_held(record, request->client);
+
+	if (held || (client_key_has_secret(request->client) && !request->is_declared))
+		return held;
+	return find_valid(record, request->client, TOKEN_CURRENT);
+}
+
+/* Returns the token that shows which options the client had, or NULL. Its Secret can hold another token. */
+static const struct token_entry *find_source(const struct token_record *record, const struct token_plan *plan,
+                                             const struct token_entry *usable)
+{
+	const struct token_entry *source = find_valid(record, plan->client, TOKEN_CURRENT);
+
+	if (!source)
+		source = usable;
+	if (!source && !plan->recorded_text)
+		source = find_valid(record, plan->client, TOKEN_COPIED);
+	if (!source && !plan->recorded_text)
+		source = find_valid(record, plan->client, TOKEN_FORMER);
+	return source;
+}
+
 /* A restore can re-create a token with a later CreateTime. Only the record then has the original lifetime. */
-static int64_t lifetime_of(const struct token_entry *entry, const struct grants *recorded)
+static int64_t lifetime_of(const struct token_entry *source, const struct grants *recorded)
 {
-	if (entry->expires_at == 0)
+	if (source && source->expires_at == 0)
 		return 0;
-	return recorded->lifetime_s ? recorded->lifetime_s
-	                            : entry->expires_at - json_time_at(entry->listed, "CreateTime");
+	if (!source || recorded->lifetime_s)
+		return recorded->lifetime_s;
+	return source->expires_at - json_time_at(source->listed, "CreateTime");
 }
 
-static int read_options(const struct token_record *record, const char *client, struct grants *ret, struct err *err)
+static int refuse_expiry(const char *client, struct err *err)
 {
-	const char *options = token_record_options(record, client);
+	_cleanup_free_ char *text = client_key_text(client);
 
-	if (!options || grants_decode(ret, options, err) == 0)
-		return 0;
-	grants_release(ret);
-	err_wrap(err, "the recorded options of %s are damaged", client);
-	return err_add_hint(err, "to start over", TOKEN_START_OVER);
+	err_set(err, ERR_REFUSED, "the token of %s already exists, and Consul cannot change its expiry", text);
+	return err_hint(err, TOKEN_START_OVER);
 }
 
-/* Sets the plan's options to those that the client had. `usable` may be NULL. */
-static int recall(const struct token_record *record, const char *client, const struct token_entry *usable,
-                  struct token_plan *plan, struct err *err)
+/* plan->grants must have the lifetime of the usable token. */
+static enum token_reason find_reason(const struct token_record *record, const struct token_request *request,
+                                     const struct token_entry *usable, const struct token_plan *plan)
 {
-	const bool has_options = token_record_options(record, client) != NULL;
-	const struct token_entry *source = usable ? usable : find_valid(record, client, TOKEN_CURRENT);
+	const int64_t given_s = request->given->lifetime_s, present_s = plan->grants.lifetime_s;
 
-	if (!source && !has_options)
-		source = find_valid(record, client, TOKEN_COPIED);
-	if (!source && !has_options)
-		source = find_valid(record, client, TOKEN_FORMER);
-	plan->uses_record = has_options && (!source || token_entry_is_older_than_record(source));
-	if (read_options(record, client, &plan->recorded, err) < 0 && plan->uses_record)
-		return -1;
-	err_release(err);
-	if (plan->uses_record)
-		grants_add(&plan->grants, &plan->recorded, NULL);
-	plan->grants.lifetime_s = source ? lifetime_of(source, &plan->recorded) : plan->recorded.lifetime_s;
-	JSON_FOR_EACH (link, source ? json_get(source->listed, "Policies") : NULL) {
+	if (client_key_is_ui(plan->client))
+		return TOKEN_REASON_RENEWED;
+	if (!usable)
+		return find_valid(record, plan->client, TOKEN_COPIED) ? TOKEN_REASON_COPIED : TOKEN_REASON_NONE;
+	if (request->is_declared && given_s != present_s)
+		return TOKEN_REASON_OTHER_LIFETIME;
+	if (given_s && usable->expires_at > 0 && (usable->expires_at - record->now_s) * 2 < present_s)
+		return TOKEN_REASON_NEARLY_EXPIRED;
+	return TOKEN_REASON_NONE;
+}
+
+/* Earlier releases gave the UI tokens that never expire. */
+static void list_outliving(const struct token_record *record, struct token_plan *plan)
+{
+	const bool shortens = plan->reason == TOKEN_REASON_OTHER_LIFETIME && plan->grants.lifetime_s > 0;
+
+	if (!shortens && !client_key_is_ui(plan->client))
+		return;
+	TOKEN_RECORD_FOR_CLIENT (entry, record, plan->client) {
+		const bool ends_later = entry->expires_at > record->now_s + plan->grants.lifetime_s;
+
+		if (entry->state != TOKEN_REVOKED && (entry->expires_at == 0 || (shortens && ends_later)))
+			strv_add(&plan->outliving, entry->accessor);
+	}
+}
+
+/* --------------------------------------------------------------------------------------------- options */
+
+static const char *rules_of(const struct token_record *record, const char *policy)
+{
+	return json_string_at(token_record_policy(record, policy), "Rules");
+}
+
+/* Adds the options that stand for the token's policies. */
+static void add_attached(const struct token_record *record, const cJSON *token, struct grants *ret)
+{
+	JSON_FOR_EACH (link, json_get(token, "Policies")) {
 		const char *name = json_string_at(link, "Name");
 
 		if (name)
-			grants_add_policy(&plan->grants, name,
-			                  json_string_at(json_get(record->policies, name), "Rules"));
+			grants_add_policy(ret, name, rules_of(record, name));
+	}
+}
+
+/* Sets the plan's options to those that the plugin has granted. Without a record, only its own policies prove that. */
+static void recall(const struct token_record *record, const struct token_entry *source, bool has_options,
+                   struct token_plan *plan)
+{
+	_cleanup_(grants_release) struct grants detached = { 0 };
+
+	if (has_options) {
+		if (!plan->uses_record)
+			grants_add_missing(&detached, &plan->recorded, source->listed);
+		grants_add(&plan->grants, &plan->recorded, &detached);
+	} else if (source) {
+		add_attached(record, source->listed, &plan->grants);
+		strv_release(&plan->grants.of[GRANT_POLICY]);
+	}
+}
+
+/* A policy that the plugin has created is the same as the option that it stands for. */
+static void take_given(const struct token_record *record, const char *client, const struct grants *given,
+                       struct grants *ret)
+{
+	const struct strv *names = &given->of[GRANT_POLICY];
+
+	grants_add(ret, given, NULL);
+	strv_release(&ret->of[GRANT_POLICY]);
+	ret->reads_all_keys = given->is_read_only && !client_key_has_secret(client) && given->of[GRANT_READ].count == 0;
+	ARRAY_FOR_EACH (name, names->items, names->count)
+		grants_add_policy(ret, *name, rules_of(record, *name));
+}
+
+static int choose_options(const struct token_record *record, const struct token_request *request,
+                          const struct token_entry *source, struct token_plan *plan, struct err *err)
+{
+	const bool has_options = plan->recorded_text && grants_decode(&plan->recorded, plan->recorded_text, err) == 0;
+
+	if (!has_options)
+		grants_release(&plan->recorded);
+	plan->uses_record = plan->recorded_text && !plan->is_stated;
+	plan->uses_record &= !source || token_entry_is_older_than_record(source);
+	if (plan->uses_record && !has_options) {
+		err_wrap(err, "the recorded options of %s are damaged", plan->client);
+		return err_add_hint(err, "to start over", TOKEN_START_OVER);
+	}
+	err_release(err);
+	if (plan->is_stated)
+		take_given(record, plan->client, request->given, &plan->grants);
+	else
+		recall(record, source, has_options, plan);
+	plan->grants.lifetime_s = lifetime_of(source, &plan->recorded);
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------------- edits */
+
+/* Takes ownership of the edit. */
+static void add_edit(struct token_plan *plan, struct token_edit edit)
+{
+	edit.client = xstrdup(plan->client);
+	if (token_edit_is_empty(&edit))
+		token_edit_release(&edit);
+	else
+		*ARRAY_PUSH(plan->edits, plan->edit_count) = edit;
+}
+
+static void add_new_token(struct token_plan *plan, const struct links *wanted)
+{
+	_cleanup_free_ char *description = client_key_description(plan->client);
+	_cleanup_json_ cJSON *token = json_object("Description", json_string(description), NULL);
+	struct token_edit edit;
+
+	if (plan->grants.lifetime_s)
+		json_set(token, "ExpirationTTL", json_stringf("%llds", (long long)plan->grants.lifetime_s));
+	edit = token_edit_of(token, wanted, NULL);
+	edit.is_new = true;
+	add_edit(plan, edit);
+}
+
+/* Only the plan's token gains links. Another token of the client may be known to others, such as a copy's users. */
+static void add_exact_edits(const struct token_record *record, const struct links *wanted, struct token_plan *plan)
+{
+	TOKEN_RECORD_FOR_CLIENT (entry, record, plan->client) {
+		_cleanup_strv_ struct strv surplus = STRV_INIT;
+		const bool is_chosen = str_equal(entry->accessor, plan->accessor);
+
+		if (!is_live(record, entry) || strv_contains(&plan->outliving, entry->accessor))
+			continue;
+		links_list_surplus(entry->listed, wanted, &surplus);
+		add_edit(plan, token_edit_of(entry->listed, is_chosen ? wanted : NULL, &surplus));
+	}
+}
+
+void token_plan_list_removed(const struct token_plan *plan, struct strv *ret_names)
+{
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count)
+		strv_merge(ret_names, &edit->removed);
+}
+
+/* The recorded links count too, because an interrupted run may have removed them from the token already. */
+static void note_withdrawn(const struct links *wanted, struct token_plan *plan)
+{
+	_cleanup_links_ struct links recorded = links_of_client(plan->client, &plan->recorded);
+	_cleanup_strv_ struct strv all = STRV_INIT, withdrawn = STRV_INIT;
+
+	strv_add_all(&all, &plan->recorded.withdrawn);
+	if (plan->is_stated && plan->recorded_text)
+		strv_merge(&all, &recorded.names);
+	token_plan_list_removed(plan, &all);
+	strv_add_except(&withdrawn, &all, &wanted->names);
+	for (size_t i = withdrawn.count > WITHDRAWN_MAX ? withdrawn.count - WITHDRAWN_MAX : 0; i < withdrawn.count; i++)
+		strv_add(&plan->grants.withdrawn, withdrawn.items[i]);
+}
+
+static void choose_edits(const struct token_record *record, const struct token_entry *source,
+                         const struct links *wanted, struct token_plan *plan)
+{
+	const struct token_entry *kept = token_record_find(record, plan->accessor);
+	_cleanup_strv_ struct strv surplus = STRV_INIT, removed = STRV_INIT;
+
+	if (plan->is_new)
+		add_new_token(plan, wanted);
+	if (plan->is_stated)
+		add_exact_edits(record, wanted, plan);
+	else if (kept && (plan->uses_record || kept != source))
+		add_edit(plan, token_edit_of(kept->listed, wanted, &plan->recorded.withdrawn));
+	if (!client_key_has_options(plan->client))
+		return;
+	if (!plan->is_new)
+		note_withdrawn(wanted, plan);
+	if (plan->is_stated || !source)
+		return;
+	links_list_surplus(kept ? kept->listed : source->listed, wanted, &surplus);
+	token_plan_list_removed(plan, &removed);
+	strv_add_except(&plan->ungranted, &surplus, &removed);
+}
+
+/* -------------------------------------------------------------------------------------------- policies */
+
+void token_plan_list_policies(const struct token_record *record, const struct token_request *request,
+                              struct strv *ret_names)
+{
+	const char *options = token_record_options(record, request->client);
+	_cleanup_(grants_release) struct grants grants = { 0 };
+	_cleanup_err_ struct err damaged = ERR_INIT;
+	_cleanup_links_ struct links links = { 0 };
+
+	if (request->is_declared || grants_count(request->given) > 0)
+		take_given(record, request->client, request->given, &grants);
+	else if (options && grants_decode(&grants, options, &damaged) < 0)
+		return;
+	links = links_of_client(request->client, &grants);
+	ARRAY_FOR_EACH (name, links.names.items, links.names.count)
+		if (links_policy_of(*name))
+			strv_add(ret_names, links_policy_of(*name));
+}
+
+void token_plan_list_resets(const struct token_record *record, const struct links *links, cJSON *resets)
+{
+	JSON_FOR_EACH (rules, links->rules) {
+		const cJSON *policy = token_record_policy(record, rules->string);
+		const bool is_limited = json_first(json_get(policy, "Datacenters")) != NULL;
+
+		if (!json_get(policy, "Rules") ||
+		    (str_equal(json_string_at(policy, "Rules"), rules->valuestring) && !is_limited))
+			continue;
+		cJSON_AddItemToArray(resets,
+		                     json_object("ID", json_copy_at(policy, "ID"), "Name", json_string(rules->string),
+		                                 "Description", json_copy_at(policy, "Description"), "Rules",
+		                                 json_string(rules->valuestring), NULL));
+	}
+}
+
+/* A recorded policy that is missing cannot be skipped, because it may have denied a part of a prefix. */
+static int check_user_policies(const struct token_record *record, const struct token_plan *plan, struct err *err)
+{
+	const struct strv *names = &plan->grants.of[GRANT_POLICY];
+
+	ARRAY_FOR_EACH (name, names->items, names->count) {
+		if (token_record_policy(record, *name))
+			continue;
+		err_set(err, ERR_NOT_FOUND, "Consul has no ACL policy named %s", *name);
+		err_hint(err, "create it first, as this page shows: kubectl consul explain access");
+		if (plan->is_stated)
+			return -1;
+		err_wrap(err, "cannot restore the recorded options");
+		return err_add_hint(err, "to start over", TOKEN_START_OVER);
 	}
 	return 0;
 }
 
-static int refuse(const char *client, const char *reason, struct err *err)
+static int check_policies(const struct token_record *record, const struct token_request *request,
+                          const struct links *wanted, struct token_plan *plan, struct err *err)
 {
-	_cleanup_free_ char *text = client_key_text(client);
-
-	err_set(err, ERR_REFUSED, "the token of %s %s", text, reason);
-	return err_hint(err, TOKEN_START_OVER);
+	if (!plan->is_stated && plan->edit_count == 0)
+		return 0;
+	if (check_user_policies(record, plan, err) < 0)
+		return -1;
+	plan->resets = cJSON_CreateArray();
+	token_plan_list_resets(record, wanted, plan->resets);
+	if (request->is_declared || !json_first(plan->resets))
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "the ACL policy %s already exists, with different rules than this command would create",
+	        json_string_at(json_first(plan->resets), "Name"));
+	return err_hint(err, "rename or delete that policy, and run this command again");
 }
 
-/* Options only add permissions, so the function refuses those that promise less access than the client has. */
-static int add_options(const char *client, const struct grants *added, struct token_plan *plan, struct err *err)
-{
-	struct grants *grants = &plan->grants;
-	const bool has_identity = client_key_has_secret(client) && !plan->is_new;
+/* ----------------------------------------------------------------------------------------------- plans */
 
-	if (added->is_read_only && !grants->is_read_only && (grants_may_write(grants) || has_identity))
-		return refuse(client, "already exists and may write, so it cannot become read-only", err);
-	if (grants->is_read_only && grants_may_write(added))
-		return refuse(client, "is read-only, so it cannot get permissions that may write", err);
-	if (grants->reads_all_keys && added->of[GRANT_READ].count > 0)
-		return refuse(client, "can already read all keys, so --read-prefix would not limit it", err);
-	grants_add(grants, added, NULL);
-	grants->reads_all_keys |=
-	    added->is_read_only && !client_key_has_secret(client) && grants->of[GRANT_READ].count == 0;
-	return 0;
+static int choose_token(const struct token_record *record, const struct token_request *request,
+                        const struct token_entry *usable, struct token_plan *plan, struct err *err)
+{
+	const int64_t given_s = request->given->lifetime_s;
+
+	plan->reason = find_reason(record, request, usable, plan);
+	plan->is_new = !usable || plan->reason != TOKEN_REASON_NONE;
+	if (!plan->is_new && given_s && given_s != plan->grants.lifetime_s)
+		return refuse_expiry(plan->client, err);
+	if (!plan->is_new)
+		plan->accessor = xstrdup(usable->accessor);
+	if (given_s || request->is_declared)
+		plan->grants.lifetime_s = given_s;
+	if (client_key_is_ui(plan->client))
+		plan->grants.lifetime_s = TOKEN_UI_LIFETIME_S;
+	list_outliving(record, plan);
+	if (!plan->is_new || !str_starts_with(plan->client, CLIENT_KIND_TOKEN ".") || grants_count(&plan->grants) > 0)
+		return 0;
+	return err_set(err, ERR_USAGE,
+	               "a new token needs --read-prefix, --write-prefix, --key-prefix, --policy or --read-only");
 }
 
 int token_plan_grant(const struct token_record *record, const struct token_request *request, struct token_plan *ret,
                      struct err *err)
 {
-	const char *client = request->client;
-	const struct grants *given = request->given;
-	const struct token_entry *usable = find_usable(record, client);
+	const struct token_entry *usable = find_usable(record, request), *source;
+	_cleanup_links_ struct links wanted = { 0 };
 
-	if (client_key_is_ui(client)) {
-		ret->is_new = ret->is_created = true;
-		ret->reason = TOKEN_REASON_RENEWED;
-		ret->grants.lifetime_s = TOKEN_UI_LIFETIME_S;
-		return 0;
-	}
-	if (client_key_has_options(client) && recall(record, client, usable, ret, err) < 0)
+	*ret = (struct token_plan){ .client = xstrdup(request->client),
+		                    .user = request->user,
+		                    .is_stated = request->is_declared || grants_count(request->given) > 0,
+		                    .recorded_text = xstrdup_null(token_record_options(record, request->client)) };
+	TOKEN_RECORD_FOR_CLIENT (entry, record, ret->client)
+		ret->has_revived |= entry->state == TOKEN_REVOKED && entry->listed;
+	source = find_source(record, ret, usable);
+	if (client_key_has_options(ret->client) && choose_options(record, request, source, ret, err) < 0)
 		return -1;
-	if (usable && given->lifetime_s && (usable->expires_at - record->now_s) * 2 < ret->grants.lifetime_s &&
-	    usable->expires_at > 0) {
-		ret->reason = TOKEN_REASON_NEARLY_EXPIRED;
-		usable = NULL;
-	} else if (!usable && find_valid(record, client, TOKEN_COPIED)) {
-		ret->reason = TOKEN_REASON_COPIED;
-	}
-	ret->is_new = ret->is_created = !usable;
-	ret->accessor = usable ? xstrdup(usable->accessor) : NULL;
-	if (!client_key_has_options(client))
+	if (choose_token(record, request, usable, ret, err) < 0)
+		return -1;
+	if (request->without_acls)
 		return 0;
-	if (usable && given->lifetime_s && given->lifetime_s != ret->grants.lifetime_s)
-		return refuse(client, "already exists, and Consul cannot change its expiry", err);
-	if (!usable && !client_key_has_secret(client) && grants_count(given) > 0) {
-		const int64_t lifetime_s = ret->grants.lifetime_s;
-
-		grants_release(&ret->grants);
-		ret->grants.lifetime_s = lifetime_s;
-		ret->uses_record = false;
-	}
-	if (given->lifetime_s)
-		ret->grants.lifetime_s = given->lifetime_s;
-	if (!usable && !client_key_has_secret(client) && grants_count(&ret->grants) + grants_count(given) == 0)
-		return err_set(
-		    err, ERR_USAGE,
-		    "a new token needs --read-prefix, --write-prefix, --key-prefix, --policy or --read-only");
-	return add_options(client, given, ret, err);
+	wanted = links_of_client(ret->client, &ret->grants);
+	choose_edits(record, source, &wanted, ret);
+	return check_policies(record, request, &wanted, ret, err);
 }
 
-int token_plan_review(const struct token_record *record, const struct token_request *request, struct token_plan *plan,
-                      bool *ret_needs_write, struct err *err)
+char *token_plan_describe_link(const struct token_record *record, const struct token_edit *edit, const char *name)
 {
-	_cleanup_(grants_release) struct grants recorded = { 0 }, dropped = { 0 }, added = { 0 }, missing = { 0 };
-	_cleanup_err_ struct err damaged = ERR_INIT;
+	const char *policy = links_policy_of(name);
+	const cJSON *rules = edit && policy ? json_get(edit->rules, policy) : NULL;
+
+	return links_describe(name, rules ? rules->valuestring : rules_of(record, policy));
+}
+
+bool token_plan_find_addition(const struct token_record *record, const struct token_plan *plan,
+                              const struct grants *given, struct grants *ret)
+{
+	_cleanup_strv_ struct strv removed = STRV_INIT, still_removed = STRV_INIT;
+	_cleanup_(grants_release) struct grants stated = { 0 };
+	_cleanup_links_ struct links links = { 0 };
+
+	grants_add(ret, given, NULL);
+	token_plan_list_removed(plan, &removed);
+	ARRAY_FOR_EACH (name, removed.items, removed.count)
+		if (links_policy_of(*name))
+			grants_add_policy(ret, links_policy_of(*name), rules_of(record, links_policy_of(*name)));
+	if (ret->is_read_only && grants_may_write(ret))
+		return false;
+	take_given(record, plan->client, ret, &stated);
+	links = links_of_client(plan->client, &stated);
+	strv_add_except(&still_removed, &removed, &links.names);
+	return still_removed.count == 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- review */
+
+static bool has_exact_links(const struct token_entry *entry, const struct token_plan *plan)
+{
+	_cleanup_links_ struct links wanted = links_of_client(plan->client, &plan->grants);
+	_cleanup_strv_ struct strv surplus = STRV_INIT;
+	_cleanup_(token_edit_release) struct token_edit edit = { 0 };
+
+	links_list_surplus(entry->listed, &wanted, &surplus);
+	edit = token_edit_of(entry->listed, &wanted, &surplus);
+	return token_edit_is_empty(&edit);
+}
+
+/* A secondary datacenter lists a change only after it has been replicated. */
+static bool are_edits_visible(const struct token_record *record, const struct token_plan *plan)
+{
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count) {
+		const struct token_entry *entry = token_record_find(record, json_string_at(edit->token, "AccessorID"));
+
+		if (!edit->is_new && entry &&
+		    json_int_at(entry->listed, "ModifyIndex", 0) == json_int_at(edit->token, "ModifyIndex", -1))
+			return false;
+	}
+	return true;
+}
+
+static bool has_other_options(const struct token_record *record, const struct token_plan *plan)
+{
+	const char *options = token_record_options(record, plan->client);
+	_cleanup_free_ char *planned = grants_encode(&plan->grants);
+
+	return !str_equal(options, plan->recorded_text) && !str_equal(options, planned);
+}
+
+static int fail_changed(const struct token_plan *plan, struct err *err)
+{
+	_cleanup_free_ char *text = client_key_text(plan->client);
+
+	err_set(err, ERR_CONFLICT, "another run or user has just changed the access of %s", text);
+	return err_hint(err, "run this command again");
+}
+
+int token_plan_review(const struct token_record *record, struct token_plan *plan, bool *ret_is_visible, struct err *err)
+{
 	const struct token_entry *entry = token_record_find(record, plan->accessor);
-	const struct token_entry *usable = find_usable(record, request->client);
+	const struct token_entry *held = find_held(record, plan->client);
 
 	if (entry && entry->state == TOKEN_REVOKED)
 		return err_set(err, ERR_CONFLICT, "the ACL token has just been revoked; run this command again");
-	/* Another run has written its own token to the Secret, so that token needs the options. */
-	if (usable && usable != entry && client_key_has_secret(request->client)) {
-		replace_string(&plan->accessor, xstrdup(usable->accessor));
-		entry = usable;
+	*ret_is_visible = are_edits_visible(record, plan);
+	if (!*ret_is_visible)
+		return 0;
+	if (!plan->is_stated && has_other_options(record, plan))
+		return fail_changed(plan, err);
+	/* Another run has written its own token to the Secret, which is fine if it has the same access. */
+	if (held && held != entry) {
+		replace_string(&plan->accessor, xstrdup(held->accessor));
+		return has_exact_links(held, plan) ? 0 : fail_changed(plan, err);
 	}
-	plan->is_new = false;
-	grants_add_missing(&dropped, &plan->recorded, entry ? entry->listed : NULL);
-	if (read_options(record, request->client, &recorded, &damaged) == 0)
-		grants_add(&added, &recorded, &dropped);
-	if (add_options(request->client, &added, plan, err) < 0)
-		return err_wrap(err, "another run has changed the client");
-	if (entry && entry->listed)
-		grants_add_missing(&missing, &plan->grants, entry->listed);
-	*ret_needs_write = grants_count(&missing) > 0;
+	if (plan->is_stated && entry && entry->listed && !has_exact_links(entry, plan))
+		return fail_changed(plan, err);
 	return 0;
-}
-
-/* A secondary datacenter lists a new token only after it has been replicated. */
-static void make_current(struct token_record *record, const char *client, const struct token_plan *plan)
-{
-	struct token_entry *entry = token_record_find(record, plan->accessor), *other;
-
-	if (!entry)
-		entry = token_record_add(record, plan->accessor, client);
-	if (!entry->listed && entry->expires_at == 0 && plan->grants.lifetime_s > 0)
-		entry->expires_at = record->now_s + plan->grants.lifetime_s;
-	other = token_record_current(record, client);
-	if (other && other != entry)
-		set_state(record, other, TOKEN_FORMER);
-	set_state(record, entry, TOKEN_CURRENT);
-	if (client_key_has_options(client))
-		entry->index = json_int_at(entry->listed, "ModifyIndex", 1);
-}
-
-/* Earlier releases gave the UI tokens that never expire. */
-static void revoke_lasting(struct token_record *record, const char *client)
-{
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (entry->state != TOKEN_CURRENT && entry->expires_at == 0 && str_equal(entry->client, client))
-			set_state(record, entry, TOKEN_REVOKED);
-}
-
-cJSON *token_plan_record_grant(struct token_record *record, const struct token_request *request,
-                               const struct token_plan *plan)
-{
-	_cleanup_free_ char *options = client_key_has_options(request->client) ? grants_encode(&plan->grants) : NULL;
-	cJSON *data;
-
-	if (plan->accessor)
-		make_current(record, request->client, plan);
-	if (plan->accessor && client_key_is_ui(request->client))
-		revoke_lasting(record, request->client);
-	data = token_record_encode(record);
-	json_set(data, request->client, json_string(options));
-	if (plan->accessor && (plan->is_created || !str_equal(options, token_record_options(record, request->client))))
-		add_to_log(data, record->now_s, request, plan->is_created ? "granted" : "changed", &plan->grants);
-	return data;
-}
-
-/* ----------------------------------------------------------------------------------------- revocations */
-
-cJSON *token_plan_record_revocation(struct token_record *record, const struct token_request *request)
-{
-	bool has_changed = false;
-	cJSON *data;
-
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (entry->state != TOKEN_REVOKED && str_equal(entry->client, request->client)) {
-			set_state(record, entry, TOKEN_REVOKED);
-			has_changed = true;
-		}
-	data = token_record_encode(record);
-	json_set(data, request->client, NULL);
-	if (has_changed)
-		add_to_log(data, record->now_s, request, "revoked", NULL);
-	return data;
-}
-
-const cJSON *token_plan_find_lookalike(const struct token_record *record, const char *client)
-{
-	_cleanup_free_ char *description = client_key_description(client);
-	_cleanup_(grants_release) struct grants recorded = { 0 };
-	_cleanup_err_ struct err damaged = ERR_INIT;
-	const bool is_unknown = !token_record_current(record, client) && !token_record_knows(record, client) &&
-	                        read_options(record, client, &recorded, &damaged) == 0;
-
-	JSON_FOR_EACH (token, record->tokens) {
-		const char *accessor = json_string_at(token, "AccessorID"), *own = json_string_at(token, "Description");
-		_cleanup_(grants_release) struct grants missing = { 0 };
-
-		if (token_record_find(record, accessor))
-			continue;
-		if (own && strstr(own, description))
-			return token;
-		grants_add_missing(&missing, &recorded, token);
-		/* Other tokens often share a policy of the user, but rarely one that the plugin has created. */
-		if (is_unknown && grants_count(&recorded) > recorded.of[GRANT_POLICY].count &&
-		    grants_count(&missing) == 0)
-			return token;
-	}
-	return NULL;
 }
 
 /* -------------------------------------------------------------------------------------------- restores */
 
-static bool has_detached_policy(const struct token_record *record, const struct token_entry *entry)
+struct token_edit token_plan_repair(const struct token_record *record, const struct token_entry *entry)
 {
-	_cleanup_(grants_release) struct grants recorded = { 0 }, missing = { 0 };
+	const char *options = token_record_options(record, entry->client);
+	_cleanup_(grants_release) struct grants recorded = { 0 };
 	_cleanup_err_ struct err damaged = ERR_INIT;
+	_cleanup_links_ struct links wanted = { 0 };
+	struct token_edit edit = { 0 };
 
-	if (!entry->listed || token_entry_is_older_than_record(entry) ||
-	    read_options(record, entry->client, &recorded, &damaged) < 0)
-		return false;
-	grants_add_missing(&missing, &recorded, entry->listed);
-	return grants_count(&missing) > 0;
-}
-
-static void record_saved_token(struct token_record *record, const struct token_snapshot *snapshot,
-                               const struct acl_item *token)
-{
-	_cleanup_free_ char *client = client_key_described(token->name);
-	struct token_entry *entry = *token->method ? NULL : token_record_find(record, token->id);
-	const int64_t next_index = token->index < INT64_MAX ? token->index + 1 : INT64_MAX;
-
-	if (!entry && client && *token->id) {
-		entry = token_record_add(record, token->id, client);
-		entry->expires_at = token->expires_at;
-		/* --remove deletes the Secret, so the token in a Secret was not revoked with the plugin. */
-		if (strv_search(snapshot->held, token->secret) && !token_record_current(record, client)) {
-			entry->state = TOKEN_CURRENT;
-			entry->index = token_record_options(record, client) ? next_index : 0;
-		}
-	}
-	if (!entry)
-		return;
-	/* An unrecorded token that Consul already has is this installation's own. */
-	if (snapshot->is_of_other_installation && !entry->is_recorded && !entry->listed)
-		entry->state = TOKEN_COPIED;
-	/* Indexes start over after a loss of data, so the snapshot's index can be higher than the recorded one. */
-	if (entry->index > 0 && entry->index < next_index)
-		entry->index = next_index;
-}
-
-cJSON *token_plan_record_restore(struct token_record *record, const struct token_snapshot *snapshot)
-{
-	const struct acl_list *tokens = &snapshot->acls->of[ACL_KIND_TOKEN];
-
-	ARRAY_FOR_EACH (entry, record->entries, record->count)
-		if (has_detached_policy(record, entry))
-			entry->index = 0;
-	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
-		record_saved_token(record, snapshot, token);
-	return token_record_encode(record);
+	if (token_entry_difference(record, entry, NULL) != TOKEN_OUTDATED ||
+	    grants_decode(&recorded, options, &damaged) < 0)
+		return edit;
+	wanted = links_of_client(entry->client, &recorded);
+	edit = token_edit_of(entry->listed, &wanted, &recorded.withdrawn);
+	edit.client = xstrdup(entry->client);
+	return edit;
 }

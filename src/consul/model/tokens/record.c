@@ -1,5 +1,7 @@
 #include "consul/model/tokens/record.h"
 
+#include "consul/model/tokens/links.h"
+
 /* An expired token is forgotten only after this time, because the clocks of Consul and Kubernetes can differ. */
 #define EXPIRED_KEPT_S ((int64_t)24 * 60 * 60)
 
@@ -20,7 +22,6 @@ void token_record_release(struct token_record *record)
 	str_index_release(&record->last_of_client);
 	json_index_release(&record->data_index);
 	json_index_release(&record->policy_index);
-	free(record->held);
 	free(record->installation);
 	*record = (struct token_record){ 0 };
 }
@@ -191,6 +192,7 @@ enum token_difference token_entry_difference(const struct token_record *record, 
 {
 	_cleanup_(grants_release) struct grants recorded = { 0 }, missing = { 0 };
 	_cleanup_err_ struct err damaged = ERR_INIT;
+	_cleanup_strv_ struct strv links = STRV_INIT;
 	const char *options = token_record_options(record, entry->client);
 
 	if (entry->state == TOKEN_REVOKED && token_entry_is_valid(record, entry))
@@ -204,7 +206,9 @@ enum token_difference token_entry_difference(const struct token_record *record, 
 	grants_add_missing(&missing, &recorded, entry->listed);
 	if (ret_missing)
 		grants_add(ret_missing, &missing, NULL);
-	return grants_count(&missing) > 0 ? TOKEN_OUTDATED : TOKEN_AGREES;
+	links_list(entry->listed, &links);
+	return grants_count(&missing) > 0 || strv_intersect(&links, &recorded.withdrawn) ? TOKEN_OUTDATED
+	                                                                                 : TOKEN_AGREES;
 }
 
 /* ------------------------------------------------------------------------------------------- encoding */

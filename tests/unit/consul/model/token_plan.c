@@ -40,7 +40,7 @@ static int plan_grant(const struct token_record *record, struct grants given, st
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	return token_plan_grant(record, &(struct token_request){ CI, &given, "alice" }, ret, &err);
+	return token_plan_grant(record, &(struct token_request){ .client = CI, .given = &given }, ret, &err);
 }
 
 Test(token_plan, adopts_a_description_only_while_the_record_knows_no_token_of_the_client)
@@ -160,20 +160,20 @@ Test(token_plan, the_ui_always_gets_a_new_token_and_only_its_lasting_tokens_are_
 	_cleanup_plan_ struct token_plan plan = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 	const struct grants none = { 0 };
-	const struct token_request request = { "ui..ns", &none, "alice" };
+	const struct token_request request = { .client = "ui..ns", .given = &none };
 	const char *description = "ui in namespace ns" CLIENT_DESCRIPTION_END;
 
 	json_set(add_token(record.tokens, "lasting", 0), "Description", json_string(description));
 	json_set(add_token(record.tokens, "recent", 23 * HOUR_S), "Description", json_string(description));
 	add_token(record.tokens, "of-ci", 0);
-	record.held = xstrdup("recent");
 	token_record_compare(&record);
+	token_record_find(&record, "recent")->is_held = true;
 	cr_assert_eq(token_plan_grant(&record, &request, &plan, &err), 0);
 	cr_expect(plan.is_new);
 	cr_expect_eq(plan.grants.lifetime_s, 24 * HOUR_S);
 
 	plan.accessor = xstrdup("new");
-	cJSON_Delete(token_plan_record_grant(&record, &request, &plan));
+	cJSON_Delete(token_plan_record_grants(&record, &plan, 1));
 	cr_expect_eq(token_record_find(&record, "lasting")->state, TOKEN_REVOKED);
 	cr_expect_eq(token_record_find(&record, "recent")->state, TOKEN_FORMER);
 	cr_expect_eq(token_record_find(&record, "of-ci")->state, TOKEN_CURRENT);
