@@ -70,9 +70,8 @@ int client_list_read_policies(struct client_list *list, const struct strv *more_
  */
 const struct client_entry *client_list_find(const struct client_list *list, const char *key);
 
-/* Reads the tokens' policies, and returns the object that clients.schema.json describes. It contains no secret. */
-int client_list_describe(struct client_list *list, cJSON **ret_json, struct err *err)
-	__attribute__((warn_unused_result));
+/* Returns whether a token in list->record.tokens belongs to a client. */
+bool client_list_has_token(const struct client_list *list, const cJSON *token);
 
 /* The list can be read again afterward. */
 void client_list_release(struct client_list *list);

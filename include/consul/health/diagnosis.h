@@ -123,6 +123,7 @@ extern const struct diagnosis_check machine_checks[];
 extern const struct diagnosis_check request_checks[];
 extern const struct diagnosis_check manifest_checks[];
 extern const struct diagnosis_check credential_checks[];
+extern const struct diagnosis_check anonymous_checks[];
 extern const struct diagnosis_check member_checks[];
 extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];

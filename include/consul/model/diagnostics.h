@@ -219,9 +219,11 @@ struct token_holders {
 	struct login_tokens logins; /* sorted */
 	struct lost_secret *lost_secrets;
 	size_t lost_secret_count;
-	/* The data of the ConfigMap NAME-clients, and an array of its tokens without secrets. NULL unless both were read. */
+	/* The data of the ConfigMap NAME-clients, and an array of its clients' tokens without secrets. NULL unless both were read. */
 	cJSON *record, *recorded_tokens;
 	struct err err; /* why some tokens were not checked */
+	cJSON *anonymous; /* The anonymous token with its rules. Read only if the default policy is not "allow". */
+	struct err anonymous_err;
 };
 
 struct diagnostics {

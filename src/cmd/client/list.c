@@ -1,4 +1,5 @@
 /* Implements `kubectl consul client list`, which shows the clients that the plugin has set up. */
+#include "consul/clients/list_json.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -23,37 +24,60 @@ static const struct table_column columns[] = {
 	{ .title = "PERMISSIONS" },
 };
 
-/* Unless width is 0, each permission starts a row and is wrapped, because truncation would hide access. */
-static void add_client(struct table *table, const cJSON *item, int64_t now_s, size_t width)
+enum { PERMISSIONS_WIDTH_MIN = 16, ONE_LINE_MAX = 400 };
+
+/* Adds the cells before the permissions. Only the row for requests without a token has no kind. */
+static void add_leading_cells(struct table *table, const cJSON *item, int64_t now_s)
 {
 	const int64_t created_at = json_time_at(item, "created"), expires_at = json_time_at(item, "expires");
-	const char *status = json_string_at(item, "status"), *permissions = json_string_at(item, "permissions");
 	_cleanup_free_ char *age = clock_format_age(now_s - created_at), *left = clock_format_age(expires_at - now_s);
-	_cleanup_strv_ struct strv accessors = STRV_INIT, phrases = STRV_INIT;
-	_cleanup_free_ char *ids = NULL, *text = NULL;
-	_cleanup_buf_ struct buf lines = BUF_TEXT;
-	const char *rest, *end;
+	_cleanup_strv_ struct strv accessors = STRV_INIT;
+	_cleanup_free_ char *ids = NULL;
 
 	JSON_FOR_EACH (accessor, json_get(item, "accessors"))
 		strv_add(&accessors, accessor->valuestring);
-	if (!str_equal(status, "ok"))
-		strv_addf(&phrases, "(%s)", status);
-	if (accessors.count > 1)
-		strv_addf(&phrases, "(%zu tokens)", accessors.count);
-	if (permissions)
-		strv_add(&phrases, permissions);
 	ids = strv_join(&accessors, ",", ",");
-	text = strv_join(&phrases, "; ", "; ");
-	table_add(table, json_string_at(item, "kind"));
+	table_add(table, json_string_or(item, "kind", "anonymous"));
 	table_add(table, json_string_at(item, "name"));
 	table_add(table, json_string_at(item, "namespace"));
 	table_add(table, created_at ? age : "-");
-	if (str_equal(status, "expired"))
+	if (str_equal(json_string_at(item, "status"), "expired"))
 		table_add(table, "expired");
+	else if (expires_at)
+		table_add(table, left);
 	else
-		table_add(table, expires_at ? left : permissions ? "never" : "-");
+		table_add(table, json_get(item, "permissions") ? "never" : "-");
 	table_add(table, json_string_at(item, "secretName"));
 	table_add(table, ids);
+}
+
+/* Returns the status and the permissions as a new string, separated by "; ". */
+static char *permissions_text(const cJSON *item)
+{
+	const char *status = json_string_at(item, "status"), *permissions = json_string_at(item, "permissions");
+	const int token_count = cJSON_GetArraySize(json_get(item, "accessors"));
+	_cleanup_strv_ struct strv phrases = STRV_INIT;
+
+	if (!str_equal(status, "ok"))
+		strv_addf(&phrases, "(%s)", status);
+	if (token_count > 1)
+		strv_addf(&phrases, "(%d tokens)", token_count);
+	if (permissions)
+		strv_add(&phrases, permissions);
+	return strv_join(&phrases, "; ", "; ");
+}
+
+/* Unless width is 0, each permission starts a row and is wrapped, because truncation would hide access. */
+static void add_client(struct table *table, const cJSON *item, int64_t now_s, size_t width)
+{
+	_cleanup_free_ char *text = permissions_text(item);
+	_cleanup_buf_ struct buf lines = BUF_TEXT;
+	const char *rest, *end;
+
+	/* The table truncates a cell that is much longer. */
+	if (width == 0 && strlen(text) > ONE_LINE_MAX)
+		width = ONE_LINE_MAX;
+	add_leading_cells(table, item, now_s);
 	for (rest = text; width > 0 && (end = strstr(rest, "; ")); rest = end + strlen("; ")) {
 		_cleanup_free_ char *phrase = xstrndup(rest, (size_t)(end - rest));
 
@@ -67,6 +91,37 @@ static void add_client(struct table *table, const cJSON *item, int64_t now_s, si
 			table_add(table, " ");
 	}
 	table_add(table, *rest ? rest : "-");
+}
+
+/* The table is never cut. If the names leave too little room, the terminal wraps the rows. */
+static void render_clients(const struct client_run *run, const cJSON *json, size_t width, struct buf *out)
+{
+	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
+	struct term endless = run->context->output_term;
+
+	endless.width = 0;
+	table_set_wide(table, run->options->detail == CMD_WIDE);
+	JSON_FOR_EACH (item, json_get(json, "items"))
+		add_client(table, item, run->state.taken_at, width);
+	add_client(table, json_get(json, "anonymous"), run->state.taken_at, width);
+	table_render(table, &endless, true, out);
+}
+
+static void print_clients(const struct client_run *run, const cJSON *json)
+{
+	const size_t screen = run->options->detail == CMD_WIDE ? 0 : run->context->output_term.width;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	render_clients(run, json, 0, &out);
+	if (screen > 0) {
+		/* The header line shows how much room the other columns need. */
+		const size_t used = strcspn(buf_text(&out), "\n") - strlen(columns[ARRAY_SIZE(columns) - 1].title);
+		const size_t left = screen > used + PERMISSIONS_WIDTH_MIN ? screen - used : PERMISSIONS_WIDTH_MIN;
+
+		buf_clear(&out);
+		render_clients(run, json, left < ONE_LINE_MAX ? left : ONE_LINE_MAX, &out);
+	}
+	fputs(buf_text(&out), run->context->output);
 }
 
 static void print_others(const struct client_run *run, const cJSON *others)
@@ -98,14 +153,10 @@ static void print_table(const struct client_run *run, const struct client_list *
 {
 	const struct cmd_context *context = run->context;
 	const bool is_wide = run->options->detail == CMD_WIDE;
-	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
-	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	table_set_wide(table, is_wide);
-	JSON_FOR_EACH (item, json_get(json, "items"))
-		add_client(table, item, run->state.taken_at, is_wide ? 0 : context->output_term.width / 3);
-	table_render(table, &context->output_term, true, &out);
-	fputs(list->count > 0 ? buf_text(&out) : "Found no client that the plugin has set up.\n", context->output);
+	print_clients(run, json);
+	if (list->count == 0)
+		cmd_print(context, "Found no client that the plugin has set up.");
 	if (run->secret.has_token)
 		cmd_print(context, "Tokens that others created: %d (%zu from logins)",
 		          (int)json_int_at(json, "otherTokens", 0), list->login_tokens);

@@ -7,7 +7,6 @@
 #include "consul/observe/inventory/token_holders.h"
 #include "consul/security/acl_lookup.h"
 #include "kube/rest/batch.h"
-#include "util/clock.h"
 
 /* These clients have a Secret in the servers' namespace. */
 static const struct {
@@ -440,114 +439,7 @@ int client_list_read_policies(struct client_list *list, const struct strv *more_
 	return acl_lookup_policies(list->client->caller, &names, &list->record, err);
 }
 
-static cJSON *time_json(int64_t at)
+bool client_list_has_token(const struct client_list *list, const cJSON *token)
 {
-	_cleanup_free_ char *text = at > 0 ? clock_format_rfc3339(at) : NULL;
-
-	return json_string(text);
-}
-
-/* The policies are read by name, because clients share them, and old versions of Consul cannot expand a token. */
-static void add_summary(struct strv *summaries, const cJSON *listed, const struct token_record *record)
-{
-	_cleanup_json_secret_ cJSON *token = cJSON_Duplicate(listed, true);
-	cJSON *expanded = cJSON_AddArrayToObject(token, "ExpandedPolicies");
-	_cleanup_free_ char *summary = NULL;
-
-	JSON_FOR_EACH (link, json_get(token, "Policies"))
-		if (json_string_at(link, "Name"))
-			cJSON_AddItemToArray(
-			    expanded, cJSON_Duplicate(token_record_policy(record, json_string_at(link, "Name")), true));
-	summary = acl_summary(token);
-	strv_add_once(summaries, summary);
-}
-
-static cJSON *describe(const struct client_entry *entry, const struct token_record *record)
-{
-	static const char *const statuses[] = {
-		"ok",      "secret-missing",      "token-missing",       "other-token", "not-checked",
-		"expired", "revoked-token-valid", "permissions-missing", "copied",      "former-token"
-	};
-	/* DNS uses the anonymous token, which is as old as the cluster. */
-	const int64_t created_at = str_equal(entry->kind, "dns") ? 0 : json_time_at(entry->token, "CreateTime");
-	cJSON *accessors = cJSON_CreateArray();
-	_cleanup_strv_ struct strv summaries = STRV_INIT;
-	_cleanup_free_ char *summary = NULL;
-
-	if (entry->token)
-		add_summary(&summaries, entry->token, record);
-	JSON_FOR_EACH (each, entry->tokens) {
-		cJSON_AddItemToArray(accessors, json_string(json_string_at(each, "AccessorID")));
-		add_summary(&summaries, each, record);
-	}
-	summary = entry->token ? strv_join(&summaries, "; another token: ", "; another token: ") : NULL;
-	return json_object(
-	    "kind", json_string(entry->kind), "name", json_string(entry->name), "namespace",
-	    json_string(entry->namespace_name), "status", json_string(statuses[entry->status]), "permissions",
-	    json_string(summary), "created",
-	    time_json(created_at ? created_at : json_time_at(entry->secret, "metadata.creationTimestamp")), "expires",
-	    time_json(entry->expired_at ? entry->expired_at : json_time_at(entry->token, "ExpirationTime")),
-	    "secretName", json_string(entry->secret_name), "accessors", accessors, NULL);
-}
-
-/* A management token with the plugin's description can also come from another cluster, so its secret decides. */
-static bool is_of_servers(const struct client_list *list, const cJSON *token)
-{
-	const char *description = json_string_at(token, "Description"), *secret = json_string_at(token, "SecretID");
-	const char *own = list->client->caller->access->found;
-
-	if (str_equal(description, "management token" CLIENT_DESCRIPTION_END))
-		return !own || !secret || str_equal(secret, "<hidden>") || str_equal(secret, own);
-	return str_equal(description, "readiness probe of the servers" CLIENT_DESCRIPTION_END) ||
-	       str_equal(description, "the servers themselves" CLIENT_DESCRIPTION_END);
-}
-
-static bool is_management(const cJSON *token)
-{
-	JSON_FOR_EACH (link, json_get(token, "Policies"))
-		if (str_equal(json_string_at(link, "ID"), ACL_MANAGEMENT_POLICY))
-			return true;
-	return false;
-}
-
-/* The policies are not read, because a tool such as Vault can create thousands of tokens. */
-static void add_others(const struct client_list *list, bool wants_management, cJSON *others)
-{
-	JSON_FOR_EACH (token, list->record.tokens) {
-		const char *accessor = json_string_at(token, "AccessorID");
-		_cleanup_free_ char *summary = NULL;
-
-		if (is_management(token) != wants_management || own_kind_of(token) || is_of_servers(list, token) ||
-		    token_record_find(&list->record, accessor))
-			continue;
-		summary = acl_summary(token);
-		cJSON_AddItemToArray(others,
-		                     json_object("accessor", json_string(accessor), "description",
-		                                 json_string(json_string_at(token, "Description")), "management",
-		                                 json_bool(wants_management), "permissions", json_string(summary),
-		                                 "created", time_json(json_time_at(token, "CreateTime")), "expires",
-		                                 time_json(json_time_at(token, "ExpirationTime")), NULL));
-	}
-}
-
-int client_list_describe(struct client_list *list, cJSON **ret_json, struct err *err)
-{
-	const struct client_secret *client = list->client;
-	const bool has_acls = client->has_token;
-	_cleanup_json_ cJSON *items = cJSON_CreateArray(), *others = cJSON_CreateArray();
-	int64_t other_count;
-
-	if (client_list_read_policies(list, NULL, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (entry, list->items, list->count)
-		cJSON_AddItemToArray(items, describe(entry, &list->record));
-	add_others(list, true, others);
-	add_others(list, false, others);
-	other_count = cJSON_GetArraySize(others) + (int64_t)list->login_tokens;
-	*ret_json = json_object(
-	    "apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("ClientList"), "acls",
-	    client->caller->server ? json_bool(has_acls) : NULL, "items", TAKE(items), "others",
-	    has_acls ? TAKE(others) : NULL, "otherTokens", has_acls ? json_int(other_count) : NULL, "loginTokens",
-	    has_acls ? json_int((int64_t)list->login_tokens) : NULL, "notChecked", json_strings(&list->notes), NULL);
-	return 0;
+	return own_kind_of(token) || token_record_find(&list->record, json_string_at(token, "AccessorID"));
 }

@@ -123,6 +123,58 @@ static void add_links(struct rules *rules, const cJSON *token, const cJSON *hold
 			add_unknown(rules, "templated policy", json_string_at(link, "TemplateName"));
 }
 
+static void add_token(struct rules *rules, const cJSON *token)
+{
+	JSON_FOR_EACH (policy, json_get(token, "ExpandedPolicies"))
+		add_policy(rules, policy);
+	add_links(rules, token, token);
+	JSON_FOR_EACH (role, json_get(token, "ExpandedRoles"))
+		add_links(rules, token, role);
+}
+
+static struct fact allows_write(const struct rules *rules)
+{
+	if (rules->is_management)
+		return fact_of(true);
+	for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
+		ARRAY_FOR_EACH (name, rules->names[i][WRITE].items, rules->names[i][WRITE].count)
+			if (!strv_contains(&rules->names[i][DENY], *name))
+				return fact_of(true);
+	return rules->unknown.count > 0 ? fact_unknown("some of its rules are unknown") : fact_of(false);
+}
+
+struct fact acl_can_write(const cJSON *token)
+{
+	_cleanup_(rules_release) struct rules rules = { 0 };
+
+	add_token(&rules, token);
+	return allows_write(&rules);
+}
+
+static void add_expanded_policy(struct rules *rules, const cJSON *token, const cJSON *link)
+{
+	const cJSON *policy = json_find(json_get(token, "ExpandedPolicies"), "Name", json_string_at(link, "Name"));
+
+	add_policy(rules, policy ? policy : link);
+}
+
+struct fact acl_link_can_write(const cJSON *token, const char *member, const cJSON *link)
+{
+	const cJSON *role = json_find(json_get(token, "ExpandedRoles"), "Name", json_string_at(link, "Name"));
+	_cleanup_(rules_release) struct rules rules = { 0 };
+
+	if (str_equal(member, "Policies")) {
+		add_expanded_policy(&rules, token, link);
+	} else if (role) {
+		JSON_FOR_EACH (policy, json_get(role, "Policies"))
+			add_expanded_policy(&rules, token, policy);
+		add_links(&rules, token, role);
+	} else {
+		add_unknown(&rules, "role", json_string_at(link, "Name"));
+	}
+	return allows_write(&rules);
+}
+
 static bool is_omitted(const struct rules *rules, size_t resource, size_t level, const char *name)
 {
 	const struct strv *services = &rules->names[SERVICE][WRITE];
@@ -201,11 +253,7 @@ char *acl_summary(const cJSON *token)
 	_cleanup_strv_ struct strv phrases = STRV_INIT;
 	_cleanup_free_ char *unknown = NULL, *text = NULL;
 
-	JSON_FOR_EACH (policy, json_get(token, "ExpandedPolicies"))
-		add_policy(&rules, policy);
-	add_links(&rules, token, token);
-	JSON_FOR_EACH (role, json_get(token, "ExpandedRoles"))
-		add_links(&rules, token, role);
+	add_token(&rules, token);
 	if (rules.is_management)
 		strv_add(&phrases, "full access (management token)");
 	else if (strv_contains(&rules.names[ACL][WRITE], "*") && rules.names[ACL][DENY].count == 0)

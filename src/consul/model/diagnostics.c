@@ -134,6 +134,8 @@ static void token_holders_release(struct token_holders *holders)
 	cJSON_Delete(holders->record);
 	cJSON_Delete(holders->recorded_tokens);
 	err_release(&holders->err);
+	cJSON_Delete(holders->anonymous);
+	err_release(&holders->anonymous_err);
 }
 
 void diagnostics_release(struct diagnostics *diagnostics)

@@ -219,6 +219,10 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		return -1;
 	if (!(wants & OBSERVE_CLIENTS))
 		return 0;
+	if ((wants & OBSERVE_HOLDERS) &&
+	    token_holders_read_anonymous(cluster->client, &cluster->access, state,
+	                                 cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
+		return -1;
 	return catalog_count_instances(cluster->client, &cluster->access, state,
 	                               cluster_deadline(cluster, REQUEST_VERDICT), err);
 }

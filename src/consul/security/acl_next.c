@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consul/model/migrations.h"
+#include "consul/model/tokens/own_policies.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -12,8 +13,7 @@
 #define RESET_INDEX  "reset index: "
 #define PROBE_HEADER "X-Consul-Token:"
 /* This is the ID of the policy global-management. The ID is used because the policy can be renamed. */
-#define GLOBAL_ID   "00000000-0000-0000-0000-000000000001"
-#define AGENT_RULES "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
+#define GLOBAL_ID "00000000-0000-0000-0000-000000000001"
 
 static const struct {
 	const char *name;
@@ -28,18 +28,17 @@ static const struct {
 	[ACL_AGENT] = {
 	    .name = "kubectl-consul-agent",
 	    .description = "the servers themselves, made by kubectl-consul",
-	    .rules = AGENT_RULES,
+	    .rules = OWN_RULES_OF_SERVERS,
 	},
 	[ACL_CLIENT] = {
 	    .name = "kubectl-consul-client",
 	    .description = "client agents, made by kubectl-consul",
-	    /* Since Consul 2.1, client agents watch the feature gates (documentation, "Feature gates"). */
-	    .rules = AGENT_RULES "\noperator = \"read\"",
+	    .rules = OWN_RULES_OF_AGENTS,
 	},
 	[ACL_DATAPLANE] = {
 	    .name = "kubectl-consul-dataplane",
 	    .description = "consul-dataplane, made by kubectl-consul",
-	    .rules = "service_prefix \"\" { policy = \"write\" }\nnode_prefix \"\" { policy = \"read\" }",
+	    .rules = OWN_RULES_OF_DATAPLANE,
 	},
 };
 

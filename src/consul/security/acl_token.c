@@ -5,6 +5,7 @@
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
 #include "consul/model/migrations.h"
+#include "consul/model/tokens/own_policies.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -213,8 +214,7 @@ int snapshot_token_add(struct kube_client *client, const struct cluster_state *s
                        const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
                        struct err *err)
 {
-	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot",
-		                                .rules = MANAGES "\noperator = \"read\"" };
+	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot", .rules = OWN_RULES_OF_SNAPSHOTS };
 	const struct acl_caller caller = { client, leader, access, deadline_ms, *lease };
 	_cleanup_free_ char *accessor = NULL;
 	_cleanup_secret_ char *token = NULL;

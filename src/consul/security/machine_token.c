@@ -3,10 +3,11 @@
 #include "acl_setup.h"
 #include "consul/security/acl_edits.h"
 #include "consul/agent/http.h"
+#include "consul/model/tokens/own_policies.h"
 #include "util/json.h"
 
 /* Since Consul 2.1, client agents poll the feature gates, which requires operator:read. */
-static const struct acl_grant grant = { .policy = "kubectl-consul-machine", .rules = "operator = \"read\"" };
+static const struct acl_grant grant = { .policy = "kubectl-consul-machine", .rules = OWN_RULES_OF_MACHINES };
 
 static cJSON *policy_links(void)
 {

@@ -42,6 +42,7 @@ struct token_entry {
 	int64_t index;
 	bool is_recorded;    /* False for a token that was recognized by its description. The next write records it. */
 	bool is_held;        /* The client's Secret has this token. The caller sets it after the comparison. */
+	bool is_newer;       /* The token is valid and unrecorded, and newer than all that is recorded of its client. */
 	const cJSON *listed; /* Points into token_record.tokens. NULL if Consul does not have the token. */
 	size_t previous;     /* Private: the position of the client's previous entry plus one, or 0. */
 };
@@ -62,7 +63,7 @@ struct token_record {
 	size_t count;
 
 	/* The following members are private. */
-	struct str_index by_accessor, last_of_client;
+	struct str_index by_accessor, last_of_client, outdated_options;
 	struct json_index data_index, policy_index;
 };
 
@@ -78,6 +79,10 @@ void token_record_release(struct token_record *record);
 /*
  * Decodes the entries, and matches them with the tokens by accessor ID. A token without an entry gets one if its
  * description names a client. Such a token becomes current only if the record knows no token of that client.
+ *
+ * Kubernetes can also be restored, so the record can be older than Consul. If a client has a newer token instead of the
+ * recorded one, no token of the client is current. Its recorded options are then ignored and no longer encoded, unless
+ * the newer token has all of them, because they may have been taken away on purpose.
  */
 void token_record_compare(struct token_record *record);
 
@@ -103,6 +108,9 @@ void token_record_add_policy(struct token_record *record, const char *name, cJSO
 
 /* Returns the client's recorded options for grants_decode, or NULL. */
 const char *token_record_options(const struct token_record *record, const char *client);
+
+/* Returns a token of the client that shows the record to be outdated, or NULL. */
+const struct token_entry *token_record_newer(const struct token_record *record, const char *client);
 
 /* Returns whether the record lists any token of the client. */
 bool token_record_knows(const struct token_record *record, const char *client);

@@ -22,4 +22,8 @@ char *token_holders_secret_token(const cJSON *secret) __attribute__((warn_unused
 int token_holders_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Reads the anonymous token, or why it cannot be read, into state->diagnostics.tokens. Fails only when interrupted. */
+int token_holders_read_anonymous(struct kube_client *client, const struct access *access, struct cluster_state *state,
+				 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -1,6 +1,6 @@
 /*
  * Findings 645 to 648 report clients that have lost their ACL token, or that cannot get a token or a mesh certificate.
- * Findings 658 and 659 report tokens that differ from the record of access.
+ * Findings 658, 659 and 663 report tokens that differ from the record of access.
  */
 #include "consul/health/evidence/log_quotes.h"
 
@@ -221,6 +221,20 @@ static void report_lost_access(struct diagnosis *diagnosis, const struct token_e
 	replace_string(&finding->command, client_key_command(entry->client, cluster_state_target(diagnosis->state)));
 }
 
+static void report_outdated_record(struct diagnosis *diagnosis, const struct token_entry *entry)
+{
+	_cleanup_free_ char *client = client_key_text(entry->client);
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_RECORD_OUTDATED, NULL,
+	                  "the record of access is outdated: %s has a newer ACL token, with the accessor ID %s", client,
+	                  entry->accessor);
+
+	finding_guess(finding,
+	              "configmap/%s" CLIENTS_SUFFIX " was restored from a backup, or a command could not update it",
+	              diagnosis->state->set.name);
+	replace_string(&finding->command, client_key_command(entry->client, cluster_state_target(diagnosis->state)));
+}
+
 /* A lost token in a Secret has its own finding. */
 static void check_record(struct diagnosis *diagnosis)
 {
@@ -236,6 +250,8 @@ static void check_record(struct diagnosis *diagnosis)
 		_cleanup_(grants_release) struct grants missing = { 0 };
 		const enum token_difference difference = token_entry_difference(&record, entry, &missing);
 
+		if (entry->is_newer && entry == token_record_newer(&record, entry->client))
+			report_outdated_record(diagnosis, entry);
 		if (difference == TOKEN_LOST && entry->expires_at > 0 &&
 		    entry->expires_at <= record.now_s + EXPIRY_MARGIN_S)
 			continue;

@@ -1,6 +1,7 @@
 /* This file collects everything that was not read into assessment->gaps, and decides whether the result is complete. */
 #include "consul/health/remedies/remedy.h"
 
+#include "consul/model/acl_summary.h"
 #include "util/mem.h"
 
 #define NO_LIST "no permission to list them"
@@ -27,6 +28,7 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 {
 	const struct investigation *investigation = &diagnostics->investigation;
 	const struct network_policies *policies = &diagnostics->policies;
+	_cleanup_err_ struct err unknown_rules = ERR_INIT;
 
 	gaps_add(gaps, GAP_NETWORK, "Services", &diagnostics->clients.services_err, NO_LIST);
 	gaps_add(gaps, GAP_NETWORK, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
@@ -35,6 +37,10 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 	gaps_add(gaps, GAP_CATALOG, "whether services have healthy instances", &diagnostics->clients.unhealthy_err,
 	         NULL);
 	gaps_add(gaps, GAP_CLIENTS, "the ACL tokens of some clients", &diagnostics->tokens.err, NULL);
+	gaps_add(gaps, GAP_CLIENTS, "access without a token", &diagnostics->tokens.anonymous_err, NULL);
+	if (diagnostics->tokens.anonymous && fact_is_unknown(acl_can_write(diagnostics->tokens.anonymous)))
+		err_set(&unknown_rules, ERR_REFUSED, "some rules of the anonymous token are unknown");
+	gaps_add(gaps, GAP_CLIENTS, "access without a token", &unknown_rules, NULL);
 	gaps_add(gaps, GAP_CAUSES, "events", &investigation->events_err, NO_LIST);
 	gaps_add(gaps, GAP_CAUSES, "changes of the pod template", &investigation->changes_err,
 	         "no permission to list controllerrevisions");

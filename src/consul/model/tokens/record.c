@@ -20,6 +20,7 @@ void token_record_release(struct token_record *record)
 	cJSON_Delete(record->policies);
 	str_index_release(&record->by_accessor);
 	str_index_release(&record->last_of_client);
+	str_index_release(&record->outdated_options);
 	json_index_release(&record->data_index);
 	json_index_release(&record->policy_index);
 	free(record->installation);
@@ -72,6 +73,8 @@ struct token_entry *token_record_current(const struct token_record *record, cons
 
 const char *token_record_options(const struct token_record *record, const char *client)
 {
+	if (str_index_find(&record->outdated_options, client, NULL))
+		return NULL;
 	if (record->data_index.count == 0)
 		return cJSON_GetStringValue(json_get(record->data, client));
 	return cJSON_GetStringValue(json_index_get(&record->data_index, client));
@@ -83,6 +86,14 @@ bool token_record_knows(const struct token_record *record, const char *client)
 		if (entry->is_recorded)
 			return true;
 	return false;
+}
+
+const struct token_entry *token_record_newer(const struct token_record *record, const char *client)
+{
+	TOKEN_RECORD_FOR_CLIENT (entry, record, client)
+		if (entry->is_newer)
+			return entry;
+	return NULL;
 }
 
 const cJSON *token_record_policy(const struct token_record *record, const char *name)
@@ -147,6 +158,34 @@ static void adopt(struct token_record *record, struct token_entry *entry)
 		entry->index = json_int_at(entry->listed, "ModifyIndex", 0);
 }
 
+/* The UI's token is replaced on each request and has no options, so its record cannot mislead. */
+static bool is_newer_than_record(const struct token_record *record, const struct token_entry *entry)
+{
+	if (entry->is_recorded || !token_entry_is_valid(record, entry) || client_key_is_ui(entry->client))
+		return false;
+	TOKEN_RECORD_FOR_CLIENT (other, record, entry->client)
+		if (other->is_recorded && other->changed_at > json_time_at(entry->listed, "CreateTime"))
+			return false;
+	return token_record_knows(record, entry->client);
+}
+
+static void distrust_replaced_token(struct token_record *record, const struct token_entry *newer)
+{
+	struct token_entry *current = token_record_current(record, newer->client);
+	const char *options = token_record_options(record, newer->client);
+	_cleanup_(grants_release) struct grants recorded = { 0 }, missing = { 0 };
+	_cleanup_err_ struct err damaged = ERR_INIT;
+
+	if (current && token_entry_is_valid(record, current))
+		return;
+	if (current)
+		current->state = TOKEN_FORMER;
+	if (options && grants_decode(&recorded, options, &damaged) == 0)
+		grants_add_missing(&missing, &recorded, newer->listed);
+	if (grants_count(&missing) > 0)
+		str_index_set(&record->outdated_options, newer->client, 0);
+}
+
 void token_record_compare(struct token_record *record)
 {
 	JSON_FOR_EACH (policy, record->policies)
@@ -169,6 +208,11 @@ void token_record_compare(struct token_record *record)
 			entry->expires_at = json_time_at(token, "ExpirationTime");
 		if (!entry->is_recorded)
 			adopt(record, entry);
+	}
+	ARRAY_FOR_EACH (entry, record->entries, record->count) {
+		entry->is_newer = is_newer_than_record(record, entry);
+		if (entry->is_newer)
+			distrust_replaced_token(record, entry);
 	}
 }
 
@@ -259,7 +303,7 @@ static bool has_client_expired(const struct token_record *record, const struct t
 	return true;
 }
 
-/* Adds the keys that leave the record to ret_omitted: accessor IDs, and the keys of expired clients. */
+/* Adds the keys that leave the record to ret_omitted: accessor IDs, and the keys of expired or outdated options. */
 static void list_omitted(const struct token_record *record, struct str_index *ret_omitted)
 {
 	_cleanup_json_ cJSON *clients = parse_value(json_index_get(&record->data_index, TOKEN_RECORD_DECLARED));
@@ -277,6 +321,9 @@ static void list_omitted(const struct token_record *record, struct str_index *re
 			str_index_set(ret_omitted, entry->client, 0);
 		}
 	}
+	ARRAY_FOR_EACH (entry, record->entries, record->count)
+		if (str_index_find(&record->outdated_options, entry->client, NULL))
+			str_index_set(ret_omitted, entry->client, 0);
 	if (count > 0)
 		qsort(former, count, sizeof(*former), compare_worth);
 	for (size_t i = TOKEN_RECORD_FORMER_MAX; i < count; i++)

@@ -1,6 +1,6 @@
 #include "consul/observe/inventory/token_holders.h"
 
-#include "consul/agent/http.h"
+#include "consul/agent/acl_anonymous.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "consul/model/tokens/record.h"
@@ -16,7 +16,6 @@ enum { CONFIRMED_MAX = 8 };
 struct stored_token {
 	char *secret;
 	struct lost_secret holder;
-	bool is_listed;
 };
 
 struct holders_check {
@@ -27,7 +26,9 @@ struct holders_check {
 	struct login_tokens *logins;
 	struct stored_token *stored;
 	size_t stored_count;
+	struct str_index listed_secrets;
 	cJSON *record, *recorded_tokens;
+	struct json_index record_index;
 };
 
 static void holders_check_release(struct holders_check *check)
@@ -38,6 +39,8 @@ static void holders_check_release(struct holders_check *check)
 		free(token->holder.command);
 	}
 	free(check->stored);
+	str_index_release(&check->listed_secrets);
+	json_index_release(&check->record_index);
 	cJSON_Delete(check->record);
 	cJSON_Delete(check->recorded_tokens);
 }
@@ -126,6 +129,7 @@ static int read_record(struct holders_check *check, const struct cluster_state *
 	if (!manifest_is_ours(config_map) || !json_get(config_map, "data"))
 		return 0;
 	check->record = cJSON_Duplicate(json_get(config_map, "data"), true);
+	check->record_index = json_index_of(check->record);
 	check->recorded_tokens = cJSON_CreateArray();
 	return 0;
 }
@@ -135,9 +139,10 @@ static int read_record(struct holders_check *check, const struct cluster_state *
 static void take_recorded_token(struct holders_check *check, const cJSON *json)
 {
 	const char *accessor = json_string_at(json, "AccessorID");
+	_cleanup_free_ char *client = client_key_described(json_string_at(json, "Description"));
 	cJSON *copy;
 
-	if (!accessor || !json_get(check->record, accessor))
+	if (!check->record || (!client && !json_index_get(&check->record_index, accessor)))
 		return;
 	copy = cJSON_Duplicate(json, true);
 	json_free_secret(cJSON_DetachItemFromObjectCaseSensitive(copy, "SecretID"));
@@ -149,8 +154,8 @@ static int take_token(void *context, const cJSON *json, struct err *err)
 	struct holders_check *check = context;
 	const char *secret = json_string_at(json, "SecretID");
 
-	ARRAY_FOR_EACH (token, check->stored, check->stored_count)
-		token->is_listed |= str_equal(token->secret, secret);
+	if (secret && check->stored_count > 0 && str_is_empty(json_string_at(json, "AuthMethod")))
+		str_index_set(&check->listed_secrets, secret, 0);
 	take_recorded_token(check, json);
 	login_tokens_take(check->logins, json);
 	if (check->logins->count > CATALOG_MAX)
@@ -183,7 +188,7 @@ static int confirm_unlisted(struct holders_check *check, struct token_holders *h
 		_cleanup_agent_call_ struct agent_call call =
 		    AGENT_CALL(.path = "/v1/acl/token/self", .token = token->secret);
 
-		if (token->is_listed)
+		if (str_index_find(&check->listed_secrets, token->secret, NULL))
 			continue;
 		if (agent_call(check->client, check->server, check->access, &call, check->deadline_ms, err) < 0)
 			return -1;
@@ -310,4 +315,23 @@ int token_holders_read(struct kube_client *client, const struct access *access, 
 			return -1;
 	}
 	return confirm_unlisted(&check, holders, err) < 0 ? note_failure(holders, err) : 0;
+}
+
+int token_holders_read_anonymous(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                                 int64_t deadline_ms, struct err *err)
+{
+	struct token_holders *holders = &state->diagnostics.tokens;
+	const struct server *server = cluster_state_claimed_leader(state);
+
+	if (!server || server->view.self.acls_enabled != 1 || server->view.self.acls_allow == 1)
+		return 0;
+	if (server->view.via != VIA_TUNNEL)
+		err_set(&holders->anonymous_err, ERR_REFUSED, "this check needs port forwarding");
+	else if (acl_anonymous_read(client, server, access, deadline_ms, &holders->anonymous, err) == 0)
+		return 0;
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	if (err_is_set(err))
+		err_move(&holders->anonymous_err, err);
+	return 0;
 }

@@ -38,6 +38,7 @@ UNREAD_LINES = (r'\[INFO\] +agent(?!.*(New leader|serf.lan: serf: EventMember|Re
 # A log keeps this many of the last repetitions of a line, which are at least this far apart.
 REPETITIONS, APART_S = 4, 7
 
+ANONYMOUS_ACCESSOR = '00000000-0000-0000-0000-000000000002'  # It is no secret, and `health` requests it by this ID.
 certificates, gossip_keys, tokens = {}, {}, {}
 
 
@@ -147,6 +148,8 @@ def read_part(capture):
 
 
 def hide_token(token):
+    if token == ANONYMOUS_ACCESSOR:
+        return token
     return tokens.setdefault(token, f'{TOKEN_PREFIX}0000-4000-8000-{len(tokens) + 1:012}')
 
 

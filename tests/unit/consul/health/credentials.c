@@ -361,3 +361,59 @@ Test(credentials, a_token_that_expires_during_the_observation_is_not_lost)
 	record_token("id", later, false);
 	cr_expect_not_null(find("recorded-access-lost"));
 }
+
+static void list_unrecorded_token(int64_t created_at)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(created_at);
+	cJSON *tokens = state.diagnostics.tokens.recorded_tokens;
+
+	cJSON_DeleteItemFromArray(tokens, 0);
+	cJSON_AddItemToArray(tokens, json_object("AccessorID", json_string("other"), "CreateTime", json_string(time),
+	                                         "Description", json_string("token ci, made by kubectl-consul"), NULL));
+}
+
+Test(credentials, only_a_newer_unrecorded_token_shows_that_the_record_is_outdated)
+{
+	record_token("id", "\"state\":\"current\",\"at\":1000,\"index\":5", false);
+	list_unrecorded_token(999);
+	cr_expect_null(find("record-outdated"));
+	cr_expect_not_null(find("recorded-access-lost"));
+	list_unrecorded_token(1000);
+	cr_expect_not_null(find("record-outdated"));
+	cr_expect_null(find("recorded-access-lost"));
+}
+
+#define READER         "{\"Name\":\"reader\",\"Rules\":\"node_prefix \\\"\\\" { policy = \\\"read\\\" }\"}"
+#define WRITER         "{\"Name\":\"writer\",\"Rules\":\"key_prefix \\\"a/\\\" { policy = \\\"write\\\" }\"}"
+#define DENIER         "{\"Name\":\"denier\",\"Rules\":\"key_prefix \\\"a/\\\" { policy = \\\"deny\\\" }\"}"
+#define POLICIES(list) "\"Policies\":[" list "],\"ExpandedPolicies\":[" list "]"
+
+Test(credentials, advises_to_detach_only_what_lets_the_anonymous_token_write)
+{
+	static const struct {
+		const char *token, *advice; /* The advice is NULL if there is no finding. */
+	} rows[] = {
+		{ "{}", NULL },
+		{ "{" POLICIES(READER) "}", NULL },
+		{ "{" POLICIES(WRITER "," DENIER) "}", NULL },
+		{ "{\"Roles\":[{\"Name\":\"unread\"}]}", NULL },
+		{ "{" POLICIES(WRITER "," READER) ",\"Roles\":[{\"Name\":\"unread\"}]}",
+		  "000002 -policy-name reader -role-name unread" },
+		{ "{" POLICIES(WRITER) "}", "acl policy delete -name kubectl-consul-placeholder" },
+		{ "{" POLICIES(READER) ",\"ServiceIdentities\":[{\"ServiceName\":\"web\"}]}",
+		  "000002 -policy-name reader" },
+		{ "{" POLICIES(WRITER) ",\"TemplatedPolicies\":[{\"TemplateName\":\"builtin/dns\"}]}",
+		  "explain anonymous-writes" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		const struct finding *finding;
+
+		cJSON_Delete(state.diagnostics.tokens.anonymous);
+		state.diagnostics.tokens.anonymous = cJSON_Parse(row->token);
+		finding = find("anonymous-writes");
+		cr_assert_eq(finding != NULL, row->advice != NULL, "%s", row->token);
+		if (finding)
+			cr_expect(str_ends_with(finding->command, row->advice), "%s", finding->command);
+	}
+}
