@@ -22,10 +22,14 @@ static const char *annotation_of(const cJSON *set, const char *key)
 
 /* ------------------------------------------------------------------------------------------------- deploy */
 
+static cJSON *server_config_of(const cJSON *set)
+{
+	return cJSON_Parse(json_string_at(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SERVER));
+}
+
 static void decode_modes(const cJSON *set, const cJSON *run, bool is_paused, struct unfinished_change *change)
 {
-	_cleanup_json_ cJSON *config =
-	    cJSON_Parse(json_string_at(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SERVER));
+	_cleanup_json_ cJSON *config = server_config_of(set);
 	const enum manifest_tls live = manifest_tls_of(config);
 	const char *wanted = annotation_of(set, MANIFEST_ANNOTATION_TLS);
 	const bool changes_tls = manifest_tls_named(wanted, live) != live;
@@ -40,6 +44,20 @@ static void decode_modes(const cJSON *set, const cJSON *run, bool is_paused, str
 	/* A run that only sets the policy pauses before its first change, and so has not recorded its goal. */
 	goal->denies |= is_paused && !changes_tls && manifest_acls_of(config) == MANIFEST_ACLS_ALLOW;
 	change->lacks_https = goal->enables_tls && live == MANIFEST_TLS_ACCEPTED && is_rolling;
+}
+
+/*
+ * A rollback that pauses before its first change has not recorded its goal. The StatefulSet then still has the opposite
+ * goal, of the run that is undone, and clients would be set up for the wrong mode.
+ */
+static void reverse_tls(const cJSON *set, struct unfinished_goal *goal)
+{
+	_cleanup_json_ cJSON *config = server_config_of(set);
+
+	if (goal->enables_tls == goal->disables_tls || !manifest_tls_is_changing(manifest_tls_of(config)))
+		return;
+	goal->disables_tls = goal->ends_without_tls = goal->enables_tls;
+	goal->enables_tls = !goal->disables_tls;
 }
 
 struct unfinished_change unfinished_deploy_of(const cJSON *set)
@@ -59,6 +77,8 @@ struct unfinished_change unfinished_deploy_of(const cJSON *set)
 	snprintf(goal->revision, sizeof(goal->revision), "%s", revision ? revision : "");
 	goal->is_rollback = paused ? str_equal(paused, MANIFEST_PAUSED_ROLLBACK) : json_bool_at(run, "rollback", false);
 	change.has_later_run = str_equal(paused, MANIFEST_PAUSED_EARLIER);
+	if (goal->is_rollback && run && !json_bool_at(run, "rollback", false))
+		reverse_tls(set, goal);
 
 	/* Another tool can complete the change, and leave the mark of its pause behind. */
 	affects_clients = goal->enables_tls || goal->disables_tls || goal->denies;
