@@ -41,7 +41,7 @@ enum deploy_mode {
 struct deploy_options {
 	struct cluster_settings given;
 	const char *config_path;
-	const char *values_path;
+	struct strv values_paths;
 	enum deploy_show show_values;
 	enum deploy_secrets_part secrets;
 	bool values_schema;

@@ -50,14 +50,32 @@ struct values_file {
 	cJSON *keys; /* the keys that correspond to options, with their values as strings; NULL if there are none */
 };
 
+/* The text of one values file, which ends with a NUL, and its printable name for errors. Both are borrowed. */
+struct values_source {
+	const char *name;
+	const char *text;
+	size_t length;
+};
+
 /*
- * Parses a values file in YAML or JSON, which must be empty or contain one object. Keys without a value are ignored,
+ * Parses one or more values files, merges them (consul/manifest/values_merge.h), and validates the result.
+ *
+ * A file is in YAML or JSON, and must be empty or contain one object. Keys without a value are ignored,
  * except in security contexts. A label or an annotation without a value is an error. Fails with ERR_CONFIG and lists
  * the first problems, with line numbers for unknown keys and wrong types. Fails with ERR_TOO_LARGE if the values exceed
  * VALUES_TEXT_MAX. options may be NULL.
  */
-int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
-		 struct err *err) __attribute__((warn_unused_result));
+int values_parse_all(const struct values_source *sources, size_t count, const struct values_options *options,
+		     struct values_file *ret_file, struct err *err) __attribute__((warn_unused_result));
+
+/* Works like values_parse_all, for one text without a name. */
+__attribute__((warn_unused_result)) static inline int values_parse(const char *text, size_t length,
+								   const struct values_options *options,
+								   struct values_file *ret_file, struct err *err)
+{
+	return values_parse_all(&(struct values_source){ NULL, text, length }, 1, options, ret_file, err);
+}
+
 void values_file_release(struct values_file *file);
 
 /*

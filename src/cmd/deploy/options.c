@@ -20,9 +20,9 @@ static const char *const secrets_choices[] = { "all", "none", "only", NULL };
  * (consul/manifest/settings.h).
  */
 static const struct option cluster_options[] = {
-	CMD_OPTION_FILE(struct deploy_options, values_path, "values",
-	                "Values file (YAML or JSON), or - for standard input. Options override the file. See "
-	                "`kubectl consul explain values`."),
+	DEPLOY_OPTION(values_paths, OPTION_LIST, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Values file (YAML or JSON), or - for standard input. Can be repeated. "
+	                      "Options override the files. See `kubectl consul explain values`."),
 	CMD_OPTION_FILE(struct deploy_options, config_path, "set-config",
 	                "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
 	                "('log_level = \"DEBUG\"'). Replaces all earlier additional settings; {} removes them. "
@@ -257,7 +257,7 @@ static int check(const struct cmd_context *context, struct err *err)
 		given = "name";
 	if (options->files.count > 0 && given)
 		return err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files%s", given,
-		               options->values_path ? "" : ". " DEPLOY_FILES_HINT);
+		               options->values_paths.count > 0 ? "" : ". " DEPLOY_FILES_HINT);
 	if (check_pairs(context, err) < 0)
 		return -1;
 	if (!options->authority.certificate != !options->authority.key)
@@ -317,16 +317,46 @@ static bool is_overruled(const struct cmd_context *context, const char *name)
 	       (str_equal(name, "acls") && option_was_given(words, "acl-default-policy"));
 }
 
-static int read_values(const char *path, struct values_file *ret_file, struct err *err)
+static bool is_standard_input(const char *path)
 {
-	_cleanup_buf_ struct buf text = BUF_INIT(VALUES_FILE_MAX);
-	_cleanup_free_ char *shown = str_visible(path, 512);
+	return str_equal(path, "-") || str_equal(path, "/dev/stdin");
+}
 
-	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
-		return err_wrap(err, "--values");
-	if (values_parse(buf_text(&text), text.len, deploy_file_options, ret_file, err) < 0)
-		return err_wrap(err, "--values %s", shown);
+static int check_standard_input(const struct deploy_options *options, struct err *err)
+{
+	size_t readers = is_standard_input(options->config_path);
+
+	ARRAY_FOR_EACH (path, options->values_paths.items, options->values_paths.count)
+		readers += is_standard_input(*path);
+	if (readers > 1)
+		return err_set(err, ERR_USAGE,
+		               "standard input can be read only once: pass - to only one --values or --set-config");
 	return 0;
+}
+
+static int read_values(struct deploy_options *options, struct err *err)
+{
+	_cleanup_strv_ struct strv strings = STRV_INIT;
+	_cleanup_free_ struct values_source *sources = NULL;
+	size_t count = 0;
+
+	if (check_standard_input(options, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (path, options->values_paths.items, options->values_paths.count) {
+		_cleanup_buf_ struct buf text = BUF_INIT(VALUES_FILE_MAX);
+		char *name, *contents;
+		size_t length;
+
+		if (file_read_text(str_equal(*path, "-") ? "/dev/stdin" : *path, &text, err) < 0)
+			return err_wrap(err, "--values");
+		length = text.len;
+		contents = buf_detach(&text);
+		name = str_visible(*path, 512);
+		*ARRAY_PUSH(sources, count) = (struct values_source){ name, contents, length };
+		strv_take(&strings, name);
+		strv_take(&strings, contents);
+	}
+	return values_parse_all(sources, count, deploy_file_options, &options->file, err);
 }
 
 /*
@@ -339,7 +369,7 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 	_cleanup_(option_words_release) struct option_words of_schedule = OPTION_WORDS_INIT;
 	const cJSON *schedule;
 
-	if (read_values(options->values_path, &options->file, err) < 0)
+	if (read_values(options, err) < 0)
 		return -1;
 	for (const struct option *option = deploy_option_table; option->name; option++) {
 		const char *text = option->key ? json_string_at(options->file.keys, option->key) : NULL;
@@ -383,7 +413,7 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	 * --values cannot be combined with -f or with the options in the array `alone`. If the user has combined them,
 	 * do not read the values file, so that an error in the file does not hide the usage error.
 	 */
-	if (ret_options->values_path && ret_options->files.count == 0 && !first_given(context, alone)) {
+	if (ret_options->values_paths.count > 0 && ret_options->files.count == 0 && !first_given(context, alone)) {
 		strv_add_all(&words.given, &context->words->given);
 		if (take_file(context, ret_options, &words, err) < 0)
 			return -1;

@@ -8,6 +8,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/manifest/user_config.h"
+#include "consul/manifest/values_merge.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "kube/objects/quota.h"
@@ -35,8 +36,8 @@ static char *path_of(const char *above, const char *key)
 /* This struct collects the problems that are found in the keys of a values file. */
 struct problems {
 	struct strv *list;
-	const char *text; /* the contents of the file */
-	size_t length;
+	const struct values_source *sources;
+	size_t source_count;
 };
 
 /* Adds a problem, with the line number of the key at path if the file contains that key. path may be NULL. */
@@ -44,11 +45,12 @@ __attribute__((format(printf, 3, 4))) static void add_problem(struct problems *p
                                                               const char *format, ...)
 {
 	_cleanup_free_ char *problem = FORMAT_ARGUMENTS(format);
-	size_t line =
-	    path && problems->list->count < PROBLEMS_SHOWN ? yaml_line_of(problems->text, problems->length, path) : 0;
+	_cleanup_free_ char *place = NULL;
 
-	if (line > 0)
-		strv_addf(problems->list, "line %zu: %s", line, problem);
+	if (path && problems->list->count < PROBLEMS_SHOWN)
+		place = values_locate(problems->sources, problems->source_count, path);
+	if (place)
+		strv_addf(problems->list, "%s: %s", place, problem);
 	else
 		strv_add(problems->list, problem);
 }
@@ -479,14 +481,13 @@ static int fail(const struct strv *problems, struct err *err)
 	return err_set(err, ERR_CONFIG, "%s", text);
 }
 
-static int check_keys(cJSON *file, const struct values_options *options, const char *text, size_t length,
+static int check_keys(cJSON *file, const struct values_field *fields, const struct values_source *sources, size_t count,
                       struct err *err)
 {
-	_cleanup_free_ struct values_field *fields = values_all_fields(options);
 	_cleanup_strv_ struct strv problems = STRV_INIT;
 
 	check_object(&(struct values_field){ .fields = fields }, file, "",
-	             &(struct problems){ &problems, text, length });
+	             &(struct problems){ &problems, sources, count });
 	return problems.count > 0 ? fail(&problems, err) : 0;
 }
 
@@ -553,19 +554,20 @@ void values_file_release(struct values_file *file)
 	*file = (struct values_file){ 0 };
 }
 
-int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
-                 struct err *err)
+/* Leaves *ret_values NULL if the file contains no document. */
+static int parse_source(const struct values_source *source, cJSON **ret_values, struct err *err)
 {
-	_cleanup_json_ cJSON *documents = NULL, *values = NULL, *keys = NULL;
+	_cleanup_json_ cJSON *documents = NULL, *values = NULL;
 
-	if (yaml_parse(text, length, &documents, err) < 0 || yaml_check_keys(text, length, err) < 0)
+	if (yaml_parse(source->text, source->length, &documents, err) < 0)
+		return -1;
+	if (yaml_check_keys(source->text, source->length, err) < 0)
 		return -1;
 	if (cJSON_GetArraySize(documents) > 1)
 		return err_set(err, ERR_CONFIG, "the file must contain one document");
 	values = cJSON_DetachItemFromArray(documents, 0);
-	ret_file->is_blank = !values;
 	if (!values)
-		values = cJSON_CreateObject();
+		return 0;
 	if (!cJSON_IsObject(values))
 		return err_set(err, ERR_CONFIG,
 		               "the file must contain a mapping of keys to values, with keys such as \"resources:\"");
@@ -582,11 +584,57 @@ int values_parse(const char *text, size_t length, const struct values_options *o
 		    err,
 		    "use this file with helm; to list the keys that deploy accepts: kubectl consul explain values");
 	}
-	if (check_keys(values, options, text, length, err) < 0)
+	*ret_values = TAKE(values);
+	return 0;
+}
+
+static int blame(const char *name, struct err *err)
+{
+	return name ? err_wrap(err, "--values %s", name) : -1;
+}
+
+/* A file without any text is usually the output of a command that has failed, and the other files would hide that. */
+static int merge_sources(const struct values_source *sources, size_t count, const struct values_field *fields,
+                         cJSON **ret_values, struct err *err)
+{
+	_cleanup_json_ cJSON *merged = NULL;
+
+	ARRAY_FOR_EACH (source, sources, count) {
+		_cleanup_json_ cJSON *values = NULL;
+
+		if (count > 1 && strspn(source->text, " \t\r\n") == source->length) {
+			err_set(err, ERR_CONFIG, "the file is empty");
+			err_hint(err, "if the file is meant to change nothing, write {} in it");
+			return blame(source->name, err);
+		}
+		if (parse_source(source, &values, err) < 0)
+			return blame(source->name, err);
+		if (merged)
+			values_merge(fields, merged, values);
+		else
+			merged = TAKE(values);
+	}
+	*ret_values = TAKE(merged);
+	return 0;
+}
+
+int values_parse_all(const struct values_source *sources, size_t count, const struct values_options *options,
+                     struct values_file *ret_file, struct err *err)
+{
+	_cleanup_free_ struct values_field *fields = values_all_fields(options);
+	_cleanup_json_ cJSON *values = NULL, *keys = NULL;
+	const char *name = count > 1 ? "(merged)" : sources->name;
+
+	if (merge_sources(sources, count, fields, &values, err) < 0)
 		return -1;
+	ret_file->is_blank = !values;
+	if (!values)
+		values = cJSON_CreateObject();
+	if (check_keys(values, fields, sources, count, err) < 0)
+		return blame(name, err);
 	keys = take_keys(values);
 	if (check(values, err) < 0)
-		return -1;
+		return blame(name, err);
 	ret_file->values = TAKE(values);
 	ret_file->keys = TAKE(keys);
 	return 0;

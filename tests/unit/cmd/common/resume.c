@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cmd/common/resume.h"
+#include "cmd/deploy.h"
 #include "consul/model/settings/shell_parse.h"
 #include "kube/config/printed_command.h"
 #include "util/mem.h"
@@ -121,4 +122,14 @@ Test(resume, includes_every_flag_of_every_command)
 		}
 	}
 	cr_assert_gt(checked, 0);
+}
+
+Test(resume, keeps_all_values_files_in_their_order)
+{
+	const struct command deploy = { .name = "deploy",
+		                        .options = deploy_option_table,
+		                        .options_size = sizeof(struct deploy_options) };
+	_cleanup_free_ char *printed = resume(&deploy, WORDS("--values=b.yaml", "--yes", "--values", "a b.yaml"), NULL);
+
+	cr_expect_str_eq(printed, "kubectl consul deploy --values b.yaml --values 'a b.yaml' --yes -n prod");
 }
