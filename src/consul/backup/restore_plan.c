@@ -198,8 +198,8 @@ static const char *earlier_undo_of(const struct journal_restore *unfinished)
 		return NULL;
 	if (unfinished->earlier_undo)
 		return unfinished->earlier_undo;
-	/* Earlier releases recorded only the name of a stored copy. */
-	return unfinished->undo ? unfinished->undo : unfinished->copy;
+	/* `undo` can be the copy's time, which this run's copy or a backup may share by now. */
+	return unfinished->copy ? unfinished->copy : unfinished->undo;
 }
 
 void restore_plan_record(const struct restore_plan *plan, const struct cluster_state *state,

@@ -122,7 +122,7 @@ Test(restore_plan, an_unconfirmed_upload_is_repeated_with_a_new_copy_and_its_cop
 	cr_expect_eq(plan.undo, UNDO_STORAGE);
 	restore_plan_record(&plan, &state, &request, "second.snap", "second", &second.restore);
 	cr_expect_str_eq(second.restore.undo, "second");
-	cr_expect_str_eq(second.restore.earlier_undo, "first");
+	cr_expect_str_eq(second.restore.earlier_undo, "first.snap");
 }
 
 Test(restore_plan, a_confirmed_upload_is_only_finished)
