@@ -77,8 +77,9 @@ static void tell_of_no_keys(const struct client_run *run)
 	const char *name = run->secret.grant.service, *namespace_name = run->secret.namespace_name;
 	const bool is_elsewhere = !str_equal(namespace_name, run->state.namespace_name);
 	_cleanup_free_ char *command =
-	    printed_text(cluster_target(run->cluster), "kubectl consul client app %s --read-prefix %s/%s%s {set}", name,
-	                 name, is_elsewhere ? " --to-namespace " : "", is_elsewhere ? namespace_name : "");
+	    printed_text(cluster_target(run->cluster), "kubectl consul client app %s --read-prefix %s/%s%s%s {set}",
+	                 name, name, run->grants.is_read_only ? " --read-only" : "",
+	                 is_elsewhere ? " --to-namespace " : "", is_elsewhere ? namespace_name : "");
 
 	cmd_notify(run->context, "The token %s. To let it read the keys under a prefix, such as %s/, run:",
 	           run->self->acls_allow == 1 ? "will read no keys when the policy is \"deny\""

@@ -121,6 +121,7 @@ struct app {
 	struct app_response token; /* the application's token, or the anonymous token if the application has none */
 	char *token_text;          /* The secret of the token in the spec, if it is known and well-formed. */
 	char *permissions;         /* What that token can do, in words, or NULL. */
+	cJSON *policies;           /* An array of its policies with their rules, or NULL. */
 	struct app_lists lists;
 	struct app_response auth_method, binding_rules;
 	struct fact has_permission; /* Whether the token now has the permission that the log reports as missing. */

@@ -19,19 +19,35 @@ static void advise_policy(const struct judge *judge)
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy list");
 }
 
+/* Permission options state the whole access, so a command must repeat what the token has. Returns those options. */
+static struct grants present_grants(const struct app *app)
+{
+	struct grants grants = { 0 };
+
+	JSON_FOR_EACH (link, json_get(app->token.json, "Policies")) {
+		const char *name = json_string_at(link, "Name");
+
+		if (name)
+			grants_add_policy(&grants, name,
+			                  json_string_at(json_find(app->policies, "Name", name), "Rules"));
+	}
+	/* --read-only cannot be combined with --policy, but its own policy can. */
+	if (grants.is_read_only && grants.of[GRANT_POLICY].count > 0) {
+		grants.is_read_only = false;
+		strv_add(&grants.of[GRANT_POLICY], GRANTS_READ_ONLY_POLICY);
+	}
+	return grants;
+}
+
 /* The new token gets the policies of the current one, so that the application keeps its access to keys. */
 static void advise_service(const struct judge *judge, const char *service)
 {
+	_cleanup_(grants_release) struct grants grants = present_grants(judge->app);
 	_cleanup_free_ char *name = client_secret_app_name(judge->state->set.name, service),
-	                    *words = shell_quote(service);
+	                    *word = shell_quote(service);
+	_cleanup_free_ char *options = grants_text(&grants, &(struct grants){ 0 });
+	_cleanup_free_ char *words = xasprintf("%s%s", word, options);
 
-	JSON_FOR_EACH (link, json_get(judge->app->token.json, "Policies")) {
-		const char *policy = json_string_at(link, "Name");
-		_cleanup_free_ char *word = policy ? shell_quote(policy) : NULL;
-
-		if (word)
-			replace_string(&words, xasprintf("%s --policy %s", words, word));
-	}
 	step_cause(judge,
 	           "The token is for a service with another name. Create a token for this name, and use secret/%s in "
 	           "the pod's spec.",
@@ -42,6 +58,21 @@ static void advise_service(const struct judge *judge, const char *service)
 }
 
 /* The prefix is the denied key itself, because its folder can contain keys that the application must not access. */
+static void advise_prefix(const struct judge *judge, const cJSON *secret, bool writes, const char *key)
+{
+	_cleanup_(grants_release) struct grants grants = present_grants(judge->app);
+	_cleanup_free_ char *command = client_secret_command(judge->servers, secret), *options = NULL;
+
+	strv_add_once(&grants.of[writes ? GRANT_WRITE : GRANT_READ], key);
+	options = grants_text(&grants, &(struct grants){ 0 });
+	step_cause(
+	    judge,
+	    "The following command keeps the token's permissions, and lets it %s the keys that start with %s. If the "
+	    "application needs more keys, shorten the prefix.",
+	    writes ? "read and write" : "read", key);
+	strv_addf(&judge->step->next, "%s%s", command, options);
+}
+
 void advise_permission(const struct judge *judge, const char *resource, const char *access, const char *segment)
 {
 	const cJSON *secret = app_client_secret(judge->app, &judge->app->settings.token);
@@ -52,18 +83,11 @@ void advise_permission(const struct judge *judge, const char *resource, const ch
 	if (secret && writes && grants_is_attached(judge->app->token.json, GRANTS_READ_ONLY_POLICY)) {
 		step_cause(judge,
 		           "The token was created with --read-only. If the application must write, run `client app` "
-		           "with --remove, and then without --read-only.");
+		           "with all of its permission options, but without --read-only.");
 	} else if (is_usable && writes && str_equal(resource, "service")) {
 		advise_service(judge, segment);
 	} else if (is_usable && str_equal(resource, "key")) {
-		_cleanup_free_ char *word = shell_quote(segment),
-		                    *command = client_secret_command(judge->servers, secret);
-
-		step_cause(judge,
-		           "The following command lets the token %s the keys that start with %s. If the application "
-		           "needs more keys, shorten the prefix.",
-		           writes ? "read and write" : "read", segment);
-		strv_addf(&judge->step->next, "%s --%s-prefix %s", command, writes ? "write" : "read", word);
+		advise_prefix(judge, secret, writes, segment);
 	} else {
 		advise_policy(judge);
 		if (secret && str_equal(resource, writes ? "session" : "agent"))

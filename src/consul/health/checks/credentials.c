@@ -207,7 +207,11 @@ static void report_lost_access(struct diagnosis *diagnosis, const struct token_e
 	                    *options = grants_text(missing, &(struct grants){ 0 });
 	struct finding *finding;
 
-	if (entry->listed) {
+	if (entry->listed && !*options) {
+		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
+		                        "the ACL token of %s has a permission again that was taken away", client);
+		finding_guess(finding, "a snapshot from before that change was restored");
+	} else if (entry->listed) {
 		finding = diagnosis_add(diagnosis, FINDING_RECORDED_ACCESS_LOST, NULL,
 		                        "the ACL token of %s is missing recorded permissions:%s", client, options);
 		finding_guess(finding, "a snapshot from before these permissions was restored");

@@ -193,6 +193,7 @@ static void pod_release(struct app *app)
 	container_quote_release(&app->last_words);
 	free_secret(app->token_text);
 	free(app->permissions);
+	cJSON_Delete(app->policies);
 	free(app->lists.filtered);
 	app_response_release(&app->mesh_roots);
 	app_response_release(&app->binding_rules);

@@ -56,6 +56,8 @@ static int summarize_token(const struct app_observer *observer, struct err *err)
 		return -1;
 	if (app->token.json)
 		app->permissions = acl_summary(expanded.json ? expanded.json : app->token.json);
+	cJSON_Delete(app->policies);
+	app->policies = json_copy_at(expanded.json, "ExpandedPolicies");
 	return 0;
 }
 
@@ -76,6 +78,7 @@ static int ask_for_token(const struct app_observer *observer, struct err *err)
 	if (has_token_of_first_pod(observer)) {
 		app->token.json = cJSON_Duplicate(observer->first->token.json, true);
 		app->permissions = xstrdup(observer->first->permissions);
+		app->policies = cJSON_Duplicate(observer->first->policies, true);
 	} else if (app_ask_server(observer, "/v1/acl/token/self", app->token_text, &app->token, err) < 0 ||
 	           summarize_token(observer, err) < 0) {
 		return -1;
