@@ -101,10 +101,15 @@ char *live_format_time(int64_t wall_s, int milliseconds)
 static void put_token(struct live *live, cJSON *token, bool is_new, struct http_answer *answer)
 {
 	const cJSON *tokens = json_get(live->data, "tokens");
+	const cJSON *present = json_get(tokens, json_string_or(token, "AccessorID", ""));
 	_cleanup_free_ char *now = live_format_time(clock_wall_s(), (int)live->state.generation);
 
+	if (!is_new && !present) {
+		live_answer_text(answer, 500, "Cannot find token");
+		return;
+	}
 	if (!json_get(token, "SecretID"))
-		json_set(token, "SecretID", new_id(live));
+		json_set(token, "SecretID", is_new ? new_id(live) : json_copy_at(present, "SecretID"));
 	if (!json_get(token, "AccessorID"))
 		json_set(token, "AccessorID", new_id(live));
 	if (is_new && json_find(tokens, "SecretID", json_string_at(token, "SecretID"))) {

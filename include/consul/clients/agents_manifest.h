@@ -33,4 +33,9 @@ int agents_manifest_text(struct kube_batch *batch, const struct manifest_setting
 			 struct agent_choices choices, const struct progress *progress, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Works like agents_manifest_text, but returns the objects as a new array, and says nothing about applying them. */
+int agents_manifest_objects(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
+			    struct agent_choices choices, const struct progress *progress, cJSON **ret_objects,
+			    struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -31,6 +31,11 @@ int clients_text(struct kube_client *client, const struct clients_request *reque
 		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Does what clients_text does for CLIENTS_AGENT, except for the manifest. */
+int clients_make_agent_credentials(struct kube_client *client, const struct clients_request *request,
+				   const struct cluster_state *state, struct access *access, const struct progress *progress,
+				   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Issues a new certificate for the client agents if their certificate is due for renewal, was signed by a former CA or
  * does not have the lifetime `days` (consul/model/tls/lifetime.h), and makes the agents load it. This function blocks.

@@ -116,7 +116,7 @@ const cJSON *settings_server_field(const struct setting *setting, const cJSON *s
 struct values_options;
 
 /*
- * Returns all top-level keys of a values file: first the keys in settings_table, then one key for each group in
+ * Returns all top-level keys of a values file: the keys in settings_table, "clients", and one key for each group in
  * `options`. The result is one allocation, which also contains the fields of those groups. The caller frees it.
  */
 struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));

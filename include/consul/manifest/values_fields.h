@@ -28,6 +28,7 @@ struct values_field {
 	enum values_kind kind;
 	bool is_list; /* the value is a list of items of this kind */
 	bool is_required;
+	bool is_switch;                    /* for VALUES_OBJECT: true stands for {}, and false for no value */
 	bool keeps_null;                   /* for VALUES_OBJECT: a key set to null removes deploy's default */
 	const struct values_field *fields; /* for VALUES_OBJECT: the allowed keys */
 	const char *const *choices;        /* for VALUES_TEXT: the allowed strings, or NULL to allow any string */
@@ -41,6 +42,9 @@ struct values_field {
 extern const struct values_field values_resources[], values_toleration[], values_affinity[], values_spread_constraint[],
     values_pull_secret[], values_pod_security[], values_container_security[], values_variable[], values_variables_from[],
     values_volume[], values_volume_mount[], values_service[], values_issuer[], values_network_policy[];
+
+/* The key "clients". Like the option keys, it is not stored with the values (consul/model/tokens/declaration.h). */
+extern const struct values_field values_clients;
 
 /* Returns the field with this name, or NULL if there is none. */
 const struct values_field *values_find_field(const struct values_field *fields, const char *name);

@@ -18,7 +18,6 @@ struct access_facts {
 	const struct token_record *record;
 	bool without_acls;
 	const cJSON *agents_token; /* The token in the agents' Secret as Consul lists it, or NULL. */
-	const struct acl_grant *agents_policy;
 	const char *user;
 };
 
@@ -69,7 +68,7 @@ void access_plan_finish(const struct access_facts *facts, struct access_plan *pl
 /* Returns whether carrying out the plan changes anything. */
 bool access_plan_has_work(const struct access_plan *plan);
 
-/* Adds one line for each change, such as "- token ci: write access to shop/", grouped by client. */
+/* Adds a line for each client that changes, followed by lines such as "  - write access to shop/". */
 void access_plan_describe(const struct access_plan *plan, struct strv *ret_lines);
 
 #endif

@@ -53,11 +53,11 @@ static int check_service_rights(const struct client_run *run, struct err *err)
 
 static int connect_app(struct client_run *run, struct err *err)
 {
-	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
+	_cleanup_json_ cJSON *texts = NULL;
 	_cleanup_strv_ struct strv advice = STRV_INIT;
 	bool changed = false;
 
-	if (client_add_address(run, texts, &advice, err) < 0 ||
+	if (client_add_address(run, &texts, &advice, err) < 0 ||
 	    client_give(run, &run->options->grants, texts, &changed, err) < 0 || check_service_rights(run, err) < 0 ||
 	    (run->secret.has_token && client_tell_grants(run, err) < 0))
 		return -1;
@@ -87,7 +87,7 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 		return -1;
 	run.secret.kind = "app";
 	run.secret.name = run.secret_name = client_secret_app_name(run.state.set.name, service);
-	run.secret.token_key = "CONSUL_HTTP_TOKEN";
+	run.secret.token_key = APP_KEY_TOKEN;
 	run.secret.grant.service = service;
 	return options->remove ? client_access_revoke(&run.secret, !options->namespace_name, err)
 	                       : connect_app(&run, err);

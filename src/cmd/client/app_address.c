@@ -2,20 +2,14 @@
  * Chooses the Consul address for `client app`. By default, an application connects to the client agent on its node if
  * client agents are running, and to the servers otherwise.
  */
-#include <inttypes.h>
-
 #include "consul/model/inventory/client_address.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
-#include "kube/objects/secret.h"
 #include "kube/rest/batch.h"
 #include "run.h"
 #include "util/json.h"
-
-#define KEY_ADDRESS "CONSUL_HTTP_ADDR"
-#define KEY_SSL     "CONSUL_HTTP_SSL"
 
 /* Holds the requests for the objects that determine which address is chosen. */
 struct objects {
@@ -67,13 +61,13 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 		                 "application must retry failed requests.");
 }
 
-static int choose(struct client_run *run, const struct objects *objects, cJSON *texts, struct strv *advice,
+/* Sets *ret_agents to the address of the agents' Service if the Secret gets it. */
+static int choose(struct client_run *run, const struct objects *objects, char **ret_agents, struct strv *advice,
                   struct err *err)
 {
 	const cJSON *secret = object_of(objects->secret), *agents = object_of(objects->agents);
 	const bool is_ours = statefulset_is_ours(&run->state.set);
-	const bool used_agent =
-	    str_equal(json_string_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_THROUGH), CLIENT_THROUGH_AGENT);
+	const bool used_agent = app_secret_uses_agent(secret);
 	_cleanup_free_ char *address = client_address_of_agents(&run->state, json_at(agents, "spec.template"));
 	const bool has_agents = address && json_int_at(agents, "status.numberReady", 0) > 0;
 
@@ -95,9 +89,11 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	 * Secret. They reach other agents at the address of their node. That address differs from pod to pod, so it is
 	 * put in the printed pod spec instead of the Secret.
 	 */
-	if (run->secret.uses_agent)
-		json_set(is_ours ? texts : run->values, is_ours ? KEY_ADDRESS : "node_address", json_string(address));
-	if (client_secret_is_edited(secret, KEY_ADDRESS))
+	if (run->secret.uses_agent && is_ours)
+		*ret_agents = TAKE(address);
+	else if (run->secret.uses_agent)
+		json_set(run->values, "node_address", json_string(address));
+	if (client_secret_is_edited(secret, APP_KEY_ADDRESS))
 		return 0;
 	if (!run->secret.uses_agent)
 		advise_on_servers(run, objects, has_agents, advice);
@@ -108,69 +104,17 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	return 0;
 }
 
-/*
- * Adds the servers' address and TLS settings to `texts`. The Secret contains the CA even if the application uses a
- * client agent, so that the user can switch between agent and servers while pods have the Secret mounted.
- */
-static int add_servers(struct client_run *run, const char *service, cJSON *texts, struct err *err)
+static enum tristate omits_scheme(enum address_format format)
 {
-	_cleanup_free_ char *host = xasprintf("%s.%s.svc", service, run->state.namespace_name);
-
-	if (client_add_authority(run, texts, err) < 0)
-		return -1;
-	json_set(texts, KEY_ADDRESS,
-	         json_stringf("%s://%s:%" PRId64, json_string_at(run->values, "scheme"), host, run->port));
-	if (!run->uses_tls)
-		return 0;
-	json_set(run->values, "path", json_string(CLIENT_CA_DIRECTORY));
-	json_set(texts, "CONSUL_CACERT", json_string(CLIENT_CA_DIRECTORY "/" MANIFEST_KEY_AUTHORITY));
-	if (!certificate_has_name(&run->caller.server->view.certificate, host))
-		json_set(texts, "CONSUL_TLS_SERVER_NAME", json_string(json_string_at(run->values, "server_name")));
-	return 0;
+	return format == ADDRESS_FORMAT_UNSET ? TRISTATE_UNSET : tristate_of(format == ADDRESS_FORMAT_HOST_PORT);
 }
 
-/*
- * Returns the value of a key in the existing Secret as a new string, or NULL if the Secret or the key does not exist.
- */
-static char *present_text(const cJSON *secret, const char *key)
+static void follow_format(struct client_run *run, const struct app_route *route, struct strv *advice)
 {
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	char *text = NULL;
-
-	return secret && secret_text(secret, key, &text, &unreadable) == 0 ? text : NULL;
-}
-
-/* Replaces the URL under address_key by HOST:PORT, and stores its scheme under ssl_key. */
-static void split_url(cJSON *object, const char *address_key, const char *ssl_key)
-{
-	const char *url = json_string_at(object, address_key);
-
-	if (!url)
-		return;
-	json_set(object, ssl_key, json_string(str_starts_with(url, "https://") ? "true" : "false"));
-	json_set(object, address_key, json_string(address_without_scheme(url)));
-}
-
-/*
- * Writes Consul's address either as a URL or as HOST:PORT. --address-format selects the format. By default, the format
- * in the existing Secret is used.
- *
- * If the user has edited the address in the Secret, that address is kept. CONSUL_HTTP_SSL is then kept too, because it
- * must match the address.
- */
-static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
-{
-	_cleanup_secret_ char *address = present_text(secret, KEY_ADDRESS), *ssl = present_text(secret, KEY_SSL);
-	const enum address_format given = run->options->address_format;
-	const bool omits_scheme = given ? given == ADDRESS_FORMAT_HOST_PORT : address && !strstr(address, "://");
-
-	if (omits_scheme)
-		split_url(run->values, "node_address", "node_ssl");
-	if (client_secret_is_edited(secret, KEY_ADDRESS))
-		json_set(texts, KEY_SSL, client_secret_is_edited(secret, KEY_SSL) ? NULL : json_string(ssl));
-	else if (omits_scheme)
-		split_url(texts, KEY_ADDRESS, KEY_SSL);
-	else if (!given && run->options->detail == CMD_WIDE)
+	if (app_route_omits_scheme(route))
+		app_split_url(run->values, "node_address", "node_ssl");
+	else if (route->omits_scheme == TRISTATE_UNSET && run->options->detail == CMD_WIDE &&
+	         !client_secret_is_edited(route->secret, APP_KEY_ADDRESS))
 		strv_add(advice, "For python-consul and Patroni, which reject a URL, add --address-format host-port.");
 }
 
@@ -178,24 +122,28 @@ static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts
 static void print_address(const struct client_run *run, const cJSON *secret, const cJSON *texts)
 {
 	const char *on_node = json_string_at(run->values, "node_address");
-	const char *ssl = on_node ? json_string_at(run->values, "node_ssl") : json_string_at(texts, KEY_SSL);
+	const char *ssl = on_node ? json_string_at(run->values, "node_ssl") : json_string_at(texts, APP_KEY_SSL);
 
-	if (!on_node && client_secret_is_edited(secret, KEY_ADDRESS))
-		cmd_notify(run->context, "Address: the edited value of " KEY_ADDRESS " in secret/%s", run->secret.name);
+	if (!on_node && client_secret_is_edited(secret, APP_KEY_ADDRESS))
+		cmd_notify(run->context, "Address: the edited value of " APP_KEY_ADDRESS " in secret/%s",
+		           run->secret.name);
 	else
-		cmd_notify(run->context, "Address: %s (%s%s%s)", on_node ? on_node : json_string_at(texts, KEY_ADDRESS),
+		cmd_notify(run->context, "Address: %s (%s%s%s)",
+		           on_node ? on_node : json_string_at(texts, APP_KEY_ADDRESS),
 		           run->secret.uses_agent ? "the client agent on the pod's node" : "the servers",
-		           ssl ? ", with " KEY_SSL "=" : "", ssl ? ssl : "");
+		           ssl ? ", with " APP_KEY_SSL "=" : "", ssl ? ssl : "");
 }
 
-int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
+int client_add_address(struct client_run *run, cJSON **ret_texts, struct strv *advice, struct err *err)
 {
 	const struct kube_statefulset *set = &run->state.set;
 	const bool is_ours = statefulset_is_ours(set);
 	_cleanup_free_ char *service = client_address_service(&run->state);
 	_cleanup_free_ char *agents = is_ours ? xasprintf("%s-agent", set->name) : client_chart_name(run, "-client");
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(run->caller.client, run->caller.deadline_ms);
+	_cleanup_free_ char *agents_address = NULL;
 	struct objects objects;
+	struct app_route route;
 
 	if (str_is_empty(service))
 		return err_set(err, ERR_REFUSED, "cannot determine the address of %s: it has no serviceName",
@@ -204,15 +152,19 @@ int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice
 	    kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, run->secret.namespace_name, run->secret.name));
 	objects.service = kube_batch_get(&batch, kube_object_path(KUBE_SERVICES, run->state.namespace_name, service));
 	objects.agents = kube_batch_get(&batch, kube_object_path(KUBE_DAEMONSETS, run->state.namespace_name, agents));
-	if (kube_batch_wait(&batch, err) < 0 || add_servers(run, service, texts, err) < 0)
+	if (kube_batch_wait(&batch, err) < 0 || client_read_ca(run, err) < 0)
 		return -1;
 	if (err_is_set(&objects.secret->err) && objects.secret->err.kind != ERR_NOT_FOUND) {
 		err_copy(err, &objects.secret->err);
 		return err_wrap(err, "secret/%s", run->secret.name);
 	}
-	if (choose(run, &objects, texts, advice, err) < 0)
+	if (choose(run, &objects, &agents_address, advice, err) < 0)
 		return -1;
-	set_format(run, object_of(objects.secret), texts, advice);
-	print_address(run, object_of(objects.secret), texts);
+	route =
+	    (struct app_route){ object_of(objects.secret), agents_address, omits_scheme(run->options->address_format) };
+	*ret_texts = app_secret_texts(&run->endpoint, &run->state, run->caller.server, &route);
+	json_set(run->values, "path", run->endpoint.uses_tls ? json_string(CLIENT_CA_DIRECTORY) : NULL);
+	follow_format(run, &route, advice);
+	print_address(run, route.secret, *ret_texts);
 	return 0;
 }

@@ -67,7 +67,7 @@ int client_check_network(const struct client_run *run, struct err *err)
 	_cleanup_free_ char *agents = xasprintf("%s-agent", run->state.set.name);
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(run->caller.client, run->caller.deadline_ms);
 	const struct kube_call *workload, *ingress, *egress, *source, *destination;
-	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->port };
+	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->endpoint.port };
 
 	/*
 	 * Skip the check for agents that the plugin did not create. They are reached through a host port, and

@@ -80,13 +80,13 @@ static int add_targets(struct client_run *run, struct err *err)
 	cJSON *labels = cJSON_AddObjectToObject(run->values, "labels");
 
 	for (size_t i = 0; i < container->port_count; i++)
-		if (container->ports[i].number == run->port)
+		if (container->ports[i].number == run->endpoint.port)
 			json_set(run->values, "port", json_string(container->ports[i].name));
 	if (!json_get(run->values, "port") || str_is_empty(selector) || !run->state.set.selector_exact)
 		return err_set(err, ERR_REFUSED,
 		               "cannot configure scraping: in %s, container port %" PRId64
 		               " must have a name, and the selector must use only matchLabels",
-		               run->state.set.name, run->port);
+		               run->state.set.name, run->endpoint.port);
 	json_set(run->values, "selector", json_string(selector));
 	strv_split(&pairs, selector, ',');
 	for (size_t i = 0; i < pairs.count; i++) {
@@ -128,8 +128,10 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 	if (check_servers(run, err) < 0)
 		return -1;
 	if (run->options->format != FORMAT_RULES) {
-		if (add_targets(run, err) < 0 || client_add_authority(run, texts, err) < 0 ||
-		    client_give(run, NULL, texts, NULL, err) < 0 ||
+		if (add_targets(run, err) < 0 || client_read_ca(run, err) < 0)
+			return -1;
+		json_set(texts, MANIFEST_KEY_AUTHORITY, json_string(run->endpoint.bundle));
+		if (client_give(run, NULL, texts, NULL, err) < 0 ||
 		    client_check_rights(run,
 		                        "The token can read the agents' metrics, settings and logs, because Consul has "
 		                        "no permission for metrics alone.",

@@ -94,18 +94,18 @@ int client_open(struct client_run *run, struct err *err)
 		return err_hint(err, "this command needs pods/portforward, and does not work with --via exec");
 	}
 	prepare(run, leader);
-	run->uses_tls = run->self->https_port > 0 && !run->state.unfinished.of[UNFINISHED_DEPLOY].goal.ends_without_tls;
-	run->port = run->uses_tls ? run->self->https_port : agent_endpoint_of(&leader->agent).port;
+	run->endpoint = client_endpoint_of(&run->state, leader);
 	run->values = json_object("namespace", json_string(run->state.namespace_name), "secret_namespace",
 	                          json_string(run->secret.namespace_name), NULL);
 	json_set(run->values, "token", run->self->acls_enabled ? json_bool(true) : NULL);
-	json_set(run->values, "scheme", json_string(run->uses_tls ? "https" : "http"));
+	json_set(run->values, "scheme", json_string(run->endpoint.uses_tls ? "https" : "http"));
 	return 0;
 }
 
 void client_release(struct client_run *run)
 {
 	cluster_state_release(&run->state);
+	client_endpoint_release(&run->endpoint);
 	err_release(&run->no_servers);
 	grants_release(&run->grants);
 	free_secret(run->token);
@@ -128,24 +128,12 @@ int client_give(struct client_run *run, const struct grants *given, const cJSON 
 	return status;
 }
 
-int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
+int client_read_ca(struct client_run *run, struct err *err)
 {
-	const char *domain = run->self->network.dns_domain;
-	_cleanup_free_ char *bundle = NULL;
-
-	if (!run->uses_tls)
-		return 0;
-	if (run->caller.server->agent.wants_certificate)
-		return err_set(
-		    err, ERR_REFUSED,
-		    "the servers require a client certificate for HTTPS, and this command cannot create one");
-	if (client_read_authority(&run->caller, &run->state, &bundle, err) < 0)
+	if (client_endpoint_read_ca(&run->endpoint, &run->caller, &run->state, err) < 0)
 		return -1;
-	json_set(texts, MANIFEST_KEY_AUTHORITY, json_string(bundle));
-	json_set(run->values, "tls", json_bool(true));
-	json_set(run->values, "server_name",
-	         json_stringf("server.%s.%.*s", run->self->datacenter, (int)strlen(domain) - str_ends_with(domain, "."),
-	                      domain));
+	json_set(run->values, "tls", run->endpoint.uses_tls ? json_bool(true) : NULL);
+	json_set(run->values, "server_name", json_string(run->endpoint.server_name));
 	return 0;
 }
 

@@ -15,6 +15,7 @@
 #include "cmd/common/key_files.h"
 #include "consul/agent/acl_rights.h"
 #include "consul/clients/access.h"
+#include "consul/clients/secret_texts.h"
 
 enum client_through { THROUGH_AUTO, THROUGH_AGENT, THROUGH_SERVERS };
 
@@ -68,8 +69,7 @@ struct client_run {
 	struct progress progress;
 	/* The Secret for the client. Before writing it, a subcommand sets its kind, name, token key and grant. */
 	struct client_secret secret;
-	int64_t port; /* The port on which other pods reach the HTTP API. */
-	bool uses_tls;
+	struct client_endpoint endpoint;
 	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
 	char *user;
 	char *secret_name; /* Owns the string in secret.name. */
@@ -90,11 +90,8 @@ void client_release(struct client_run *run);
 int client_give(struct client_run *run, const struct grants *given, const cJSON *texts, bool *ret_changed, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * If the servers use HTTPS, adds their CA to `texts` as "ca.crt", and adds "tls" and "server_name" to run->values.
- * Fails with ERR_REFUSED if the servers require a client certificate.
- */
-int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) __attribute__((warn_unused_result));
+/* Calls client_endpoint_read_ca. If the servers use HTTPS, adds "tls" and "server_name" to run->values. */
+int client_read_ca(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Prints `rights`, a sentence that describes a token's permissions. If ACLs are disabled, prints a notice about that
@@ -124,11 +121,11 @@ int client_tell_grants(const struct client_run *run, struct err *err) __attribut
 char *client_chart_name(const struct client_run *run, const char *suffix) __attribute__((warn_unused_result));
 
 /*
- * Chooses whether the application connects to the servers or to the client agents. Adds the variables for that address
- * to `texts` and run->values. Prints the address, and adds notes about it for the user to `advice`. Defined in
+ * Chooses whether the application connects to the servers or to the client agents. Returns the entries of its Secret as a
+ * new object, and adds to run->values. Prints the address, and adds notes about it for the user to `advice`. Defined in
  * app_address.c.
  */
-int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
+int client_add_address(struct client_run *run, cJSON **ret_texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

@@ -3,6 +3,7 @@
  * depend only on the values file (--secrets=none). The plugin manages the objects that cannot be recreated from that
  * file (--secrets=only): keys, tokens, the published CA, the PVC with the snapshots, and the snapshots' series.
  */
+#include "access.h"
 #include "apply.h"
 #include "certificate.h"
 #include "clients.h"
@@ -158,6 +159,18 @@ static int replace_exposed_key(struct deploy_run *run, const struct deploy_round
 	return 0;
 }
 
+static int apply_access(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+{
+	const bool has_acls = manifest_acls_of(round->observed.existing.config) != MANIFEST_ACLS_OFF;
+
+	if (has_acls || round->wanted.settings.acls == MANIFEST_ACLS_OFF)
+		return deploy_apply_access(run, round, err);
+	if (run->clients.exists)
+		cmd_notify(run->context,
+		           "After the sync has enabled ACLs, run this command again to set up the clients.");
+	return 0;
+}
+
 /*
  * Waits for the servers, and completes their setup. ACLs are set up only if the live configuration enables them,
  * because the GitOps tool may not have synced that setting yet.
@@ -175,8 +188,11 @@ static int complete_setup(struct deploy_run *run, struct deploy_round *round, st
 	    (!run->request.has_schedule && deploy_adapt_schedule(run, round, err) < 0) ||
 	    deploy_finish_certificates(run, round, err) < 0)
 		return -1;
+	if (apply_access(run, round, err) < 0)
+		return -1;
 	notify_of_new_schedule(run);
 	deploy_print_addresses(run, round);
+	deploy_print_access_steps(run);
 	return deploy_print_ca_steps(run, err);
 }
 
@@ -188,9 +204,9 @@ int deploy_secrets_only(struct deploy_run *run, struct err *err)
 	if (find_servers(run, err) < 0 || apply_keys(run, &round, err) < 0 ||
 	    deploy_renew_certificate(run, &round, err) < 0)
 		return -1;
-	if (deploy_only_shows(run->options))
-		return 0;
 	exists = round.observed.existing.state == DEPLOY_LIVE;
+	if (deploy_only_shows(run->options))
+		return exists && !run->request.awaits_keys ? apply_access(run, &round, err) : 0;
 	if (deploy_renew_license(run, err) < 0 || (exists && adopt_state(run, err) < 0))
 		return -1;
 	cluster_unlock(run->cluster);

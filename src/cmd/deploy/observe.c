@@ -1,5 +1,6 @@
 #include "observe.h"
 
+#include "access.h"
 #include "apply.h"
 #include "certificate.h"
 #include "consul/model/errors/permission_error.h"
@@ -45,7 +46,9 @@ static int test_objects(void *context, struct deploy_round *round, struct err *e
 	if (deploy_may_need_storage(&round->wanted, &round->observed.existing, &run->history) &&
 	    undo_find_storage(run->cluster, &round->observed.storage, err) < 0)
 		return -1;
-	return deploy_plan_schedule(run, round, may_send, err);
+	if (deploy_plan_schedule(run, round, may_send, err) < 0)
+		return -1;
+	return deploy_plan_access(run, round, err);
 }
 
 static int observe_servers(void *context, unsigned wants, struct cluster_state *ret, struct err *err)

@@ -4,6 +4,7 @@
 
 #include "cmd/common/snapshot_first.h"
 #include "consul/deploy/files.h"
+#include "consul/model/tokens/declaration.h"
 #include "util/file.h"
 
 /* The file can be twice as large as the limit for the stored values, because the file can contain comments. */
@@ -359,6 +360,21 @@ static int read_values(struct deploy_options *options, struct err *err)
 	return values_parse_all(sources, count, deploy_file_options, &options->file, err);
 }
 
+/* Prometheus cannot scrape servers without metrics. */
+static int imply_metrics(struct deploy_options *options, struct err *err)
+{
+	const cJSON *prometheus = json_at(options->file.keys, DECLARATION_KEY ".prometheus");
+
+	if (!prometheus || cJSON_IsFalse(prometheus))
+		return 0;
+	if (options->given.metrics == TRISTATE_NO)
+		return err_set(err, ERR_CONFIG, "--values: \"" DECLARATION_KEY ".prometheus\" needs \"metrics: true\"");
+	options->given.metrics = TRISTATE_YES;
+	if (!json_get(options->file.keys, "metrics"))
+		json_set(options->file.keys, "metrics", json_string("true"));
+	return 0;
+}
+
 /*
  * Reads the values file, and sets the options that its keys correspond to. Keys that the command line overrides are
  * removed from options->file.keys.
@@ -382,6 +398,8 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 	if (str_equal(json_string_at(options->file.keys, "acls"), "false") &&
 	    json_get(options->file.keys, "aclDefaultPolicy"))
 		return err_set(err, ERR_CONFIG, "--values: \"aclDefaultPolicy\" needs \"acls: true\"");
+	if (imply_metrics(options, err) < 0)
+		return -1;
 	schedule = json_get(options->file.keys, SCHEDULE_KEY);
 	options->schedule.request.is_of_file = schedule;
 	for (const struct option *option = schedule_option_table; option->name; option++) {

@@ -5,6 +5,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/deploy.h"
 #include "consul/deploy/execute.h"
+#include "consul/model/tokens/declaration.h"
 #include "util/clock.h"
 
 /* This is the timeout for a stage, such as replacing or scaling servers, unless --timeout is set. */
@@ -19,6 +20,8 @@ struct deploy_run {
 	struct strv sets;        /* The StatefulSets of Consul servers that the run applies. */
 	struct owner owner;      /* The tool that manages the StatefulSet, if the command must warn about it. */
 	struct deploy_history history;
+	struct declaration clients; /* What the values file declares. */
+	struct strv access_steps;   /* What the user must do for those clients. */
 	int exit_code;
 
 	struct strv said;      /* The keys that identify already printed messages; see deploy_is_news. */

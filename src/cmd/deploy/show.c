@@ -1,4 +1,5 @@
 /* This file implements the modes that show the stages without running them: `diff`, --dry-run and --preflight. */
+#include "access.h"
 #include "apply.h"
 #include "certificate.h"
 #include "check.h"
@@ -94,7 +95,7 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	struct deploy_wanted *wanted = &round->wanted;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	const struct term *term = &run->context->output_term;
-	bool differs = wanted->changes.count > 0 || round->plan.differs;
+	bool differs = wanted->changes.count > 0 || round->plan.differs || wanted->access.lines.count > 0;
 
 	deploy_print_warnings(run, round);
 	if (check_difference(run, round, err) < 0)
@@ -104,7 +105,10 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	if (deploy_add_differences(run, &wanted->objects, &wanted->objects.applied, &out, &differs, err) < 0 ||
 	    deploy_add_differences(run, &wanted->objects, &wanted->schedule, &out, &differs, err) < 0)
 		return -1;
+	if (deploy_add_differences(run, &wanted->objects, &wanted->access.agents, &out, &differs, err) < 0)
+		return -1;
 	list_screen("In short:", &wanted->changes, term, &out);
+	list_screen(DEPLOY_ACCESS_TITLE, &wanted->access.lines, term, &out);
 	differs |= add_stages(run, round, differs, &out);
 	list_screen("The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
 	            term, &out);
@@ -116,6 +120,12 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	                             ? ""
 	                             : ", whether new volumes can be created, and whether the PVCs can be expanded "
 	                               "(PVCs that cannot be expanded are replaced)");
+	if (err_move(err, &wanted->access.unread) < 0 && !differs)
+		return err_wrap(err, "cannot compare the access of the declared clients");
+	if (err_is_set(err))
+		cmd_notify(run->context, "Warning: the access of the declared clients was not compared: %s",
+		           err->message);
+	err_release(err);
 	return 0;
 }
 
@@ -133,6 +143,7 @@ static int show_dry_run(struct deploy_run *run, struct deploy_round *round, stru
 		list_screen("In short:", &wanted->changes, &run->context->output_term, &out);
 	if (plan->differs && round->observed.existing.set)
 		stages_screen(plan, &run->context->output_term, &out);
+	list_screen(DEPLOY_ACCESS_TITLE, &wanted->access.lines, &run->context->output_term, &out);
 	fputs(buf_text(&out), run->context->output);
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
 		strv_add_all(&run->written, &stage->writes);

@@ -2,6 +2,7 @@
  * This file runs the stages of a deploy on Kubernetes. It implements the operations in struct deploy_ops
  * (consul/deploy/execute.h) that observe.c and rollout.c do not implement.
  */
+#include "access.h"
 #include "apply.h"
 #include "certificate.h"
 #include "check.h"
@@ -96,6 +97,8 @@ static void show_plan(void *context, const struct deploy_round *round)
 		fputs(buf_text(&out), run->context->messages);
 		run->stage_count = count_shown(&round->plan, round->plan.stages);
 	}
+	if (round->observed.existing.set)
+		deploy_print_access(run, &round->wanted.access.lines);
 	connect_print_warnings(run->context, run->context->connection);
 }
 
@@ -276,6 +279,8 @@ static int perform(void *context, struct deploy_round *round, const struct deplo
 		return deploy_apply_schedule(run, round, err);
 	case STAGE_RENEWAL:
 		return deploy_finish_certificates(run, round, err);
+	case STAGE_ACCESS:
+		return deploy_apply_access(run, round, err);
 	case STAGE_RECREATE:
 	case STAGE_VOLUMES:
 	case STAGE_OBJECTS:
@@ -336,7 +341,9 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");
 		deploy_print_wait_commands(run);
 	}
-	advise_agents(run, &round->wanted.changeover);
+	deploy_print_access_steps(run);
+	if (!declaration_find(&run->clients, DECLARED_AGENTS_KEY))
+		advise_agents(run, &round->wanted.changeover);
 	deploy_warn_access(run, round->wanted.settings.acls);
 	if (run->options->wait && round->observed.existing.set)
 		schedule_warn_if_off(run->context, run->cluster);

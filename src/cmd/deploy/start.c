@@ -170,6 +170,8 @@ static void run_release(struct deploy_run *run)
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
 		strv_release(lists[i]);
 	strv_release(&run->saved_sets);
+	strv_release(&run->access_steps);
+	declaration_release(&run->clients);
 	apply_list_release(&run->files);
 	owner_release(&run->owner);
 	free(run->asked_secret);
@@ -206,6 +208,9 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	if (read_inputs(options, now_s, &inputs, err) < 0 || connect_run(&run, set_name, err) < 0)
 		return -1;
 	run.request = request_of(&run, &inputs, now_s);
+	if (declaration_of_values(json_get(options->file.keys, DECLARATION_KEY), run.request.namespace_name,
+	                          &run.clients, err) < 0)
+		return err_wrap(err, "--values");
 	if (choose_path(&run, err) < 0) {
 		hint_key(options, err);
 		return save_hint_undo(context, run.cluster, err);

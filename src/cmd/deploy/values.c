@@ -1,4 +1,5 @@
 /* This file implements --show-values, which prints the values of a cluster as a file for --values. */
+#include "consul/clients/declared.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "modes.h"
@@ -60,6 +61,22 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 	return 0;
 }
 
+/* A file without the declared clients would revoke them. */
+static int add_clients(const struct deploy_run *run, cJSON *file, struct err *err)
+{
+	_cleanup_(declaration_release) struct declaration stored = { 0 };
+
+	if (declared_read_stored(run->cluster, deploy_deadline_ms(run), &stored, err) == 0) {
+		json_set(file, DECLARATION_KEY, declaration_values(&stored));
+		return 0;
+	}
+	if (err->kind != ERR_FORBIDDEN)
+		return -1;
+	cmd_notify(run->context, "Warning: these values omit any declared clients: %s", err->message);
+	err_release(err);
+	return 0;
+}
+
 static int refuse_foreign(const struct deploy_run *run, const cJSON *set, struct err *err)
 {
 	const struct command_target target = cluster_target(run->cluster);
@@ -86,6 +103,8 @@ int deploy_show_values(struct deploy_run *run, struct err *err)
 	if (!manifest_is_ours(set))
 		return refuse_foreign(run, set, err);
 	if (run->options->show_values == DEPLOY_SHOW_ALL && add_options(run, file, err) < 0)
+		return -1;
+	if (add_clients(run, file, err) < 0)
 		return -1;
 	if (print_values(set, file, run->context->output, err) < 0)
 		return err_wrap(err, "statefulset.apps/%s", name);

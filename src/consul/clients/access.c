@@ -116,6 +116,21 @@ static void explain_options(const struct giving *giving, const struct client_ent
 		                                  "token had prefixes or policies, pass those options again.");
 }
 
+static void explain_declaration(const struct giving *giving)
+{
+	const struct client_list *list = &giving->run.list;
+	_cleanup_(declaration_release) struct declaration stored = { 0 };
+	_cleanup_err_ struct err damaged = ERR_INIT;
+
+	if (!giving->plan.is_stated || giving->plan.edit_count == 0)
+		return;
+	if (declaration_decode(list->record.data, list->client->state->namespace_name, &stored, &damaged) == 0 &&
+	    declaration_find(&stored, giving->plan.client))
+		progress_notify(list->client->progress,
+		                "This client is declared in the values file. Make the same change "
+		                "there, or the next deploy will undo it.");
+}
+
 static void explain_plan(const struct giving *giving)
 {
 	const struct client_list *list = &giving->run.list;
@@ -124,6 +139,7 @@ static void explain_plan(const struct giving *giving)
 
 	if (giving->grant->given)
 		explain_options(giving, list->count > 0 ? list->items : &(struct client_entry){ 0 });
+	explain_declaration(giving);
 	if (plan->reason == TOKEN_REASON_NEARLY_EXPIRED)
 		progress_notify(progress, "The existing token has less than half of its lifetime left, so it is "
 		                          "replaced. It keeps working until it expires.");

@@ -265,23 +265,16 @@ static cJSON *render(struct manifest_settings settings, const cJSON *set, const 
 	return clients_agent(&settings, set);
 }
 
-int agents_manifest_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
-                         struct agent_choices choices, const struct progress *progress, char **ret_text,
-                         struct err *err)
+static int choose_objects(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
+                          struct agent_choices choices, const struct kube_call *live, const struct progress *progress,
+                          cJSON **ret_objects, struct err *err)
 {
 	_cleanup_json_ cJSON *plain = NULL, *keeping = NULL, *former = NULL;
 	_cleanup_free_ char *reason = NULL, *path = clients_host_path(settings);
-	_cleanup_free_ char *name = xasprintf("%s-agent", settings->name);
-	struct kube_call *live =
-	    kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name, name));
 	struct kube_pod_test test;
 	cJSON *daemon_set;
 	int last;
 
-	if (kube_batch_wait(batch, err) < 0)
-		return -1;
-	if (err_is_transient(&live->err))
-		return err_move(err, &live->err);
 	plain = render(*settings, set, live->json, false);
 	former = render(*settings, set, live->json, true);
 	last = cJSON_GetArraySize(plain) - 1;
@@ -313,8 +306,45 @@ int agents_manifest_text(struct kube_batch *batch, const struct manifest_setting
 		                "node. A rollout still ends their sessions.",
 		                path);
 	tell_host_port(settings, daemon_set, progress);
+	*ret_objects = reason ? TAKE(plain) : TAKE(keeping);
+	return 0;
+}
+
+static int read_daemon_set(struct kube_batch *batch, const struct manifest_settings *settings,
+                           struct kube_call **ret_live, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s-agent", settings->name);
+
+	*ret_live = kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name, name));
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	return err_is_transient(&(*ret_live)->err) ? err_move(err, &(*ret_live)->err) : 0;
+}
+
+int agents_manifest_objects(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
+                            struct agent_choices choices, const struct progress *progress, cJSON **ret_objects,
+                            struct err *err)
+{
+	struct kube_call *live;
+
+	if (read_daemon_set(batch, settings, &live, err) < 0)
+		return -1;
+	return choose_objects(batch, settings, set, choices, live, progress, ret_objects, err);
+}
+
+int agents_manifest_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
+                         struct agent_choices choices, const struct progress *progress, char **ret_text,
+                         struct err *err)
+{
+	_cleanup_json_ cJSON *objects = NULL;
+	struct kube_call *live;
+
+	if (read_daemon_set(batch, settings, &live, err) < 0)
+		return -1;
+	if (choose_objects(batch, settings, set, choices, live, progress, &objects, err) < 0)
+		return -1;
 	tell_rollout(kube_client_target(batch->client, settings->namespace_name, settings->name), live->json,
-	             daemon_set, progress);
-	*ret_text = documents(reason ? plain : keeping);
+	             json_find(objects, "kind", "DaemonSet"), progress);
+	*ret_text = documents(objects);
 	return 0;
 }

@@ -109,6 +109,35 @@ static int helm_text(struct kube_batch *batch, const struct clients_request *req
 	return 0;
 }
 
+static int make_credentials(struct kube_client *client, const struct client_credentials_request *keys,
+                            const struct cluster_state *state, struct access *access, const struct progress *progress,
+                            int64_t deadline_ms, struct err *err)
+{
+	if (client_credentials_make(client, state, access, keys, progress, deadline_ms, err) < 0)
+		return -1;
+	if (keys->authority && client_agents_reload(client, state, keys->bundle, progress, err) < 0)
+		return -1;
+	return gossip_backlog_expire(client, access, state, BACKLOG_BEFORE_CLIENT, deadline_ms, err);
+}
+
+int clients_make_agent_credentials(struct kube_client *client, const struct clients_request *request,
+                                   const struct cluster_state *state, struct access *access,
+                                   const struct progress *progress, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
+	struct client_credentials_request keys = { .kind = CLIENT_CREDENTIALS_AGENT, .now_s = request->now_s };
+	struct manifest_settings settings = { 0 };
+
+	if (clients_read_cluster(client, request, deadline_ms, &existing, &settings, err) < 0)
+		return -1;
+	keys.datacenter = settings.datacenter;
+	keys.acls = settings.acls != MANIFEST_ACLS_OFF;
+	if (clients_have_certificate(&settings) &&
+	    deploy_find_agents_authority(request->target, request->authority, &existing, &keys, err) < 0)
+		return -1;
+	return make_credentials(client, &keys, state, access, progress, deadline_ms, err);
+}
+
 int clients_text(struct kube_client *client, const struct clients_request *request, enum clients_kind kind,
                  struct agent_choices choices, const struct cluster_state *state, struct access *access,
                  const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
@@ -140,9 +169,7 @@ int clients_text(struct kube_client *client, const struct clients_request *reque
 	tell_ca_source(&settings, &existing, progress);
 	if (progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;
-	else if (client_credentials_make(client, state, access, &keys, progress, deadline_ms, err) < 0 ||
-	         (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0) ||
-	         gossip_backlog_expire(client, access, state, BACKLOG_BEFORE_CLIENT, deadline_ms, err) < 0)
+	else if (make_credentials(client, &keys, state, access, progress, deadline_ms, err) < 0)
 		return -1;
 	*ret_text = TAKE(text);
 	return 0;

@@ -276,7 +276,7 @@ static size_t add_options(const struct option *table, struct values_field *field
 
 struct values_field *values_all_fields(const struct values_options *options)
 {
-	size_t most = 1, count = 0;
+	size_t most = 2, count = 0;
 	struct values_field *fields, *group;
 
 	FOR_EACH_SETTING (setting)
@@ -288,6 +288,7 @@ struct values_field *values_all_fields(const struct values_options *options)
 	group = fields + most;
 	FOR_EACH_SETTING (setting)
 		fields[count++] = setting->field;
+	fields[count++] = values_clients;
 	for (const struct values_options *set = options; set && set->table; set++) {
 		fields[count++] = (struct values_field){
 			.name = set->group, .kind = VALUES_OBJECT, .fields = group, .help = set->help

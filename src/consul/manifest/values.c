@@ -282,8 +282,11 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 	case VALUES_FREE:
 		break;
 	}
+	if (field->is_switch && cJSON_IsBool(value))
+		return value;
 	if (!cJSON_IsObject(value))
-		add_problem(problems, path, "\"%s\" must be an object", path);
+		add_problem(problems, path, "\"%s\" must be %san object", path,
+		            field->is_switch ? "true, false or " : "");
 	else if (field->kind == VALUES_OBJECT)
 		check_object(field, value, path, problems);
 	else if (field->kind != VALUES_FREE)

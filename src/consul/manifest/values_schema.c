@@ -59,6 +59,9 @@ static cJSON *schema_of_value(const struct values_field *field)
 	case VALUES_QUANTITIES:
 		return json_object("type", json_string("object"), "additionalProperties", quantity(), NULL);
 	case VALUES_OBJECT:
+		if (field->is_switch)
+			return json_object("anyOf", json_array(type("boolean"), schema_of_fields(field->fields, false)),
+			                   NULL);
 		return schema_of_fields(field->fields, field->keeps_null);
 	case VALUES_SETTINGS:
 		return json_object("type", json_array(json_string("object"), json_string("string")), NULL);

@@ -1,5 +1,6 @@
 #include "consul/plan/declared_access.h"
 
+#include "consul/model/tokens/own_policies.h"
 #include "util/hcl.h"
 
 void access_plan_release(struct access_plan *plan)
@@ -39,24 +40,16 @@ static void add_loss(struct access_plan *plan, const char *client, const char *w
 	promises_add(&plan->promises, RISK_REPLACES, subject, "%s: %s", name, text);
 }
 
-static char *describe_added(const struct token_record *record, const struct token_edit *edit)
-{
-	_cleanup_strv_ struct strv phrases = STRV_INIT;
-
-	ARRAY_FOR_EACH (link, edit->added.items, edit->added.count)
-		strv_take(&phrases, token_plan_describe_link(record, edit, *link));
-	return strv_join(&phrases, ", ", ", ");
-}
-
 static void add_edit_changes(const struct token_record *record, const char *client, const struct token_edit *edit,
                              struct access_plan *plan)
 {
-	_cleanup_free_ char *added = describe_added(record, edit);
-
 	if (edit->is_new)
-		access_plan_add(plan, ACCESS_ADDS, client, "a new token with %s", added);
-	else if (*added)
-		access_plan_add(plan, ACCESS_ADDS, client, "%s", added);
+		access_plan_add(plan, ACCESS_ADDS, client, "a new token");
+	ARRAY_FOR_EACH (link, edit->added.items, edit->added.count) {
+		_cleanup_free_ char *phrase = token_plan_describe_link(record, edit, *link);
+
+		access_plan_add(plan, ACCESS_ADDS, client, "%s", phrase);
+	}
 	ARRAY_FOR_EACH (link, edit->removed.items, edit->removed.count) {
 		_cleanup_free_ char *phrase = token_plan_describe_link(record, NULL, *link);
 
@@ -96,8 +89,7 @@ void access_plan_list_policies(const struct access_facts *facts, struct strv *re
 		if (declared_has_own_token(client))
 			token_plan_list_policies(facts->record, &request, ret_names);
 		else
-			strv_add(ret_names,
-			         client->kind == DECLARED_DNS ? links_dns_policy.policy : facts->agents_policy->policy);
+			strv_add(ret_names, own_policy_of(client->kind == DECLARED_DNS ? "dns" : "agent")->policy);
 	}
 }
 
@@ -127,6 +119,36 @@ static int plan_client(const struct access_facts *facts, const struct declared_c
 	return 0;
 }
 
+static void add_link_difference(const char *client, const struct links *these, const struct links *others,
+                                bool are_lost, struct access_plan *plan)
+{
+	ARRAY_FOR_EACH (link, these->names.items, these->names.count) {
+		const char *policy = links_policy_of(*link);
+		_cleanup_free_ char *phrase =
+		    links_describe(*link, policy ? cJSON_GetStringValue(json_get(these->rules, policy)) : NULL);
+
+		if (strv_contains(&others->names, *link))
+			continue;
+		if (are_lost)
+			add_loss(plan, client, *link, phrase);
+		else
+			access_plan_add(plan, ACCESS_ADDS, client, "%s", phrase);
+	}
+}
+
+/* Without Consul, only the two declarations can be compared. */
+static void plan_unread_client(const struct access_facts *facts, const struct declared_client *client,
+                               struct access_plan *plan)
+{
+	const struct declared_client *stored = declaration_find(facts->stored, client->key);
+	_cleanup_links_ struct links wanted = token_plan_links(client->key, &client->grants), before = { 0 };
+
+	if (stored)
+		before = token_plan_links(stored->key, &stored->grants);
+	add_link_difference(client->key, &wanted, &before, false, plan);
+	add_link_difference(client->key, &before, &wanted, true, plan);
+}
+
 /* ----------------------------------------------------------------- the agents, and the anonymous token */
 
 /* Takes the links in `unwanted` from the token, gives it those of `wanted`, and resets their policies. */
@@ -152,7 +174,7 @@ static void plan_agents(const struct access_facts *facts, struct access_plan *pl
 
 	if (!facts->agents_token || !declaration_find(facts->wanted, DECLARED_AGENTS_KEY))
 		return;
-	links_add_policy(&wanted, facts->agents_policy);
+	links_add_policy(&wanted, own_policy_of("agent"));
 	links_list_surplus(facts->agents_token, &wanted, &surplus);
 	edit_token(facts, DECLARED_AGENTS_KEY, facts->agents_token, &wanted, &surplus, plan);
 }
@@ -211,7 +233,7 @@ static void plan_anonymous(const struct access_facts *facts, struct access_plan 
 		else if (!is_declared && !strv_contains(&unwanted, *link))
 			access_plan_add(
 			    plan, ACCESS_STAYS, DECLARED_DNS_KEY,
-			    "%s is not declared, but stays, because DNS may need it; add \"dns: true\", or detach it",
+			    "%s is not declared, but stays because DNS may need it; add \"dns: true\", or detach it",
 			    phrase);
 	}
 	edit_token(facts, DECLARED_DNS_KEY, token, &wanted, &unwanted, plan);
@@ -242,13 +264,18 @@ int access_plan_make(const struct access_facts *facts, struct access_plan *ret, 
 	ret->declaration = declaration_encode(facts->wanted);
 	ret->resets = cJSON_CreateArray();
 	plan_leaving(facts, ret);
-	if (!facts->record)
-		return 0;
-	plan_agents(facts, ret);
-	plan_anonymous(facts, ret);
-	ARRAY_FOR_EACH (client, facts->wanted->clients, facts->wanted->count)
-		if (declared_has_own_token(client) && plan_client(facts, client, ret, err) < 0)
+	if (facts->record) {
+		plan_agents(facts, ret);
+		plan_anonymous(facts, ret);
+	}
+	ARRAY_FOR_EACH (client, facts->wanted->clients, facts->wanted->count) {
+		if (!declared_has_own_token(client))
+			continue;
+		if (!facts->record)
+			plan_unread_client(facts, client, ret);
+		else if (plan_client(facts, client, ret, err) < 0)
 			return -1;
+	}
 	return 0;
 }
 
@@ -264,13 +291,13 @@ void access_plan_finish(const struct access_facts *facts, struct access_plan *pl
 		if (str_index_find(&changed, client->key, NULL))
 			continue;
 		if (!stored)
-			access_plan_add(plan, ACCESS_ADDS, client->key, "%s",
-			                client->kind == DECLARED_DNS ? "DNS, as declared" : "as declared");
+			access_plan_add(plan, ACCESS_ADDS, client->key, "the declaration%s",
+			                client->kind == DECLARED_DNS ? " of DNS" : "");
 		else if (!json_equal(stored->settings, client->settings))
 			access_plan_add(plan, ACCESS_CHANGES, client->key, "the declaration");
 	}
 	if (!access_plan_has_work(plan) && facts->wanted->exists != facts->stored->exists)
-		access_plan_add(plan, ACCESS_CHANGES, DECLARED_DNS_KEY, "%s described by the values file",
+		access_plan_add(plan, ACCESS_CHANGES, DECLARED_DNS_KEY, "the values file %s describes this access",
 		                facts->wanted->exists ? "now" : "no longer");
 }
 
@@ -301,9 +328,9 @@ void access_plan_describe(const struct access_plan *plan, struct strv *ret_lines
 		*ARRAY_PUSH(sorted, count) = change;
 	if (count > 0)
 		qsort(sorted, count, sizeof(*sorted), compare_changes);
-	ARRAY_FOR_EACH (change, sorted, count) {
-		_cleanup_free_ char *name = declared_text((*change)->client);
-
-		strv_addf(ret_lines, "%c %s: %s", (int)(*change)->effect, name, (*change)->text);
+	for (size_t i = 0; i < count; i++) {
+		if (i == 0 || !str_equal(sorted[i]->client, sorted[i - 1]->client))
+			strv_take(ret_lines, declared_text(sorted[i]->client));
+		strv_addf(ret_lines, "  %c %s", (int)sorted[i]->effect, sorted[i]->text);
 	}
 }

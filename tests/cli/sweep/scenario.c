@@ -224,6 +224,14 @@ void stage_run(struct stage *stage, const char *command)
 	free(prepare_with(stage, command));
 }
 
+void stage_write(const struct stage *stage, const char *name, const char *text)
+{
+	_cleanup_free_ char *path = file_join(stage->directory, name);
+	FILE *file = fopen(path, "we");
+
+	cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0, "cannot write %s", path);
+}
+
 void stage_apply(struct stage *stage, const char *command)
 {
 	_cleanup_free_ char *output = prepare_with(stage, command);

@@ -42,6 +42,9 @@ void stage_release(struct stage *stage);
 void stage_run(struct stage *stage, const char *command);
 void stage_apply(struct stage *stage, const char *command);
 
+/* Writes the file DIR/NAME. */
+void stage_write(const struct stage *stage, const char *name, const char *text);
+
 /* One run of a command on a copy of the stage's cluster. */
 struct trial {
 	struct live *live;

@@ -231,6 +231,29 @@ static void with_token(struct stage *stage)
 	stage_run(stage, "client token alice --read-only");
 }
 
+#define DECLARED_AGENTS "agents: true, dns: true, "
+#define DECLARED_WORKER "{name: worker, namespace: shop, read: [jobs/]}"
+
+static void with_values(struct stage *stage)
+{
+	without_backups(stage);
+	stage_write(stage, "first.yaml",
+	            "clients: {" DECLARED_AGENTS "tokens: [{name: auditor, readOnly: true}], "
+	            "apps: [{name: web, namespace: shop, write: [shop/]}, " DECLARED_WORKER "]}");
+	stage_write(stage, "reduced.yaml",
+	            "clients: {" DECLARED_AGENTS "apps: [{name: web, namespace: shop, read: [shop/]}]}");
+	stage_write(stage, "empty.yaml", "{}");
+	stage_write(stage, "port.yaml",
+	            "clients: {agents: {hostPort: true}, dns: true, tokens: [{name: auditor, readOnly: true}], "
+	            "apps: [{name: web, namespace: shop, write: [shop/]}, " DECLARED_WORKER "]}");
+}
+
+static void with_declared_clients(struct stage *stage)
+{
+	with_values(stage);
+	stage_run(stage, "deploy --values DIR/first.yaml");
+}
+
 static void with_machine(struct stage *stage)
 {
 	deployed(stage);
@@ -254,6 +277,10 @@ const struct scenario scenarios[] = {
 	{ "deploy-acls", without_acls, "deploy --acls", NULL, .changes = "+ consul tokens *" },
 	{ "deploy-deny", with_open_acls, "deploy --acl-default-policy deny", "--pause", .changes = "+ */statefulsets/consul *paused*" },
 	{ "deploy-scaled", with_five_servers, "deploy --replicas 3", "--yes", .changes = "- server consul-4 member a peer V" },
+	{ "declared-new", with_values, "deploy --values DIR/first.yaml", NULL, .changes = "+ */daemonsets/consul-agent *" },
+	{ "declared-reduced", with_declared_clients, "deploy --values DIR/reduced.yaml", "--yes", .changes = "- consul tokens *worker*" },
+	{ "declared-agents", with_declared_clients, "deploy --values DIR/port.yaml", "--yes", .changes = "+ step deleted pods/consul-agent-1" },
+	{ "declared-none", with_declared_clients, "deploy --values DIR/empty.yaml", "--yes", .changes = "+ step deleted daemonsets/consul-agent" },
 	{ "upgrade-patch", with_three_servers, "upgrade 2.0.1", NULL, .changes = "+ */pods/consul-0 *:2.0.1" },
 	{ "upgrade-minor", deployed, "upgrade 2.1.0", NULL, .changes = "+ step deleted pods/consul-0, after a copy was stored" },
 	{ "upgrade-to-file", without_backups, "upgrade 2.1.0 --snapshot OUT/before.snap", NULL,
@@ -298,6 +325,7 @@ const struct scenario scenarios[] = {
 	{ "schedule-changed", deployed, "snapshot schedule --keep 9", NULL, .changes = "+ */cronjobs/consul-snapshot * 9" },
 	{ "schedule-remove", deployed, "snapshot schedule --remove", NULL, .changes = "+ step deleted cronjobs/consul-snapshot" },
 	{ "token", deployed, "client token alice --read-only", NULL, .changes = "+ consul tokens *alice*" },
+	{ "token-reduced", with_token, "client token alice --read-prefix shop/", "--yes", .changes = "- consul tokens *read-only-keys*" },
 	{ "token-remove", with_token, "client token alice --remove", NULL, .changes = "- consul tokens *alice*" },
 	{ "app", deployed, "client app web --to-namespace shop --read-prefix shop/", NULL, .changes = "+ */shop/secrets/*" },
 	{ "app-remove", with_application, "client app web --remove", NULL, .changes = "- */shop/secrets/*" },

@@ -99,10 +99,15 @@ enum deploy_stage_kind {
 	 */
 	STAGE_SCHEDULE,
 	/*
-	 * This stage renews the certificates that are due and that STAGE_CERTIFICATE does not renew. It runs last
+	 * This stage renews the certificates that are due and that STAGE_CERTIFICATE does not renew. It runs late
 	 * because a renewal needs all servers to work, and an earlier stage might repair a broken server.
 	 */
 	STAGE_RENEWAL,
+	/*
+	 * The declared clients come last, because their Secrets and the agents' manifest follow from the servers' final
+	 * settings and CA. A client that fails then also holds up nothing that the servers need.
+	 */
+	STAGE_ACCESS,
 };
 
 struct deploy_stage {

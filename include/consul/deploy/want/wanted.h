@@ -12,6 +12,7 @@
 #include "consul/deploy/want/schedule.h"
 #include "consul/model/tls/early_expiry.h"
 #include "consul/model/tls/lifetime.h"
+#include "consul/plan/promise.h"
 
 /*
  * This hint is shown if the agents' certificate expires soon, and the external issuer's CA expires no later than the
@@ -104,6 +105,17 @@ struct deploy_changeover {
 	bool agents_must_follow;
 };
 
+/* Summarizes the plan for the declared clients (consul/clients/declared.h). */
+struct deploy_access {
+	bool is_managed;   /* The values file or the record declares clients. */
+	bool is_complete;  /* Consul was read. */
+	bool has_work;
+	struct err unread; /* Why Consul was not read, although the servers exist. */
+	struct strv lines;
+	struct promises promises;
+	struct apply_list agents;
+};
+
 /*
  * This struct describes the wanted cluster, and must be zero-initialized. It borrows from the request, from the
  * existing objects and from itself, so it must not be moved.
@@ -141,6 +153,7 @@ struct deploy_wanted {
 	/* The caller fills in these members. */
 	struct apply_list schedule;
 	bool removes_schedule;
+	struct deploy_access access;
 
 	char *image;
 	cJSON *values, *extra;

@@ -226,6 +226,21 @@ static void plan_renewal(struct stage_planner *planner)
 	stage->is_routine = stage->writes.count == 0;
 }
 
+/* Even without known work, the stage runs, because the earlier stages can outdate the clients' Secrets. */
+static void plan_access(struct stage_planner *planner)
+{
+	const struct deploy_access *access = &planner->wanted->access;
+	struct deploy_stage *stage;
+
+	if (!access->is_managed)
+		return;
+	stage = stage_add(planner, STAGE_ACCESS, "give the declared clients their access");
+	stage->is_routine = !access->has_work;
+	if (access->has_work)
+		stage->needs_wait = "the declared clients can be set up only after a leader is elected";
+	promises_add_all(&planner->plan->promises, &access->promises);
+}
+
 /* ------------------------------------------------------------------------------------------------ the list */
 
 static int judge_version(struct stage_planner *planner, struct err *err)
@@ -408,6 +423,7 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	plan_gossip_key(&planner);
 	plan_schedule(&planner);
 	plan_renewal(&planner);
+	plan_access(&planner);
 
 	list_risks(&planner);
 	list_promises(&planner);

@@ -35,6 +35,10 @@ void deploy_wanted_release(struct deploy_wanted *wanted)
 		strv_release(lists[i]);
 	deploy_objects_release(&wanted->objects);
 	apply_list_release(&wanted->schedule);
+	err_release(&wanted->access.unread);
+	strv_release(&wanted->access.lines);
+	promises_release(&wanted->access.promises);
+	apply_list_release(&wanted->access.agents);
 	early_expiry_release(&wanted->renewal.early_expiry);
 	deploy_secrets_release(&wanted->secrets);
 	free(wanted->tls_secret);

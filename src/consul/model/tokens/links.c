@@ -208,11 +208,20 @@ static char *describe_grants(const struct grants *grants, const char *name)
 	return xstrdup(name);
 }
 
+static bool is_unedited(const struct acl_grant *policy, const char *name, const char *rules)
+{
+	return str_equal(links_policy_of(name), policy->policy) && str_equal(rules, policy->rules);
+}
+
 char *links_describe(const char *name, const char *rules)
 {
 	_cleanup_(grants_release) struct grants grants = { 0 };
 	_cleanup_free_ char *phrase = NULL;
 
+	if (is_unedited(&links_dns_policy, name, rules))
+		return xstrdup("read access to all services and nodes, for DNS");
+	if (is_unedited(&links_prometheus_policy, name, rules))
+		return xstrdup("read access to the agents' metrics, settings and logs");
 	if (links_policy_of(name))
 		grants_add_policy(&grants, links_policy_of(name), rules);
 	phrase = describe_grants(&grants, name);

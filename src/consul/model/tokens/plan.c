@@ -48,14 +48,20 @@ static const struct token_entry *find_held(const struct token_record *record, co
 	return NULL;
 }
 
-/* Returns the valid token that the client already has, or NULL. A declared client keeps it even without its Secret. */
+/*
+ * Returns the valid token that the client already has, or NULL. A declared client keeps it even without its Secret, and
+ * if the record is older than the token.
+ */
 static const struct token_entry *find_usable(const struct token_record *record, const struct token_request *request)
 {
 	const struct token_entry *held = find_held(record, request->client);
+	const struct token_entry *current = find_valid(record, request->client, TOKEN_CURRENT);
 
 	if (held || (client_key_has_secret(request->client) && !request->is_declared))
 		return held;
-	return find_valid(record, request->client, TOKEN_CURRENT);
+	if (current || !request->is_declared)
+		return current;
+	return token_record_newer(record, request->client);
 }
 
 /* Returns the token that shows which options the client had, or NULL. Its Secret can hold another token. */
@@ -277,6 +283,14 @@ static void choose_edits(const struct token_record *record, const struct token_e
 
 /* -------------------------------------------------------------------------------------------- policies */
 
+struct links token_plan_links(const char *client, const struct grants *given)
+{
+	_cleanup_(grants_release) struct grants grants = { 0 };
+
+	take_given(&(struct token_record){ 0 }, client, given, &grants);
+	return links_of_client(client, &grants);
+}
+
 void token_plan_list_policies(const struct token_record *record, const struct token_request *request,
                               struct strv *ret_names)
 {
@@ -286,10 +300,9 @@ void token_plan_list_policies(const struct token_record *record, const struct to
 	_cleanup_links_ struct links links = { 0 };
 
 	if (request->is_declared || grants_count(request->given) > 0)
-		take_given(record, request->client, request->given, &grants);
-	else if (options && grants_decode(&grants, options, &damaged) < 0)
-		return;
-	links = links_of_client(request->client, &grants);
+		links = token_plan_links(request->client, request->given);
+	else if (!options || grants_decode(&grants, options, &damaged) == 0)
+		links = links_of_client(request->client, &grants);
 	ARRAY_FOR_EACH (name, links.names.items, links.names.count)
 		if (links_policy_of(*name))
 			strv_add(ret_names, links_policy_of(*name));
