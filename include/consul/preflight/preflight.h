@@ -75,7 +75,8 @@ enum preflight_need {
 	NEED_CERTIFICATE = 1 << 5, /* Changes the Secret NAME-tls. */
 	NEED_UNSCHEDULE = 1 << 6,
 	NEED_UNDO = 1 << 7, /* Saves an undo copy through a temporary pod. */
-	NEED_LAST = NEED_UNDO,
+	NEED_AGENTS = 1 << 8,
+	NEED_LAST = NEED_AGENTS,
 };
 
 struct preflight_request {

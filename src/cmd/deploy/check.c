@@ -144,6 +144,8 @@ static struct preflight_request request_for(const struct deploy_run *run, const 
 
 	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count)
 		needs |= stage->needs;
+	if (declaration_find(&run->clients, DECLARED_AGENTS_KEY))
+		needs |= NEED_AGENTS;
 	apply_list_copy(objects, &wanted->objects.applied);
 	/* A schedule that the user has not requested never causes a refusal. */
 	if (wanted->schedule_action == SCHEDULE_OF_FILE)

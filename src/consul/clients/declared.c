@@ -20,6 +20,7 @@ void declared_free(struct declared *declared)
 	client_endpoint_release(&declared->endpoint);
 	cJSON_Delete(declared->texts);
 	strv_release(&declared->names);
+	str_index_release(&declared->unread_secrets);
 	strv_release(&declared->steps);
 	apply_list_release(&declared->agents.objects);
 	free(declared);
@@ -116,13 +117,26 @@ static int find_leader(struct declared *declared, struct err *err)
 	return 0;
 }
 
+/* Without access to their Secret, a comparison checks the agents' newest token. */
+static const cJSON *find_agents_token(struct declared *declared)
+{
+	const struct client_entry *agents = declared_agents_entry(declared);
+
+	if (!agents || !declaration_find(declared->facts.wanted, DECLARED_AGENTS_KEY))
+		return NULL;
+	if (agents->status == CLIENT_NOT_CHECKED && declared->request.only_compares) {
+		str_index_set(&declared->unread_secrets, DECLARED_AGENTS_KEY, 0);
+		return agents->token;
+	}
+	return agents->status == CLIENT_OK && agents->held ? agents->token : NULL;
+}
+
 static int read_consul(struct declared *declared, struct err *err)
 {
 	_cleanup_strv_ struct strv policies = STRV_INIT;
 	struct client_list *list = &declared->run.list;
 	struct token_record *record = NULL;
 	struct access_facts facts = declared->facts;
-	const struct client_entry *agents;
 	struct token_ops ops;
 
 	if (find_leader(declared, err) < 0)
@@ -135,8 +149,7 @@ static int read_consul(struct declared *declared, struct err *err)
 	access_plan_list_policies(&facts, &policies);
 	if (client_list_read_policies(list, &policies, err) < 0)
 		return -1;
-	agents = declared_agents_entry(declared);
-	facts.agents_token = agents && agents->status == CLIENT_OK && agents->held ? agents->token : NULL;
+	facts.agents_token = find_agents_token(declared);
 	declared->facts = facts;
 	return 0;
 }

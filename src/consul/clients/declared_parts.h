@@ -31,8 +31,9 @@ struct declared {
 	struct client_secret cluster; /* The members that all clients share. */
 	struct access_run run;        /* Its targets belong to this struct. */
 	struct client_endpoint endpoint;
-	cJSON *texts;      /* An array that owns the targets' texts. */
-	struct strv names; /* Owns the targets' names. */
+	cJSON *texts;                    /* An array that owns the targets' texts. */
+	struct strv names;               /* Owns the targets' names. */
+	struct str_index unread_secrets; /* The clients whose Secrets a comparison may not read. */
 	struct cluster_state holders;
 	struct strv steps;
 	struct declared_agents agents;

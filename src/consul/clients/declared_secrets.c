@@ -66,18 +66,29 @@ static int check_secret(const struct client_secret *secret, struct kube_call *ca
 	return err_hint(err, "give the client another name or namespace, or delete that Secret if it is not used");
 }
 
+static void notify_of_unread(const struct declared *declared)
+{
+	if (declared->unread_secrets.count > 0)
+		progress_notify(declared->request.progress,
+		                "Not checked: the Secrets of %zu declared client%s (permission denied)",
+		                declared->unread_secrets.count, PLURAL(declared->unread_secrets.count));
+}
+
 int declared_secrets_check(struct declared *declared, struct err *err)
 {
 	const struct declaration *wanted = declared->facts.wanted;
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(declared->caller.client, declared->caller.deadline_ms);
-	_cleanup_strv_ struct strv names = STRV_INIT, namespaces = STRV_INIT;
+	_cleanup_strv_ struct strv keys = STRV_INIT, names = STRV_INIT, namespaces = STRV_INIT;
 	_cleanup_free_ struct client_secret *secrets = NULL;
 	size_t count = 0;
 
-	ARRAY_FOR_EACH (client, wanted->clients, wanted->count)
-		if (declared_has_own_token(client) && client_key_has_secret(client->key) &&
-		    !find_secret(declared, client->key))
-			*ARRAY_PUSH(secrets, count) = secret_of(declared, client->key, &names);
+	ARRAY_FOR_EACH (client, wanted->clients, wanted->count) {
+		if (!declared_has_own_token(client) || !client_key_has_secret(client->key) ||
+		    find_secret(declared, client->key))
+			continue;
+		*ARRAY_PUSH(secrets, count) = secret_of(declared, client->key, &names);
+		strv_add(&keys, client->key);
+	}
 	ARRAY_FOR_EACH (secret, secrets, count) {
 		kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, secret->namespace_name, secret->name));
 		strv_add_once(&namespaces, secret->namespace_name);
@@ -89,9 +100,13 @@ int declared_secrets_check(struct declared *declared, struct err *err)
 	for (size_t i = 0; i < namespaces.count; i++)
 		if (check_namespace(declared, batch.calls[count + i], namespaces.items[i], err) < 0)
 			return -1;
-	for (size_t i = 0; i < count; i++)
-		if (check_secret(&secrets[i], batch.calls[i], err) < 0)
+	for (size_t i = 0; i < count; i++) {
+		if (declared->request.only_compares && batch.calls[i]->err.kind == ERR_FORBIDDEN)
+			str_index_set(&declared->unread_secrets, keys.items[i], 0);
+		else if (check_secret(&secrets[i], batch.calls[i], err) < 0)
 			return -1;
+	}
+	notify_of_unread(declared);
 	return 0;
 }
 
@@ -296,8 +311,9 @@ static int plan_target(struct declared *declared, const struct token_plan *grant
 	const cJSON *secret = find_secret(declared, grant->client);
 
 	target->secret = secret_of(declared, grant->client, &declared->names);
-	target->is_current = client->kind == DECLARED_TOKEN;
-	if (client->kind == DECLARED_TOKEN)
+	target->is_current =
+	    client->kind == DECLARED_TOKEN || str_index_find(&declared->unread_secrets, client->key, NULL);
+	if (target->is_current)
 		return 0;
 	if (!declared->endpoint.port) {
 		declared->endpoint = client_endpoint_of(&declared->state, declared->caller.server);

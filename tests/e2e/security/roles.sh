@@ -237,6 +237,42 @@ read_only_sees_outage() {
 	check "$role: health can read its evidence" refused_only_withheld
 }
 
+# ------------------------------------------------------------------------------------------- declared clients
+
+test_declared_clients() {
+	local role=pipeline announced=("${cluster_wide[@]}") withheld='' servers=$namespace users
+	new_namespace roles-apps
+	users=$namespace namespace=$servers
+	write_file 3 "$schedule" "$settings" "clients: {agents: true, apps: [{name: web, namespace: $users, read: [web/]}]}"
+	run deploy --values "$file" --yes
+	expect "$role: another namespace needs a second Role" 1 "cannot read secret/consul-app-web in namespace $users"
+	check 'and nothing was created' is_absent daemonset/consul-agent
+	sed -n '/^    # secrets.yaml$/,/^$/s/^    //p' src/manual/declare.md | kubectl apply -n "$users" -f -
+	kubectl create rolebinding consul-secrets -n "$users" --role consul-secrets --user "$namespace-$role"
+	must_run until_true 120 kubectl auth can-i delete secrets -n "$users" --as "$namespace-$role"
+	run deploy --values "$file" --yes --timeout 10m
+	allowed 'deploy sets up the clients' 0 'declared clients configured'
+	run diff --values "$file"
+	allowed 'diff finds no difference in them' 0
+
+	role=read-only
+	run diff --values "$file" --token-file "$scratch/read-only.token"
+	expect "$role: diff does not call unread access unchanged" 2 'cannot compare the access'
+	{ from_manual read-only.hcl && echo 'acl = "read"'; } | create_token reviewer >"$scratch/reviewer.token"
+	run diff --values "$file" --token-file "$scratch/reviewer.token"
+	expect "$role: with acl = read, diff compares the tokens" 0 'Not checked: the Secrets of 2 declared clients'
+	sed -i 's/read: \[web/write: [web/' "$file"
+	run diff --values "$file" --token-file "$scratch/reviewer.token"
+	expect "$role: and shows a change" 1 '\+ write access to web/'
+
+	role=pipeline
+	write_file 3 "$schedule" "$settings"
+	run deploy --values "$file" --yes --timeout 10m
+	expect "$role: deploy removes the clients" 0 'not all workloads could be read'
+	check 'the agents are deleted' is_absent daemonset/consul-agent
+	check 'the Secret is deleted' fails_with NotFound kubectl get secret consul-app-web -n "$users"
+}
+
 # --------------------------------------------------------------------------------------------------- operator
 
 operator_uses_consul() {
@@ -362,4 +398,5 @@ new_namespace roles
 for role in read-only operator pipeline; do check "the $role Role is granted" grant "$role"; done
 test_pipeline
 test_read_only
+test_declared_clients
 test_operator
