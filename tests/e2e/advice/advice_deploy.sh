@@ -24,6 +24,10 @@ objects() {
 	given kube annotate statefulset consul --overwrite 'kubectl-consul/values={'
 	check 'the hint deletes damaged values' hint_unblocks annotate deploy --yes
 
+	namespaces+=("$namespace-c")
+	echo "clients: {apps: [{name: web, namespace: $namespace-c}]}" >"$scratch/values.yaml"
+	check "clients: the hint creates an application's namespace" hint_unblocks 'create namespace' deploy --values "$scratch/values.yaml" --yes
+
 	address=$(kube create service clusterip spare --tcp 80 -o 'jsonpath={.spec.clusterIP}')
 	given kube delete service spare
 	echo "service: {clusterIP: $address}" >"$scratch/values.yaml"

@@ -48,7 +48,7 @@ check 'the token expires after 24 hours' test "$(token_field "$first" "$lifetime
 lasting=$(consul_in consul-0 acl token create -policy-name kubectl-consul-ui -format json \
 	-description "$(token_field "$first" .Description)" | jq -r .SecretID)
 ours ui --create-token
-expect 'the command revokes a token that would never expire' 0 'would never expire'
+expect 'the command revokes a token that would never expire' 0 'would outlive the new one'
 check 'that token is gone' fails_with 'ACL not found' eval "token=$lasting consul_in consul-0 acl token read -self"
 check 'the Secret has a new token' test "$(ui_token)" != "$first"
 check 'the new token lasts 24 hours too' test "$(token_field "$(ui_token)" "$lifetime")" = 86400
