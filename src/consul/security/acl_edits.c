@@ -1,63 +1,6 @@
 #include "consul/security/acl_edits.h"
 
-#include "acl_setup.h"
-#include "consul/agent/http.h"
-
-#define MANAGES "acl = \"write\""
-
-/* The requests for one tunnel. */
-struct batch {
-	struct agent_call *calls;
-	size_t count;
-	struct strv texts;
-};
-
-static void batch_release(struct batch *batch)
-{
-	agent_calls_release(batch->calls, batch->count);
-	free(batch->calls);
-	strv_release_secret(&batch->texts);
-}
-
-/* Takes ownership of `path` and `body`. A request with a body is a PUT. */
-static void add_call(struct batch *batch, const struct acl_caller *caller, char *path, cJSON *body)
-{
-	struct agent_call *call = ARRAY_PUSH(batch->calls, batch->count);
-	char *text = body ? json_text_take(body) : NULL;
-
-	*call = (struct agent_call)AGENT_CALL(.server = caller->server, .method = text ? KUBE_PUT : KUBE_GET,
-	                                      .path = path, .body = text);
-	strv_take(&batch->texts, path);
-	if (text)
-		strv_take(&batch->texts, text);
-}
-
-static enum acl_response response_of(const struct agent_call *call)
-{
-	int64_t index;
-
-	return acl_read(call->http_status, buf_text(&call->answer), &index);
-}
-
-static int send_batch(const struct acl_caller *caller, struct batch *batch, struct err *err)
-{
-	if (batch->count == 0)
-		return 0;
-	if (lease_check(&caller->lease, err) < 0)
-		return -1;
-	if (agent_call_all(caller->client, caller->access, batch->calls, batch->count, caller->deadline_ms, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (call, batch->calls, batch->count) {
-		if (err_move(err, &call->err) < 0)
-			return -1;
-		if (response_of(call) != ACL_RESPONSE_NOT_YET)
-			continue;
-		agent_refused(call, caller->server, "change its ACLs", MANAGES, err);
-		err->kind = ERR_UNAVAILABLE;
-		return -1;
-	}
-	return 0;
-}
+#include "acl_batch.h"
 
 /* ---------------------------------------------------------------------------------------------- policies */
 
@@ -81,50 +24,51 @@ static cJSON *list_own_policies(struct token_edit *const *edits, size_t count)
 static int create_policies(const struct acl_caller *caller, const cJSON *rules, struct strv *ret_edited,
                            struct err *err)
 {
-	_cleanup_(batch_release) struct batch reads = { 0 }, writes = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch reads = { 0 }, writes = { 0 };
 	size_t position = 0;
 
 	JSON_FOR_EACH (wanted, rules)
-		add_call(&reads, caller, acl_path("policy/name", wanted->string), NULL);
-	if (send_batch(caller, &reads, err) < 0)
+		acl_batch_add(&reads, caller, acl_path("policy/name", wanted->string), NULL);
+	if (acl_batch_send(caller, &reads, err) < 0)
 		return -1;
 	JSON_FOR_EACH (wanted, rules) {
 		const struct agent_call *call = &reads.calls[position++];
 		_cleanup_json_ cJSON *policy = NULL;
 
-		if (response_of(call) != ACL_RESPONSE_UNKNOWN_TOKEN &&
-		    agent_json(call, "read an ACL policy", MANAGES, &policy, err) < 0)
+		if (acl_batch_response(call) != ACL_RESPONSE_UNKNOWN_TOKEN &&
+		    agent_json(call, "read an ACL policy", ACL_BATCH_RIGHT, &policy, err) < 0)
 			return -1;
 		if (!json_get(policy, "Rules"))
-			add_call(&writes, caller, xstrdup("/v1/acl/policy"),
-			         acl_policy_json(&(struct acl_grant){ wanted->string, wanted->valuestring, NULL }));
+			acl_batch_add(
+			    &writes, caller, xstrdup("/v1/acl/policy"),
+			    acl_policy_json(&(struct acl_grant){ wanted->string, wanted->valuestring, NULL }));
 		else if (!str_equal(json_string_at(policy, "Rules"), wanted->valuestring))
 			strv_add(ret_edited, wanted->string);
 	}
-	if (send_batch(caller, &writes, err) < 0)
+	if (acl_batch_send(caller, &writes, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (call, writes.calls, writes.count)
-		if (call->http_status != 200 && response_of(call) != ACL_RESPONSE_TAKEN)
-			return agent_refused(call, caller->server, "create an ACL policy", MANAGES, err);
+		if (call->http_status != 200 && acl_batch_response(call) != ACL_RESPONSE_TAKEN)
+			return agent_refused(call, caller->server, "create an ACL policy", ACL_BATCH_RIGHT, err);
 	return 0;
 }
 
 int acl_edits_replace_policies(const struct acl_caller *caller, const cJSON *policies, struct err *err)
 {
-	_cleanup_(batch_release) struct batch writes = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch writes = { 0 };
 	size_t position = 0;
 
 	JSON_FOR_EACH (policy, policies)
-		add_call(&writes, caller, acl_path("policy", json_string_or(policy, "ID", "")),
-		         cJSON_Duplicate(policy, true));
-	if (send_batch(caller, &writes, err) < 0)
+		acl_batch_add(&writes, caller, acl_path("policy", json_string_or(policy, "ID", "")),
+		              cJSON_Duplicate(policy, true));
+	if (acl_batch_send(caller, &writes, err) < 0)
 		return -1;
 	JSON_FOR_EACH (policy, policies) {
 		const struct agent_call *call = &writes.calls[position++];
 
 		if (call->http_status == 200)
 			continue;
-		agent_refused(call, caller->server, "change an ACL policy", MANAGES, err);
+		agent_refused(call, caller->server, "change an ACL policy", ACL_BATCH_RIGHT, err);
 		return err_wrap(err, "cannot restore the rules of the ACL policy %s", json_string_at(policy, "Name"));
 	}
 	return 0;
@@ -132,7 +76,7 @@ int acl_edits_replace_policies(const struct acl_caller *caller, const cJSON *pol
 
 /* ------------------------------------------------------------------------------------------------ tokens */
 
-static void add_token(struct batch *writes, const struct acl_caller *caller, struct token_edit *edit,
+static void add_token(struct acl_batch *writes, const struct acl_caller *caller, struct token_edit *edit,
                       const struct strv *edited)
 {
 	const char *accessor = json_string_or(edit->token, "AccessorID", "");
@@ -142,23 +86,23 @@ static void add_token(struct batch *writes, const struct acl_caller *caller, str
 			err_set(&edit->err, ERR_REFUSED, "the ACL policy %s has been edited", rules->string);
 			return;
 		}
-	add_call(writes, caller, edit->is_new ? xstrdup("/v1/acl/token") : acl_path("token", accessor),
-	         cJSON_Duplicate(edit->token, true));
+	acl_batch_add(writes, caller, edit->is_new ? xstrdup("/v1/acl/token") : acl_path("token", accessor),
+	              cJSON_Duplicate(edit->token, true));
 }
 
 /* If the transport has repeated a request, its first attempt may have created the token. */
 static void check_write(const struct acl_caller *caller, const struct agent_call *call, struct token_edit *edit)
 {
-	if (call->http_status == 200 || (edit->is_new && response_of(call) == ACL_RESPONSE_TAKEN))
+	if (call->http_status == 200 || (edit->is_new && acl_batch_response(call) == ACL_RESPONSE_TAKEN))
 		return;
-	agent_refused(call, caller->server, edit->is_new ? "create an ACL token" : "write an ACL token", MANAGES,
-	              &edit->err);
+	agent_refused(call, caller->server, edit->is_new ? "create an ACL token" : "write an ACL token",
+	              ACL_BATCH_RIGHT, &edit->err);
 }
 
 int acl_edits_write(const struct acl_caller *caller, struct token_edit *const *edits, size_t count, struct err *err)
 {
 	_cleanup_json_ cJSON *rules = list_own_policies(edits, count);
-	_cleanup_(batch_release) struct batch writes = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch writes = { 0 };
 	_cleanup_strv_ struct strv edited = STRV_INIT;
 	size_t position = 0;
 
@@ -166,7 +110,7 @@ int acl_edits_write(const struct acl_caller *caller, struct token_edit *const *e
 		return -1;
 	ARRAY_FOR_EACH (edit, edits, count)
 		add_token(&writes, caller, *edit, &edited);
-	if (send_batch(caller, &writes, err) < 0)
+	if (acl_batch_send(caller, &writes, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (edit, edits, count)
 		if (!err_is_set(&(*edit)->err))
@@ -176,20 +120,20 @@ int acl_edits_write(const struct acl_caller *caller, struct token_edit *const *e
 
 int acl_edits_delete(const struct acl_caller *caller, const struct strv *accessors, struct err *err)
 {
-	_cleanup_(batch_release) struct batch deletions = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch deletions = { 0 };
 
 	ARRAY_FOR_EACH (accessor, accessors->items, accessors->count) {
-		add_call(&deletions, caller, acl_path("token", *accessor), NULL);
+		acl_batch_add(&deletions, caller, acl_path("token", *accessor), NULL);
 		deletions.calls[deletions.count - 1].method = KUBE_DELETE;
 	}
-	if (send_batch(caller, &deletions, err) < 0)
+	if (acl_batch_send(caller, &deletions, err) < 0)
 		return err_wrap(err, "cannot revoke the ACL token with the accessor ID %s", accessors->items[0]);
 	for (size_t i = 0; i < deletions.count; i++) {
-		const enum acl_response response = response_of(&deletions.calls[i]);
+		const enum acl_response response = acl_batch_response(&deletions.calls[i]);
 
 		if (response == ACL_RESPONSE_FINE || response == ACL_RESPONSE_UNKNOWN_TOKEN)
 			continue;
-		agent_refused(&deletions.calls[i], caller->server, "delete an ACL token", MANAGES, err);
+		agent_refused(&deletions.calls[i], caller->server, "delete an ACL token", ACL_BATCH_RIGHT, err);
 		return err_wrap(err, "cannot revoke the ACL token with the accessor ID %s", accessors->items[i]);
 	}
 	return 0;
