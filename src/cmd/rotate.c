@@ -8,8 +8,10 @@
 #include "cmd/common/owner_notes.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/await_servers.h"
+#include "consul/clients/rotation_ops.h"
 #include "consul/model/owners/rotation_steps.h"
 #include "consul/rotation/execute.h"
+#include "rotate_tokens.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -23,16 +25,18 @@ struct rotation {
 	bool certificates;
 	bool authority; /* Switch to a new CA or the CA in `files`, and reissue the certificates. */
 	bool gossip_key;
+	bool tokens;
+	struct strv only;
 	bool force;
 	bool yes;
-	bool pauses; /* Pause after the first stage of a CA rotation. */
+	bool pauses; /* Pause while the clients' old and new CAs or tokens both work. */
 	struct authority_files files;
 	const char *key_in_use_path;
 	const char *cluster_domain;
 	enum change_dry_run dry_run;
 };
 
-static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
+static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", "tokens", NULL };
 
 static const struct option rotate_option_table[] = {
 	CMD_OPTION_FILE(
@@ -50,9 +54,15 @@ static const struct option rotate_option_table[] = {
 	       .help = "New Kubernetes DNS domain to use in the DNS names of the server certificate. By default, the "
 	               "DNS names do not change."),
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,
-	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, so that you can distribute the new CA "
-	               "to clients. To finish, run the command again without this option. If the plugin finds "
-	               "clients, a terminal pauses by default, and a script must pass --pause or --pause=false."),
+	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, and `rotate tokens` before it revokes "
+	               "the clients' old tokens, so that you can update the clients. To finish, run the command again "
+	               "without this option. If the plugin finds clients, a terminal pauses by default, and a script "
+	               "must pass --pause or --pause=false."),
+	OPTION(struct rotation, only, OPTION_LIST, "only", .value_name = "KIND[/NAME]",
+	       .help = "Rotate only these tokens. Repeat the option, or separate the values with commas. The kinds are "
+	               "management, recovery, servers, probe, agent, dataplane, snapshot, app, machine, prometheus, "
+	               "token and ui, and `clients` stands for the last five. A client is KIND/NAME, such as "
+	               "token/alice, app/web, or app/web.shop for one namespace."),
 	OPTION(struct rotation, force, OPTION_FLAG, "force",
 	       .help = "Overwrite the servers' TLS Secret even if another tool, such as cert-manager, manages it. "
 	               "Without this option, the servers only reload that tool's certificate. On servers from "
@@ -75,14 +85,25 @@ struct rotate_run {
 	struct rotation_kube kube;
 	struct rotation_request request, gossip_request;
 	struct rotation_round certificates, gossip_key;
+	struct token_rotation_kube token_kube;
+	struct token_round tokens;
 	struct approval approval;
 	struct strv warnings; /* The warnings that were printed. */
 	bool has_renewed;     /* Whether this run has finished rotating the certificates, or has reached the pause. */
+	bool has_new_tokens;  /* The same for the tokens. */
 };
 
 static bool changes_chart_ca(const struct rotate_run *run)
 {
 	return run->is_chart && run->rotation->authority;
+}
+
+static void print_new_warnings(struct rotate_run *run, const struct strv *warnings)
+{
+	ARRAY_FOR_EACH (warning, warnings->items, warnings->count)
+		if (!strv_contains(&run->warnings, *warning))
+			cmd_notify(run->context, "Warning: %s", *warning);
+	strv_add_all(&run->warnings, warnings);
 }
 
 /* Plans one rotation, and prints its warnings. */
@@ -93,35 +114,78 @@ static int prepare(struct rotate_run *run, const struct rotation_request *reques
 
 	if (rotation_prepare(&ops, request, round, err) < 0)
 		return -1;
-	ARRAY_FOR_EACH (warning, round->plan.warnings.items, round->plan.warnings.count)
-		if (!strv_contains(&run->warnings, *warning))
-			cmd_notify(run->context, "Warning: %s", *warning);
-	strv_add_all(&run->warnings, &round->plan.warnings);
+	print_new_warnings(run, &round->plan.warnings);
 	return 0;
+}
+
+static struct token_rotation_ops token_ops_of(struct rotate_run *run)
+{
+	run->token_kube.cluster = run->cluster;
+	run->token_kube.progress = run->kube.progress;
+	run->token_kube.deadline_ms = run->kube.deadline_ms;
+	return token_rotation_ops_kube(&run->token_kube);
+}
+
+static int prepare_tokens(struct rotate_run *run, struct err *err)
+{
+	const struct token_rotation_ops ops = token_ops_of(run);
+	_cleanup_secret_ char *caller = xstrdup_null(access_token(&run->cluster->access));
+	const struct token_rotation_request request = { &run->rotation->only, run->request.pause, caller };
+
+	if (token_round_prepare(&ops, &request, &run->tokens, err) < 0)
+		return -1;
+	print_new_warnings(run, &run->tokens.plan.warnings);
+	return 0;
+}
+
+static bool rotates_tls(const struct rotation *rotation)
+{
+	return rotation->certificates || rotation->authority;
+}
+
+/* Returns the rotations that accept the option if `rotation` has none of them, and otherwise NULL. */
+static const char *find_missing_operand(const struct rotation *rotation, const char *option)
+{
+	if (str_is_one_of(option, WORDS("dry-run", "yes")))
+		return NULL;
+	if (str_equal(option, "only"))
+		return rotation->tokens ? NULL : "`rotate tokens`";
+	if (str_equal(option, "pause"))
+		return rotation->tokens || rotates_tls(rotation) ? NULL : "`rotate ca` and `rotate tokens`";
+	return rotates_tls(rotation) ? NULL : "`rotate certs` and `rotate ca`";
 }
 
 /* Returns the arguments of the `rotate` command that performs `rotation`, as a new string. */
 static char *arguments_of(const struct rotate_run *run, const struct rotation *rotation, const char *const *omitted)
 {
-	struct option_words words = { .given = run->context->words->given };
+	const struct strv *given = &run->context->words->given;
+	const bool chosen[] = { rotation->certificates, rotation->authority, rotation->gossip_key, rotation->tokens };
+	_cleanup_strv_ struct strv operands = STRV_INIT, options = STRV_INIT;
+	struct option_words words = { 0 };
 	const struct cmd_context context = { .command = run->context->command, .options = rotation, .words = &words };
-	const bool chosen[] = { rotation->certificates, rotation->authority, rotation->gossip_key };
-	_cleanup_strv_ struct strv operands = STRV_INIT;
 
 	for (size_t i = 0; i < ARRAY_SIZE(chosen); i++)
 		if (chosen[i])
 			strv_add(&operands, rotate_choices[i]);
+	ARRAY_FOR_EACH (option, given->items, given->count)
+		if (!find_missing_operand(rotation, *option))
+			strv_add(&options, *option);
 	words.operands = operands;
+	words.given = options;
 	return resume_arguments(&context, omitted);
 }
 
-/* The command omits a finished rotation of the certificates, because repeating it could replace the CA again. */
+/* The command omits a finished rotation, because repeating it could replace the CA or the tokens again. */
 static int hint_to_resume(const struct rotate_run *run, struct err *err)
 {
-	_cleanup_free_ char *words =
-	    run->has_renewed ? xstrdup("rotate gossip-key") : arguments_of(run, run->rotation, NULL);
+	struct rotation rest = *run->rotation;
+	_cleanup_free_ char *words = NULL;
 
-	if (err->hint && !(run->has_renewed && rotation_changes_tls(&run->request)))
+	rest.tokens &= !run->has_new_tokens;
+	rest.certificates &= !run->has_renewed;
+	rest.authority &= !run->has_renewed;
+	words = rest.tokens || rotates_tls(&rest) ? arguments_of(run, &rest, NULL) : xstrdup("rotate gossip-key");
+	if (err->hint && !rest.tokens && !run->has_new_tokens && !run->has_renewed)
 		return -1;
 	return printed_hint_command(err, cluster_target(run->cluster),
 	                            "no server was restarted, and the cluster keeps working; to resume", words);
@@ -135,24 +199,40 @@ static void print_chart_limit(const struct rotate_run *run)
 		          run->certificates.observed.chart.ca.source.name);
 }
 
+static void print_ca_pause(const struct rotate_run *run)
+{
+	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
+	print_chart_limit(run);
+	ca_notes_print(run->context,
+	               "to give the clients both CAs, follow these steps in order:", &run->certificates.plan.steps);
+	if (run->is_chart)
+		cmd_print(run->context, "do not upgrade the Helm release during the pause, because its hook would "
+		                        "issue the server certificate from the new CA");
+}
+
+static const char *end_of_pause(const struct rotation *rest)
+{
+	if (!rest->tokens)
+		return "trust both the old and the new CA";
+	return rotates_tls(rest) ? "trust both CAs, and use their new tokens" : "use their new tokens";
+}
+
 static void print_pause(const struct rotate_run *run)
 {
-	const struct rotation_plan *plan = &run->certificates.plan;
 	struct rotation rest = *run->rotation;
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
 	rest.gossip_key = false;
+	rest.tokens = run->tokens.is_paused;
+	rest.certificates &= run->has_renewed && run->certificates.is_paused;
+	rest.authority &= run->has_renewed && run->certificates.is_paused;
+	if (!rest.tokens && !rotates_tls(&rest))
+		return;
 	words = arguments_of(run, &rest, WORDS("pause"));
 	if (run->certificates.is_unrecorded)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);
-	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
-	print_chart_limit(run);
-	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:", &plan->steps);
-	if (run->is_chart)
-		cmd_print(run->context, "do not upgrade the Helm release during the pause, because its hook would "
-		                        "issue the server certificate from the new CA");
-	cmd_print(run->context, "when all clients trust both the old and the new CA, finish the rotation:");
+	cmd_print(run->context, "when all clients %s, finish the rotation:", end_of_pause(&rest));
 	cmd_print(run->context, "  %s", command);
 }
 
@@ -171,20 +251,47 @@ static void print_new_ca(const struct rotate_run *run)
 		          run->certificates.observed.chart.ca_key.source.name);
 }
 
-static int rotate(struct rotate_run *run, struct err *err)
+/* Each rotation outdates the observation from which the next one starts. A plan that has become worse stops the run. */
+static int renew(struct rotate_run *run, struct err *err)
 {
 	const struct rotation_ops ops = rotation_ops_kube(&run->kube);
-	const bool renews = rotation_changes_tls(&run->request);
+	_cleanup_promises_ struct promises agreed = { 0 };
+	_cleanup_strv_ struct strv worse = STRV_INIT;
 
-	if (renews && rotation_execute(&ops, &run->certificates, err) < 0)
-		return hint_to_resume(run, err);
+	promises_add_all(&agreed, &run->certificates.plan.promises);
+	if (run->has_new_tokens && prepare(run, &run->request, &run->certificates, err) < 0)
+		return -1;
+	promises_list_worse(&agreed, &run->certificates.plan.promises, &worse);
+	if (worse.count > 0)
+		return err_set(err, ERR_REFUSED, "the cluster has changed since the plan was made: %s", worse.items[0]);
+	if (rotation_execute(&ops, &run->certificates, err) < 0)
+		return -1;
 	run->has_renewed = true;
-	if (!run->rotation->gossip_key)
-		return 0;
-	/* The first rotation has outdated the observation from which the second one starts. */
-	if (renews && prepare(run, &run->gossip_request, &run->gossip_key, err) < 0)
+	return 0;
+}
+
+static int replace_gossip_key(struct rotate_run *run, struct err *err)
+{
+	const struct rotation_ops ops = rotation_ops_kube(&run->kube);
+
+	if ((run->has_renewed || run->has_new_tokens) && prepare(run, &run->gossip_request, &run->gossip_key, err) < 0)
+		return -1;
+	return rotation_execute(&ops, &run->gossip_key, err);
+}
+
+/* The tokens come first, because the old management token could read the new gossip key. */
+static int rotate(struct rotate_run *run, struct err *err)
+{
+	const struct token_rotation_ops ops = token_ops_of(run);
+
+	if (run->rotation->tokens && token_round_execute(&ops, &run->tokens, err) < 0)
 		return hint_to_resume(run, err);
-	return rotation_execute(&ops, &run->gossip_key, err) < 0 ? hint_to_resume(run, err) : 0;
+	run->has_new_tokens = run->rotation->tokens;
+	if (rotates_tls(run->rotation) && renew(run, err) < 0)
+		return hint_to_resume(run, err);
+	if (run->rotation->gossip_key && replace_gossip_key(run, err) < 0)
+		return hint_to_resume(run, err);
+	return 0;
 }
 
 static void print_summary(const struct rotate_run *run, const char *text)
@@ -258,9 +365,17 @@ static void print_planned_gossip_key(const struct rotate_run *run)
 
 static int plan_parts(struct rotate_run *run, struct err *err)
 {
+	if (run->rotation->tokens && prepare_tokens(run, err) < 0)
+		return -1;
 	if (rotation_changes_tls(&run->request) && prepare(run, &run->request, &run->certificates, err) < 0)
 		return -1;
 	return run->rotation->gossip_key ? prepare(run, &run->gossip_request, &run->gossip_key, err) : 0;
+}
+
+static void list_promises(const struct rotate_run *run, struct promises *ret)
+{
+	promises_add_all(ret, &run->tokens.plan.promises);
+	promises_add_all(ret, &run->certificates.plan.promises);
 }
 
 static int make_plan(void *context, struct promises *ret, struct err *err)
@@ -270,7 +385,7 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 	_cleanup_free_ char *holder = NULL;
 
 	if (plan_parts(run, &failure) == 0) {
-		promises_add_all(ret, &run->certificates.plan.promises);
+		list_promises(run, ret);
 		return 0;
 	}
 	if (failure.kind != ERR_REFUSED || run->approval.is_dry_run || run->cluster->lease)
@@ -287,15 +402,19 @@ static int show_plan(void *context, bool asks, struct err *err)
 {
 	struct rotate_run shown = *(const struct rotate_run *)context;
 	const struct cmd_context screen = confirm_screen(shown.context, asks);
-	const struct promises *promises = &shown.certificates.plan.promises;
 	const struct approval_user *user = &shown.approval.user;
-	const bool needs_answer = promises_count_risks(promises) > 0 && !user->yes;
-	const bool needs_option = promises->pauses_unasked && !user->is_attended;
+	_cleanup_promises_ struct promises promises = { 0 };
+	bool needs_answer, needs_option;
 
 	(void)err;
+	list_promises(&shown, &promises);
+	needs_answer = promises_count_risks(&promises) > 0 && !user->yes;
+	needs_option = promises.pauses_unasked && !user->is_attended;
 	if (!shown.approval.is_dry_run && !needs_answer && !needs_option)
 		return 0;
 	shown.context = &screen;
+	if (shown.rotation->tokens)
+		rotate_tokens_print_plan(&screen, &shown.tokens);
 	if (rotation_changes_tls(&shown.request))
 		print_planned_certificates(&shown);
 	if (shown.rotation->gossip_key)
@@ -348,6 +467,9 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 	run->kube.cluster = run->cluster;
 	if (run->is_chart || !owner_is_other(&state))
 		return 0;
+	/* The clients' tokens do not belong to the servers' owner. */
+	if (!rotates_tls(run->rotation) && !run->rotation->gossip_key)
+		return 0;
 	cluster_state_release(&state);
 	if (cluster_observe(run->cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
@@ -393,10 +515,24 @@ static void rotate_run_release(struct rotate_run *run)
 {
 	rotation_round_release(&run->certificates);
 	rotation_round_release(&run->gossip_key);
+	token_round_release(&run->tokens);
+	token_rotation_kube_release(&run->token_kube);
 	approval_release(&run->approval);
 	strv_release(&run->warnings);
 	key_pair_release(&run->authority);
 	free_secret(run->key_in_use);
+}
+
+/* The steps for the clients are printed even if a later rotation has failed, because no later run prints them. */
+static void print_results(const struct rotate_run *run)
+{
+	if (run->has_renewed && run->certificates.is_paused)
+		print_ca_pause(run);
+	else if (run->has_renewed && run->certificates.plan.course != RENEW_KEEPS_CA)
+		print_new_ca(run);
+	if (run->has_new_tokens)
+		rotate_tokens_print_result(run->context, &run->tokens, &run->cluster->access);
+	print_pause(run);
 }
 
 static int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code,
@@ -424,19 +560,17 @@ static int rotate_run(const struct cmd_context *context, const struct rotation *
 	status = approval_obtain(&run.approval, err);
 	if (run.approval.may_run)
 		status = rotate(&run, err);
-	run.cluster->journal.is_paused = renewed->is_paused;
+	run.cluster->journal.is_paused = renewed->is_paused || run.tokens.is_paused;
 	cluster_unlock(run.cluster);
 	live_end(&run.live, run.cluster);
 	if (status == 0 && run.approval.is_dry_run) {
 		fputs("dry run: nothing was changed; write permissions were not checked\n", context->output);
 		return 0;
 	}
-	/* The steps for the clients are printed even if the gossip key has failed, because no later run prints them. */
-	if (run.has_renewed && renewed->is_paused)
-		print_pause(&run);
-	else if (run.has_renewed && renewed->plan.course != RENEW_KEEPS_CA)
-		print_new_ca(&run);
-	return status < 0 || renewed->is_paused ? status : finish(&run, ret_exit_code, err);
+	print_results(&run);
+	if (status < 0 || renewed->is_paused || run.tokens.is_paused)
+		return status;
+	return finish(&run, ret_exit_code, err);
 }
 
 static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -446,34 +580,36 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 
 	for (size_t i = 0; i < operands->count; i++)
 		if (!str_is_one_of(operands->items[i], rotate_choices))
-			return err_set(err, ERR_USAGE, "cannot rotate \"%s\": must be certs, ca or gossip-key",
+			return err_set(err, ERR_USAGE, "cannot rotate \"%s\": must be certs, ca, gossip-key or tokens",
 			               operands->items[i]);
 	rotation.certificates = strv_contains(operands, "certs");
 	rotation.authority = strv_contains(operands, "ca");
 	rotation.gossip_key = strv_contains(operands, "gossip-key");
-	if (rotation.pauses && !rotation.authority && !rotation.files.certificate)
-		return err_set(err, ERR_USAGE, "--pause requires `rotate ca`, or another CA in --tls-ca-cert");
+	rotation.tokens = strv_contains(operands, "tokens");
+	if (rotation.pauses && !rotation.tokens && !rotation.authority && !rotation.files.certificate)
+		return err_set(err, ERR_USAGE,
+		               "--pause requires `rotate ca`, `rotate tokens`, or another CA in --tls-ca-cert");
 	for (const struct option *option = rotate_option_table; option->name; option++)
-		if (!rotation.certificates && !rotation.authority &&
-		    !str_is_one_of(option->name, WORDS("dry-run", "yes")) &&
-		    option_was_given(context->words, option->name))
-			return err_set(err, ERR_USAGE, "--%s applies only to `rotate certs` and `rotate ca`",
-			               option->name);
+		if (option_was_given(context->words, option->name) && find_missing_operand(&rotation, option->name))
+			return err_set(err, ERR_USAGE, "--%s applies only to %s", option->name,
+			               find_missing_operand(&rotation, option->name));
+	if (token_scope_parse(&rotation.only, &(struct unfinished_goal){ 0 }, err) < 0)
+		return -1;
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }
 
 const struct command cmd_rotate = {
 	.name = "rotate",
 	.group = "Cluster Management Commands",
-	.summary = "Rotate certificates, the CA or the gossip key without restarts",
+	.summary = "Rotate certificates, the CA, the gossip key or ACL tokens",
 	.also = "renew rekey",
-	.operands = "certs|ca|gossip-key",
+	.operands = "certs|ca|gossip-key|tokens",
 	.operands_min = 1,
-	.operands_max = 3,
+	.operands_max = 4,
 	.operand_choices = rotate_choices,
 	.is_disruptive = true,
 	.options = rotate_option_table,
-	.option_groups = CMD_COMMON_OPTIONS("dry-run pause yes"),
+	.option_groups = CMD_COMMON_OPTIONS("dry-run only pause yes"),
 	.options_size = sizeof(struct rotation),
 	.changes = cmd_always,
 	.run = run_rotate,

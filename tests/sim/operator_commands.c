@@ -253,6 +253,7 @@ enum outcome operator_follow(struct story *story, const struct finding *finding)
 	case ADVICE_ROTATE_CERTS:
 	case ADVICE_ROTATE_CA:
 	case ADVICE_ROTATE_GOSSIP_KEY:
+	case ADVICE_ROTATE_TOKENS:
 		rules_violation(&story->rules, "advice", "no fault of this story calls for %s", finding->command);
 		break;
 	}

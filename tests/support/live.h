@@ -27,7 +27,10 @@ struct live {
 	cJSON *objects; /* Kubernetes objects by their paths. */
 	cJSON *applied; /* The last server-side apply for each "MANAGER PATH". */
 	cJSON *data;    /* What a snapshot contains: "keys", "nodes", and the kinds of ACL objects (see live_set_acl). */
-	/* The "keyring", loaded "certificates", "failed" agents, stored "copies" and each server's "services". */
+	/*
+	 * The "keyring", loaded "certificates" and "tokens", "failed" agents, stored "copies", each server's "services", and
+	 * a pending "reset" of the ACL bootstrap.
+	 */
 	cJSON *runtime;
 	struct cluster_server servers[LIVE_SERVERS];
 	char versions[LIVE_SERVERS][LIVE_VERSION_MAX];

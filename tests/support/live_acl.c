@@ -32,11 +32,11 @@ static const cJSON *token_of(const struct live *live, const struct apiserver_req
 	return json_find(json_get(live->data, "tokens"), "SecretID", secret ? secret : "anonymous");
 }
 
-static bool is_recovery_token(const struct live *live, const char *token)
+static bool is_recovery_token(const struct live *live, size_t index, const char *token)
 {
-	_cleanup_free_ char *recovery = live_secret(live, "consul-acl-bootstrap", "recovery");
+	const cJSON *loaded = json_get(json_get(live->runtime, "tokens"), live->names[index]);
 
-	return recovery && str_equal(token, recovery);
+	return str_equal(token, json_string_at(loaded, "agent_master"));
 }
 
 static bool allows_by_default(const struct live *live, size_t index)
@@ -60,7 +60,8 @@ bool live_check_token(struct live *live, size_t index, const struct apiserver_re
 	}
 	if (str_starts_with(request->path, "/v1/status/") || str_ends_with(request->path, "/bootstrap"))
 		return true;
-	if (token && (token_of(live, request) || (strstr(request->path, "/agent/") && is_recovery_token(live, token))))
+	if (token &&
+	    (token_of(live, request) || (strstr(request->path, "/agent/") && is_recovery_token(live, index, token))))
 		return true;
 	if (!token && (str_ends_with(request->path, "/authorize") || (!is_of_acls && allows_by_default(live, index))))
 		return true;
@@ -126,6 +127,20 @@ static void put_token(struct live *live, cJSON *token, bool is_new, struct http_
 	live_answer_json(answer, 200, cJSON_Duplicate(token, true));
 }
 
+static void update_token(struct live *live, const char *accessor, cJSON *token, struct http_answer *answer)
+{
+	const cJSON *present = json_get(json_get(live->data, "tokens"), accessor);
+
+	if (!present) {
+		live_answer_text(answer, 500, "Cannot find token");
+		return;
+	}
+	json_set(token, "AccessorID", json_string(accessor));
+	json_set(token, "SecretID", json_copy_at(present, "SecretID"));
+	json_set(token, "CreateTime", json_copy_at(present, "CreateTime"));
+	put_token(live, token, false, answer);
+}
+
 static void put_policy(struct live *live, cJSON *policy, bool is_new, struct http_answer *answer)
 {
 	const cJSON *policies = json_get(live->data, "policies");
@@ -148,7 +163,9 @@ static void bootstrap(struct live *live, const cJSON *body, struct http_answer *
 	_cleanup_json_ cJSON *token = cJSON_Parse(
 	    "{\"Description\":\"Bootstrap Token (Global Management)\",\"Policies\":[{\"ID\":\"" MANAGEMENT_ID "\"}]}");
 
-	if (json_first(json_get(live->data, "tokens"))) {
+	if (json_get(live->runtime, "reset")) {
+		json_set(live->runtime, "reset", NULL);
+	} else if (json_first(json_get(live->data, "tokens"))) {
 		live_answer_text(answer, 403, "Permission denied: ACL bootstrap no longer allowed (reset index: 11)");
 		return;
 	}
@@ -212,8 +229,10 @@ void live_answer_acl(struct live *live, const struct apiserver_request *request,
 		answer_rights(request, body, answer);
 	else if (str_is_one_of(rest, WORDS("tokens", "policies", "roles", "auth-methods", "binding-rules")))
 		answer_list(json_get(live->data, rest), answer);
-	else if (writes && str_starts_with(rest, "token"))
-		put_token(live, body, !strchr(rest, '/'), answer);
+	else if (writes && str_starts_with(rest, "token/"))
+		update_token(live, strchr(rest, '/') + 1, body, answer);
+	else if (writes && str_equal(rest, "token"))
+		put_token(live, body, true, answer);
 	else if (writes && str_starts_with(rest, "policy"))
 		put_policy(live, body, !strchr(rest, '/'), answer);
 	else if (str_starts_with(rest, "token/") || str_starts_with(rest, "policy/"))

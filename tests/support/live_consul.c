@@ -42,6 +42,18 @@ static void load_certificate(struct live *live, size_t index)
 	live->options.verifies = has_tls;
 }
 
+/* A server reads these files when it starts, and when it is reloaded. */
+static void load_files(struct live *live, size_t index)
+{
+	_cleanup_free_ char *text = live_secret(live, "consul-acl", "agent.json");
+	_cleanup_json_ cJSON *file = text ? cJSON_Parse(text) : NULL;
+
+	if (!json_get(live->runtime, "tokens"))
+		json_set(live->runtime, "tokens", cJSON_CreateObject());
+	json_set(json_member(live->runtime, "tokens"), live->names[index], json_copy_at(file, "acl.tokens"));
+	load_certificate(live, index);
+}
+
 /* As in Consul, the configured key counts only while there is no keyring. */
 static void load_gossip_key(struct live *live)
 {
@@ -64,7 +76,7 @@ void live_start_server(struct live *live, size_t index)
 	    (struct cluster_server){ .version = live->versions[index], .leaves_on_term = true, .term = server->term };
 	if (live->state.leader < 0)
 		live->state.leader = (int)index;
-	load_certificate(live, index);
+	load_files(live, index);
 	load_gossip_key(live);
 }
 
@@ -256,7 +268,7 @@ void live_answer_consul(void *context, const struct apiserver_request *request, 
 	else if (str_equal(path, "/v1/agent/services") && json_get(live->runtime, "services"))
 		live_answer_json(answer, 200, json_copy_at(live->runtime, "services"));
 	else if (str_equal(path, "/v1/agent/reload"))
-		load_certificate(live, index);
+		load_files(live, index);
 	else if (str_equal(path, "/v1/operator/autopilot/state"))
 		live_answer_json(answer, 200, autopilot_state(live));
 	else if (str_equal(path, "/v1/operator/keyring"))

@@ -155,6 +155,11 @@ static void remove_copy(const struct command *command)
 	strv_add(&command->live->events, "removed a copy");
 }
 
+static void reset_bootstrap(const struct command *command)
+{
+	json_set(command->live->runtime, "reset", json_bool(true));
+}
+
 static const struct {
 	const char *pattern;
 	void (*run)(const struct command *command); /* NULL if the command only prints `output`. */
@@ -172,6 +177,8 @@ static const struct {
 	{ "sh -c *registration.tmp*", write_registrations, NULL },
 	{ "sh -c *services/configs*", read_registrations, NULL },
 	{ "sh -c *kill -HUP*", NULL, "" },
+	{ "sh -c has_token*", NULL, "" },
+	{ "*acl-bootstrap-reset*", reset_bootstrap, NULL },
 	{ "* sh eval list_claim", list_copies, NULL },
 	{ "* sh eval store_claim_copy *", store_copy, NULL },
 	{ "* read_claim *", read_copy, NULL },

@@ -112,6 +112,7 @@ enum advice_kind {
 	ADVICE_ROTATE_CERTS,
 	ADVICE_ROTATE_CA,
 	ADVICE_ROTATE_GOSSIP_KEY,
+	ADVICE_ROTATE_TOKENS,
 	ADVICE_DEPLOY, /* A deploy that changes the servers' settings or volumes. */
 	ADVICE_RESUME, /* The command that finishes an interrupted deploy. */
 	ADVICE_ROLLBACK, /* Any command that returns to the previous pod template. */

@@ -100,6 +100,7 @@
 #define MANIFEST_ROTATION_PAUSED               "paused"
 #define MANIFEST_ROTATION_CHART_CA             "ca" /* Only earlier releases write this value. */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
+#define MANIFEST_ANNOTATION_ROTATES_TOKENS     "kubectl-consul/rotating-tokens" /* The intent, as JSON. */
 
 /*
  * Changing this annotation on a pod makes the kubelet update the files from Secrets immediately, instead of up to 90 s

@@ -25,6 +25,7 @@ enum unfinished_kind {
 	UNFINISHED_CERTIFICATE,
 	UNFINISHED_CA,
 	UNFINISHED_GOSSIP_KEY,
+	UNFINISHED_TOKEN_ROTATION,
 	UNFINISHED_KINDS,
 };
 
@@ -49,6 +50,10 @@ struct unfinished_goal {
 	char replaced_ca[65];           /* CA: the fingerprint of the old CA, or "" if it was not recorded. */
 	char snapshot[256];             /* RESTORE: the operand, or "" if it is unknown. */
 	enum tristate restores_acls;    /* RESTORE: the value of --restore-acls. */
+	char id[33];                    /* TOKEN_ROTATION: a random text, from which the new accessor IDs follow. */
+	char only[1024];                /* TOKEN_ROTATION: the sorted items of --only with commas, or "" for all tokens. */
+	char replaced_recovery[33];     /* TOKEN_ROTATION: the fingerprint of the old recovery token, or "". */
+	int64_t paused_at;              /* TOKEN_ROTATION: when the clients' new tokens were ready, or 0. */
 };
 
 struct unfinished_change {
@@ -98,6 +103,7 @@ enum requested_change {
 	REQUESTED_CERTIFICATE,
 	REQUESTED_CA,
 	REQUESTED_GOSSIP_KEY,
+	REQUESTED_TOKENS,
 	REQUESTED_MACHINE,       /* Copy the gossip key to a machine. */
 	REQUESTED_CHART_UPGRADE, /* The user upgrades the release of HashiCorp's chart, which runs its hooks. */
 };
@@ -111,7 +117,8 @@ struct change_request {
 	bool changes_values, changes_volumes;
 
 	bool is_on_chart;  /* REQUESTED_CERTIFICATE */
-	bool forbids_pause; /* REQUESTED_CA: the user has passed --pause=false. */
+	bool forbids_pause; /* REQUESTED_CA and REQUESTED_TOKENS: the user has passed --pause=false. */
+	const char *only;   /* REQUESTED_TOKENS: as in struct unfinished_goal. NULL stands for all tokens too. */
 };
 
 enum unfinished_answer {

@@ -64,6 +64,9 @@
  * Before 1.15, Consul returns the management token only once, so a reset is also needed if the plugin is killed before
  * it saves the token.
  *
+ * A token whose secret was revoked is never created again. It is replaced in its Secret instead
+ * (consul/security/retired_secrets.h).
+ *
  * The Lease in `progress` is checked before each write, with one exception: a management token that Consul has just
  * generated is always saved, because Consul does not return it again.
  *

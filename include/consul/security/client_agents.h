@@ -23,4 +23,11 @@ int client_agents_reload(struct kube_client *client, const struct cluster_state 
 int client_agents_finish_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 				const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Works like client_agents_reload, for the token in the Secret NAME-agent. Fails if a ready agent could not be reloaded,
+ * because that agent would lose its access. An agent that is not ready is only reported.
+ */
+int client_agents_load_token(struct kube_client *client, const struct cluster_state *state, const char *token,
+			     const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -64,4 +64,8 @@ struct secret_change {
 int secret_patch(struct kube_client *client, const char *manager, cJSON **secret, const struct secret_change *changes,
                  size_t count, bool dry_run, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Works like secret_patch, for the keys and values of a JSON object of strings. */
+int secret_patch_texts(struct kube_client *client, const char *manager, cJSON **secret, const cJSON *texts,
+                       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
 #endif

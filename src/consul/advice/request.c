@@ -7,6 +7,7 @@
 #include "consul/plan/plan.h"
 #include "consul/plan/request.h"
 #include "consul/rotation/plan.h"
+#include "consul/rotation/token_plan.h"
 
 /* The remaining checks of a rotation need the Secrets, which `health` does not read. */
 static int check_rotation(const struct cluster_state *state, enum requested_change kind, struct err *err)
@@ -24,6 +25,14 @@ static int check_rotation(const struct cluster_state *state, enum requested_chan
 		return 0;
 	free(TAKE(err->hint)); /* The hint only refers to `health`. */
 	return -1;
+}
+
+static int check_token_rotation(const struct cluster_state *state, struct err *err)
+{
+	_cleanup_(token_rotation_plan_release) struct token_rotation_plan plan = { 0 };
+	const struct token_rotation_request request = { .only = &(struct strv)STRV_INIT };
+
+	return token_rotation_begin(&request, state, "", &plan, err);
 }
 
 /* New settings need a rollout. Whether larger volumes need one depends on the StorageClass, which is not in the state.
@@ -83,6 +92,8 @@ int request_check(const struct cluster_state *state, const struct advice *advice
 		return check_rotation(state, REQUESTED_CA, err);
 	if (advice->kind == ADVICE_ROTATE_GOSSIP_KEY)
 		return check_rotation(state, REQUESTED_GOSSIP_KEY, err);
+	if (advice->kind == ADVICE_ROTATE_TOKENS)
+		return check_token_rotation(state, err);
 	if (advice->kind == ADVICE_DEPLOY)
 		return check_deploy(state, advice, err);
 	if (advice->kind == ADVICE_RESUME)

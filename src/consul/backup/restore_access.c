@@ -2,6 +2,7 @@
 
 #include "consul/clients/access.h"
 #include "consul/model/tokens/acl_merge.h"
+#include "consul/model/tokens/own_tokens.h"
 #include "consul/run/poller.h"
 #include "util/format.h"
 
@@ -98,8 +99,10 @@ struct missing_tokens {
 static struct missing_tokens count_missing(const struct restore_access *access, const struct acl_set *saved,
                                            const struct acl_set *acls, int64_t now_s)
 {
+	_cleanup_(retired_secrets_release) struct retired_secrets retired = { 0 };
 	struct missing_tokens missing = { 0 };
 
+	retired_secrets_decode(access->record.data, &retired);
 	ARRAY_FOR_EACH (token, saved->of[ACL_KIND_TOKEN].items, saved->of[ACL_KIND_TOKEN].count) {
 		const struct token_entry *entry;
 
@@ -107,7 +110,7 @@ static struct missing_tokens count_missing(const struct restore_access *access, 
 		    acl_set_find_token(acls, token))
 			continue;
 		entry = token_record_find(&access->record, token->id);
-		if (entry && entry->state == TOKEN_REVOKED)
+		if ((entry && entry->state == TOKEN_REVOKED) || retired_secrets_have(&retired, token->secret))
 			missing.revoked++;
 		else
 			missing.others++;

@@ -112,8 +112,41 @@ static struct unfinished_change decode_rotation(const char *mark)
 	return change;
 }
 
+/* A damaged mark has no ID, so the next run replaces all tokens again. */
+static struct unfinished_change decode_token_rotation(const char *mark)
+{
+	struct unfinished_change change = { .kind = UNFINISHED_TOKEN_ROTATION };
+	struct unfinished_goal *goal = &change.goal;
+	_cleanup_json_ cJSON *intent = cJSON_Parse(mark);
+
+	snprintf(goal->id, sizeof(goal->id), "%s", json_string_or(intent, "id", ""));
+	snprintf(goal->only, sizeof(goal->only), "%s", json_string_or(intent, "only", ""));
+	snprintf(goal->replaced_recovery, sizeof(goal->replaced_recovery), "%s",
+	         json_string_or(intent, "recovery", ""));
+	goal->paused_at = json_int_at(intent, "pausedAt", 0);
+	change.phase = goal->paused_at > 0 ? UNFINISHED_PAUSED : UNFINISHED_STARTED;
+	if (json_get(intent, "pause"))
+		change.wants_pause = tristate_of(json_bool_at(intent, "pause", true));
+	return change;
+}
+
+static char *encode_token_rotation(const struct unfinished_change *change)
+{
+	const struct unfinished_goal *goal = &change->goal;
+	cJSON *intent = json_object("id", json_string(goal->id), "only", json_string(goal->only), "recovery",
+	                            json_string(goal->replaced_recovery), NULL);
+
+	if (change->wants_pause != TRISTATE_UNSET)
+		json_set(intent, "pause", json_bool(change->wants_pause == TRISTATE_YES));
+	if (change->phase == UNFINISHED_PAUSED)
+		json_set(intent, "pausedAt", json_int(goal->paused_at));
+	return json_text_take(intent);
+}
+
 char *unfinished_rotation_mark(const struct unfinished_change *change)
 {
+	if (change->kind == UNFINISHED_TOKEN_ROTATION)
+		return encode_token_rotation(change);
 	if (change->kind != UNFINISHED_CA)
 		return xstrdup(MANIFEST_ROTATION_STARTED);
 	if (change->phase == UNFINISHED_PAUSED)
@@ -135,6 +168,7 @@ static bool was_deployed_without_tls(const cJSON *set)
 struct unfinished_changes unfinished_changes_of(const cJSON *set)
 {
 	const char *rotation = annotation_of(set, MANIFEST_ANNOTATION_ROTATES_CERTS);
+	const char *tokens = annotation_of(set, MANIFEST_ANNOTATION_ROTATES_TOKENS);
 	struct unfinished_changes changes = { 0 };
 
 	for (enum unfinished_kind kind = 0; kind < UNFINISHED_KINDS; kind++)
@@ -149,6 +183,8 @@ struct unfinished_changes unfinished_changes_of(const cJSON *set)
 	}
 	if (annotation_of(set, MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY))
 		changes.of[UNFINISHED_GOSSIP_KEY].phase = UNFINISHED_STARTED;
+	if (tokens)
+		changes.of[UNFINISHED_TOKEN_ROTATION] = decode_token_rotation(tokens);
 	return changes;
 }
 

@@ -28,6 +28,8 @@ static enum unfinished_answer decide_tokens(const struct unfinished_change *chan
 	/* A rotation needs the management token. */
 	if ((rotates_tls(request) || request->kind == REQUESTED_GOSSIP_KEY) && change->lacks_management_token)
 		return UNFINISHED_REFUSE;
+	if (request->kind == REQUESTED_TOKENS && change->lacks_management_token)
+		return UNFINISHED_REFUSE;
 	return UNFINISHED_RUN_BESIDE;
 }
 
@@ -84,6 +86,19 @@ static enum unfinished_answer decide_ca(const struct unfinished_change *change, 
 	return UNFINISHED_CONTINUE;
 }
 
+/* A request for all tokens widens the rotation. Any other selection would finish a part that the user did not name. */
+static enum unfinished_answer decide_token_rotation(const struct unfinished_change *change,
+                                                    const struct change_request *request)
+{
+	if (request->kind != REQUESTED_TOKENS)
+		return UNFINISHED_RUN_BESIDE;
+	if (!str_is_empty(request->only) && !str_equal(request->only, change->goal.only))
+		return UNFINISHED_REFUSE;
+	if (owes_pause(change) && change->wants_pause == TRISTATE_YES && !request->forbids_pause)
+		return UNFINISHED_CONTINUE_TO_PAUSE;
+	return UNFINISHED_CONTINUE;
+}
+
 enum unfinished_answer unfinished_decide(const struct unfinished_change *change, const struct change_request *request)
 {
 	if (change->phase == UNFINISHED_ABSENT)
@@ -101,6 +116,8 @@ enum unfinished_answer unfinished_decide(const struct unfinished_change *change,
 		if (request->kind == REQUESTED_MACHINE)
 			return UNFINISHED_REFUSE;
 		return request->kind == REQUESTED_GOSSIP_KEY ? UNFINISHED_CONTINUE : UNFINISHED_RUN_BESIDE;
+	case UNFINISHED_TOKEN_ROTATION:
+		return decide_token_rotation(change, request);
 	case UNFINISHED_RESTORE:
 	case UNFINISHED_RESTART:
 	case UNFINISHED_KINDS:
@@ -171,6 +188,14 @@ char *unfinished_restore_arguments(const char *operand, enum tristate restores_a
 	return xasprintf("snapshot restore %s%s%s", *word == '-' ? "./" : "", word, options[restores_acls]);
 }
 
+static char *token_rotation_arguments(const struct unfinished_change *change, bool names_pause)
+{
+	_cleanup_free_ char *only = *change->goal.only ? shell_quote(change->goal.only) : NULL;
+
+	return xasprintf("rotate tokens%s%s%s", only ? " --only " : "", only ? only : "",
+	                 names_pause ? " --pause" : "");
+}
+
 char *unfinished_resume_arguments(const struct unfinished_change *change)
 {
 	const bool names_pause = owes_pause(change) && change->wants_pause == TRISTATE_YES;
@@ -185,6 +210,8 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 		return xstrdup(deploy_arguments(change));
 	case UNFINISHED_RESTART:
 		return xstrdup("restart");
+	case UNFINISHED_TOKEN_ROTATION:
+		return token_rotation_arguments(change, names_pause);
 	case UNFINISHED_CERTIFICATE:
 		return xstrdup("rotate certs");
 	case UNFINISHED_CA:
@@ -200,9 +227,13 @@ char *unfinished_resume_arguments(const struct unfinished_change *change)
 char *unfinished_describe(const struct unfinished_change *change)
 {
 	static const char *const subjects[UNFINISHED_KINDS] = {
-		[UNFINISHED_RESTORE] = "a restore",       [UNFINISHED_DEPLOY] = "a deploy",
-		[UNFINISHED_RESTART] = "a restart",       [UNFINISHED_CERTIFICATE] = "a rotation of the certificates",
-		[UNFINISHED_CA] = "a rotation of the CA", [UNFINISHED_GOSSIP_KEY] = "a rotation of the gossip key",
+		[UNFINISHED_RESTORE] = "a restore",
+		[UNFINISHED_DEPLOY] = "a deploy",
+		[UNFINISHED_RESTART] = "a restart",
+		[UNFINISHED_CERTIFICATE] = "a rotation of the certificates",
+		[UNFINISHED_CA] = "a rotation of the CA",
+		[UNFINISHED_GOSSIP_KEY] = "a rotation of the gossip key",
+		[UNFINISHED_TOKEN_ROTATION] = "a rotation of the ACL tokens",
 	};
 	const bool is_paused = change->phase == UNFINISHED_PAUSED;
 

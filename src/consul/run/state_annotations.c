@@ -25,6 +25,7 @@ static cJSON *state_part(const cJSON *json)
 {
 	static const char *const annotations[] = { MANIFEST_ANNOTATION_ROTATES_CERTS,
 		                                   MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY,
+		                                   MANIFEST_ANNOTATION_ROTATES_TOKENS,
 		                                   MANIFEST_ANNOTATION_MIGRATION,
 		                                   OWNER_ANNOTATION_HELD,
 		                                   SCHEDULE_ANNOTATION_RELEASED,

@@ -8,6 +8,8 @@
 #include "consul/agent/http.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
+#include "consul/security/retired_secrets.h"
+#include "consul/security/server_tokens.h"
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -47,6 +49,9 @@ struct acl_setup {
 	int resets;
 	bool *reset; /* points to the `reset` flag of acl_setup's caller; NULL if this run does not bootstrap */
 	bool has_bootstrapped; /* one line has reported the whole setup */
+	struct retired_check
+	    retired; /* Read only before a token is created or copied, so a complete setup needs no request. */
+	bool had_retired_files; /* The Secret NAME-acl had a revoked token, which a server may have loaded. */
 	struct acl_state acls;
 	int which; /* the policy or token that the current step applies to */
 };
@@ -117,73 +122,57 @@ static int read_management(struct acl_setup *setup, struct err *err)
 	return access_check_token(setup->management, err) < 0 ? err_wrap(err, "secret/%s", setup->name) : 0;
 }
 
+/* --------------------------------------------------------------------------------- revoked secrets */
+
+static struct acl_caller caller_of(const struct acl_setup *setup)
+{
+	return (struct acl_caller){ setup->client, setup->leader, setup->access, setup->deadline_ms,
+		                    setup->progress.lease };
+}
+
+/* Replaces *token, in the Secret too, if it was revoked. */
+static int avoid_retired(struct acl_setup *setup, enum own_token kind, cJSON **secret, char **token, struct err *err)
+{
+	const struct acl_caller caller = caller_of(setup);
+	const int replaced = retired_check_avoid(&setup->retired, &caller, kind, secret, token, err);
+
+	setup->had_retired_files |= replaced > 0 && secret == &setup->servers;
+	return replaced < 0 ? -1 : 0;
+}
+
+/* The servers also read the new tokens when they restart, so only an interruption is a failure. */
+static int reload_retired_files(struct acl_setup *setup, struct err *err)
+{
+	_cleanup_secret_ char *recovery = own_token_read(OWN_RECOVERY, setup->servers);
+	const struct server_tokens tokens = { setup->tokens[ACL_AGENT], setup->tokens[ACL_PROBE], recovery, NULL };
+	const struct acl_caller caller = caller_of(setup);
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_free_ char *command = NULL;
+
+	if (!setup->had_retired_files ||
+	    server_tokens_load(&caller, setup->state, &tokens, &setup->progress, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	command = printed_command(cluster_state_target(setup->state), "restart");
+	progress_notify(&setup->progress, "Warning: a server may still accept a revoked recovery token: %s",
+	                failure.message);
+	progress_notify(&setup->progress, "To load the new tokens: %s", command);
+	return 0;
+}
+
 /* ------------------------------------------------------------------------------- the recovery token */
-
-/* All Consul versions accept KEY_MASTER, but 1.11 and later log a deprecation warning for it. */
-#define KEY_MASTER   "agent_master"
-#define KEY_RECOVERY "agent_recovery"
-
-static char *usable(const char *token)
-{
-	_cleanup_err_ struct err cause = ERR_INIT;
-
-	return token && access_check_token(token, &cause) == 0 ? xstrdup(token) : NULL;
-}
-
-/*
- * Returns the recovery token in the text of "agent.json", or NULL if there is none. Free the result with free_secret.
- */
-static char *acl_decode_recovery(const char *text)
-{
-	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
-	/* KEY_RECOVERY takes precedence over the deprecated KEY_MASTER, as it does in Consul. */
-	char *token = usable(json_string_at(json, "acl.tokens." KEY_RECOVERY));
-
-	return token ? token : usable(json_string_at(json, "acl.tokens." KEY_MASTER));
-}
-
-static cJSON *tokens_of(cJSON *json)
-{
-	return json_member(json_member(json, "acl"), "tokens");
-}
-
-/*
- * Returns the text of "agent.json" with this recovery token added. text must have passed acl_decode_agent. Free the
- * result with free_secret.
- */
-static char *acl_agent_text(const char *text, const char *recovery)
-{
-	cJSON *json = cJSON_Parse(text);
-
-	json_set(tokens_of(json), KEY_MASTER, json_string(recovery));
-	return json_text_take(json);
-}
-
-/*
- * Converts the text of "agent.json" for Consul 1.11 and later, which renamed the key of the recovery token. Returns
- * NULL if text is not JSON. Free the result with free_secret.
- */
-static char *acl_agent_text_1_11(const char *text)
-{
-	_cleanup_json_secret_ cJSON *json = cJSON_Parse(text);
-	cJSON *tokens = tokens_of(json), *master = cJSON_DetachItemFromObjectCaseSensitive(tokens, KEY_MASTER);
-
-	if (master && !json_get(tokens, KEY_RECOVERY))
-		json_set(tokens, KEY_RECOVERY, TAKE(master));
-	json_free_secret(master);
-	return json ? json_text(json) : NULL;
-}
 
 static int add_agent_file(struct kube_client *client, cJSON **secret, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_secret_ char *text = NULL, *present = NULL, *wanted = NULL;
-	struct secret_change change = { MANIFEST_AGENT_FILE_1_11, NULL };
+	_cleanup_secret_ char *agent = own_token_read(OWN_SERVERS, *secret), *present = NULL;
+	_cleanup_json_secret_ cJSON *texts = agent ? own_token_texts(OWN_SERVERS, *secret, agent) : NULL;
+	const struct secret_change change = { MANIFEST_AGENT_FILE_1_11,
+		                              cJSON_GetStringValue(json_get(texts, MANIFEST_AGENT_FILE_1_11)) };
 
-	if (secret_text(*secret, MANIFEST_AGENT_FILE, &text, err) < 0 ||
-	    secret_text(*secret, MANIFEST_AGENT_FILE_1_11, &present, err) < 0)
+	if (secret_text(*secret, MANIFEST_AGENT_FILE_1_11, &present, err) < 0)
 		return -1;
-	change.text = wanted = text ? acl_agent_text_1_11(text) : NULL;
-	if (!wanted || str_equal(wanted, present))
+	if (!change.text || str_equal(change.text, present))
 		return 0;
 	return secret_patch(client, MANIFEST_MANAGED_BY, secret, &change, 1, false, deadline_ms, err);
 }
@@ -210,12 +199,19 @@ static int change_secret(struct acl_setup *setup, cJSON **secret, const struct s
 }
 
 /* Writes the recovery token to both of the servers' configuration files in the Secret NAME-acl. */
-static int change_served(struct acl_setup *setup, const char *agent, const char *recovery, struct err *err)
+static int change_served(struct acl_setup *setup, const char *recovery, struct err *err)
 {
-	_cleanup_secret_ char *oldest = acl_agent_text(agent, recovery), *newer = acl_agent_text_1_11(oldest);
-	const struct secret_change changes[] = { { MANIFEST_AGENT_FILE, oldest }, { MANIFEST_AGENT_FILE_1_11, newer } };
+	_cleanup_json_secret_ cJSON *texts = own_token_texts(OWN_RECOVERY, setup->servers, recovery);
 
-	return change_secret(setup, &setup->servers, changes, ARRAY_SIZE(changes), err);
+	if (lease_check(&setup->progress.lease, err) < 0)
+		return -1;
+	return secret_patch_texts(setup->client, MANIFEST_MANAGED_BY, &setup->servers, texts, setup->deadline_ms, err);
+}
+
+static void drop_if_retired(const struct acl_setup *setup, char **token)
+{
+	if (retired_secrets_have(&setup->retired.list, *token))
+		free_secret(TAKE(*token));
 }
 
 /*
@@ -223,39 +219,34 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
  * The token is saved before it is added to the servers' configuration, so that the next run uses the same token after
  * an interruption.
  */
-static int write_recovery(struct acl_setup *setup, const char *agent, char **kept, struct err *err)
+static int read_and_store(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_secret_ char *served = acl_decode_recovery(agent);
-	bool is_new = !served;
+	_cleanup_secret_ char *served = own_token_read(OWN_RECOVERY, setup->servers);
+	_cleanup_secret_ char *kept = own_token_read_key(setup->secret, MANIFEST_KEY_RECOVERY);
+	const struct acl_caller caller = caller_of(setup);
+	bool is_new;
 
+	if (!str_equal(served, kept) && retired_check_read(&setup->retired, &caller, err) < 0)
+		return -1;
+	setup->had_retired_files |= retired_secrets_have(&setup->retired.list, served);
+	drop_if_retired(setup, &served);
+	drop_if_retired(setup, &kept);
+	is_new = !served;
 	if (is_new)
-		served = usable(*kept);
+		served = xstrdup_null(kept);
 	if (!served && random_uuid(&served, err) < 0)
 		return -1;
-	if (!str_equal(*kept, served) &&
+	if (!str_equal(kept, served) &&
 	    change_secret(setup, &setup->secret, &(struct secret_change){ MANIFEST_KEY_RECOVERY, served }, 1, err) < 0)
 		return -1;
-	if (is_new && change_served(setup, agent, served, err) < 0)
+	if (is_new && change_served(setup, served, err) < 0)
 		return -1;
 	if (is_new)
 		progress_notify(
 		    &setup->progress,
 		    "recovery token created and stored in secret/%s; each server loads it at its next start",
 		    setup->name);
-	free_secret(*kept);
-	*kept = TAKE(served);
-	return 0;
-}
-
-static int read_and_store(struct acl_setup *setup, struct err *err)
-{
-	_cleanup_secret_ char *agent = NULL, *kept = NULL;
-
-	if (secret_text(setup->servers, MANIFEST_AGENT_FILE, &agent, err) < 0 ||
-	    secret_text(setup->secret, MANIFEST_KEY_RECOVERY, &kept, err) < 0 ||
-	    write_recovery(setup, agent, &kept, err) < 0)
-		return -1;
-	access_take_recovery(setup->access, TAKE(kept));
+	access_take_recovery(setup->access, TAKE(served));
 	return 0;
 }
 
@@ -405,6 +396,20 @@ static int ask_management(struct acl_setup *setup, struct err *err)
 	return ask_known(setup, NULL, "read the management token", &setup->acls.management, err);
 }
 
+/*
+ * Gives the token that the bootstrap has returned the plugin's description, by which a later reset or rotation finds
+ * it. The token works without it, so only an interruption is a failure.
+ */
+static int describe_bootstrap_token(struct acl_setup *setup, struct err *err)
+{
+	_cleanup_secret_ char *body = acl_management_body(setup->management);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (put(setup, setup->chosen_path, body, "describe the management token", &failure) == 0)
+		return 0;
+	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+}
+
 static void notify_bootstrapped(struct acl_setup *setup)
 {
 	setup->has_bootstrapped = true;
@@ -421,9 +426,10 @@ static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call
 	setup->acls.management = ACL_YES;
 	setup->former = setup->management;
 	setup->management = token;
-	if (!setup->acls.unkept)
-		notify_bootstrapped(setup);
-	return 0;
+	if (setup->acls.unkept)
+		return 0;
+	notify_bootstrapped(setup);
+	return describe_bootstrap_token(setup, err);
 }
 
 /*
@@ -445,12 +451,16 @@ static bool is_lost(const struct agent_call *call)
  */
 static int bootstrap(struct acl_setup *setup, struct err *err)
 {
-	const struct secret_change same = { KEY_TOKEN, setup->management ? setup->management : "" };
+	struct secret_change same = { KEY_TOKEN, "" };
 	_cleanup_agent_call_ struct agent_call call =
 	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/bootstrap", .token = "");
 	enum acl_response word = ACL_RESPONSE_BOOTSTRAPPED;
 	_cleanup_secret_ char *body = NULL;
 
+	if (setup->management && avoid_retired(setup, OWN_MANAGEMENT, &setup->secret, &setup->management, err) < 0)
+		return -1;
+	if (setup->management)
+		same.text = setup->management;
 	/*
 	 * First test with a dry run that the Secret can be written. Otherwise, a token that Consul generates could not
 	 * be saved, and would be lost.
@@ -576,7 +586,7 @@ static int store(struct acl_setup *setup, struct err *err)
 		                command);
 	setup->acls.unkept = false;
 	notify_bootstrapped(setup);
-	return 0;
+	return describe_bootstrap_token(setup, err);
 }
 
 /* ------------------------------------------------------------------------------- policies and tokens */
@@ -652,8 +662,12 @@ static int ask_token(struct acl_setup *setup, struct err *err)
 
 static int add_token(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_secret_ char *body = acl_token_body(setup->which, setup->tokens[setup->which]);
+	const enum own_token kind = setup->which == ACL_PROBE ? OWN_PROBE : OWN_SERVERS;
+	_cleanup_secret_ char *body = NULL;
 
+	if (avoid_retired(setup, kind, &setup->servers, &setup->tokens[setup->which], err) < 0)
+		return -1;
+	body = acl_token_body(setup->which, setup->tokens[setup->which]);
 	if (put(setup, "/v1/acl/token", body, "create an ACL token", err) < 0)
 		return -1;
 	setup->acls.token[setup->which] = ACL_YES;
@@ -725,6 +739,7 @@ static void setup_release(struct acl_setup *setup)
 	json_free_secret(setup->servers);
 	json_free_secret(setup->secret);
 	err_release(&setup->missing);
+	retired_check_release(&setup->retired);
 	free(setup->name);
 }
 
@@ -736,6 +751,7 @@ static struct acl_setup setup_of(struct kube_client *client, const struct cluste
 		.state = state,
 		.access = access,
 		.progress = *progress,
+		.retired = { .state = state, .progress = progress },
 		.deadline_ms = deadline_ms,
 		.name = xasprintf("%s-acl-bootstrap", state->set.name),
 	};
@@ -761,7 +777,7 @@ int acl_setup(struct kube_client *client, const struct cluster_state *state, str
 		return -1;
 	if (!setup.access->given && setup.management)
 		access_take(setup.access, TAKE(setup.management));
-	return 0;
+	return reload_retired_files(&setup, err);
 }
 
 int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,
@@ -774,16 +790,20 @@ int acl_restore(struct kube_client *client, const struct cluster_state *state, s
 
 /* ------------------------------------------------------------------------------------------- clients */
 
-static int create_client(struct acl_setup *setup, const char *token, struct err *err)
+static int create_client(struct acl_setup *setup, const struct acl_client *client, struct err *err)
 {
+	const enum own_token kind = setup->which == ACL_CLIENT ? OWN_AGENT : OWN_DATAPLANE;
 	_cleanup_free_ char *policy = acl_policy_body(setup->which);
-	_cleanup_secret_ char *body = acl_token_body(setup->which, token);
+	_cleanup_secret_ char *body = NULL;
 
 	if (setup->acls.missing) {
 		err_move(err, &setup->missing);
 		err_wrap(err, "creating an ACL token for clients needs a management token");
 		return err_hint(err, "pass your management token with --token-file");
 	}
+	if (!client->is_new && avoid_retired(setup, kind, client->secret, client->token, err) < 0)
+		return -1;
+	body = acl_token_body(setup->which, *client->token);
 	if (put(setup, "/v1/acl/policy", policy, "create an ACL policy", err) < 0 ||
 	    put(setup, "/v1/acl/token", body, "create an ACL token", err) < 0)
 		return -1;
@@ -791,16 +811,17 @@ static int create_client(struct acl_setup *setup, const char *token, struct err 
 	return 0;
 }
 
-int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
-                   const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
+int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access,
+                   const struct acl_client *added, const struct progress *progress, int64_t deadline_ms,
+                   struct err *err)
 {
 	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 	enum acl_known known = ACL_NOT_ASKED;
 
-	setup.which = which;
+	setup.which = added->which;
 	if (read_management(&setup, err) < 0 || find_leader(&setup, err) < 0 ||
-	    ask_known(&setup, token, "read an ACL token", &known, err) < 0 ||
-	    (known == ACL_NO && create_client(&setup, token, err) < 0))
+	    ask_known(&setup, *added->token, "read an ACL token", &known, err) < 0 ||
+	    (known == ACL_NO && create_client(&setup, added, err) < 0))
 		return -1;
 	return migrate_client_rules(&setup, err);
 }

@@ -135,12 +135,20 @@ int acl_get(const struct acl_caller *caller, const char *path, const char *token
 int acl_put(const struct acl_caller *caller, const char *path, cJSON *json, const char *what, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* *token and *secret are replaced if the token was revoked. */
+struct acl_client {
+	int which; /* ACL_CLIENT or ACL_DATAPLANE */
+	char **token;
+	cJSON **secret; /* The Secret that has the token. */
+	bool is_new;    /* The token has just been generated. */
+};
+
 /*
- * Creates a token for clients (ACL_CLIENT or ACL_DATAPLANE) and its policy, unless Consul already knows the token. Also
+ * Creates a token for clients and its policy, unless Consul already knows the token. Also
  * updates outdated policies. The errors are the same as for acl_setup.
  */
-int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
-		   const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
+int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access,
+		   const struct acl_client *added, const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -6,6 +6,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/migrations.h"
 #include "consul/model/tokens/own_policies.h"
+#include "consul/security/retired_secrets.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -180,18 +181,17 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 /* ------------------------------------------------------------------------------------ scheduled snapshots */
 
 /*
- * Reads the token for scheduled snapshots, and looks up its accessor ID. Leaves both results unchanged if the Secret
+ * Reads the token for scheduled snapshots, and looks up its accessor ID. Leaves the results unchanged if the Secret
  * does not exist. Free the token with free_secret.
  */
-static int find_scheduled(const struct acl_caller *caller, const struct cluster_state *state, char **ret_token,
-                          char **ret_accessor, struct err *err)
+static int find_scheduled(const struct acl_caller *caller, const struct cluster_state *state, cJSON **ret_secret,
+                          char **ret_token, char **ret_accessor, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
-	_cleanup_json_secret_ cJSON *secret = NULL;
 
-	if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0)
+	if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, ret_secret, err) < 0)
 		return err_ignore(err, ERR_NOT_FOUND);
-	if (secret_text(secret, MANIFEST_KEY_TOKEN, ret_token, err) < 0)
+	if (secret_text(*ret_secret, MANIFEST_KEY_TOKEN, ret_token, err) < 0)
 		return -1;
 	return *ret_token ? acl_token_find(caller, *ret_token, ret_accessor, err) : 0;
 }
@@ -216,14 +216,19 @@ int snapshot_token_add(struct kube_client *client, const struct cluster_state *s
 {
 	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot", .rules = OWN_RULES_OF_SNAPSHOTS };
 	const struct acl_caller caller = { client, leader, access, deadline_ms, *lease };
+	_cleanup_(retired_check_release) struct retired_check retired = { .state = state,
+		                                                          .progress = &(struct progress){ 0 } };
 	_cleanup_free_ char *accessor = NULL;
+	_cleanup_json_secret_ cJSON *secret = NULL;
 	_cleanup_secret_ char *token = NULL;
 
-	if (find_scheduled(&caller, state, &token, &accessor, err) < 0 ||
+	if (find_scheduled(&caller, state, &secret, &token, &accessor, err) < 0 ||
 	    (token && renew_policy(&caller, &grant, err) < 0))
 		return -1;
 	if (!token || accessor)
 		return 0;
+	if (retired_check_avoid(&retired, &caller, OWN_SNAPSHOT, &secret, &token, err) < 0)
+		return -1;
 	if (acl_policy_create(&caller, &grant, err) < 0)
 		return -1;
 	return acl_put(&caller, "/v1/acl/token",
@@ -238,9 +243,10 @@ int snapshot_token_remove(struct kube_client *client, const struct cluster_state
 {
 	const struct acl_caller caller = { client, leader, access, deadline_ms, { 0 } };
 	_cleanup_free_ char *accessor = NULL;
+	_cleanup_json_secret_ cJSON *secret = NULL;
 	_cleanup_secret_ char *token = NULL;
 
-	if (find_scheduled(&caller, state, &token, &accessor, err) < 0)
+	if (find_scheduled(&caller, state, &secret, &token, &accessor, err) < 0)
 		return -1;
 	return accessor ? acl_token_delete(&caller, accessor, err) : 0;
 }

@@ -3,6 +3,7 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
+#include "consul/security/server_tokens.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "kube/stream/exec.h"
@@ -12,7 +13,7 @@
 #define AGAIN_MS   ((int64_t)2000)
 #define SPREADS_MS ((int64_t)180 * 1000)
 
-enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3 };
+enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = TOKEN_FILE_IS_OLD };
 
 static int list_pods(struct kube_client *client, struct command_target target, cJSON **ret_list, struct err *err)
 {
@@ -50,17 +51,24 @@ static const char reload_script[] = "cd /consul/tls && [ \"$(cat /proc/1/comm)\"
                                     "has ca.crt \"$1\" && { [ ! -e tls.crt ] || has tls.crt \"$2\"; } || exit 3\n"
                                     "kill -HUP 1";
 
+/* This script does the same for the token, which it reads from stdin. */
+static const char token_script[] = TOKEN_FILE_FUNCTION "[ \"$(cat /proc/1/comm)\" = consul ] || exit 1\n"
+                                                       "has_token /consul/config/" MANIFEST_AGENT_FILE "\n"
+                                                       "kill -HUP 1";
+
 struct reload {
 	struct kube_client *client;
 	const struct cluster_state *state;
 	const char *bundle;
-	bool skips_new_pods; /* Pods that are newer than the certificate are not reloaded. */
+	char *token_line;    /* If set, the agents load this token instead of the certificates. Secret. */
+	bool skips_new_pods; /* Pods that are newer than the certificate or the token are not reloaded. */
 	cJSON *secret;
 	char *certificate;
 	struct strv waiting, hurried, failed; /* names of pods */
 	size_t done;
-	struct strv ready;  /* the pods that Kubernetes reports as ready */
-	struct err reason;  /* the error of the first failure */
+	struct strv ready; /* the pods that Kubernetes reports as ready */
+	struct err reason; /* the error of the first failure */
+	bool has_failed_ready_pod;
 	bool is_unfinished; /* A request has failed, although nothing suggests that its agent is down. */
 };
 
@@ -68,6 +76,7 @@ static void reload_release(struct reload *reload)
 {
 	json_free_secret(reload->secret);
 	free(reload->certificate);
+	free_secret(reload->token_line);
 	strv_release(&reload->waiting);
 	strv_release(&reload->hurried);
 	strv_release(&reload->failed);
@@ -75,14 +84,27 @@ static void reload_release(struct reload *reload)
 	err_release(&reload->reason);
 }
 
-static bool is_newer_than_certificate(const struct reload *reload, const cJSON *pod)
+static bool is_newer_than_files(const struct reload *reload, const cJSON *pod)
 {
-	const int64_t written_at = kube_key_written_at(reload->secret, MANIFEST_KEY_CERTIFICATE);
+	const int64_t written_at =
+	    kube_key_written_at(reload->secret, reload->token_line ? MANIFEST_AGENT_FILE : MANIFEST_KEY_CERTIFICATE);
 	int64_t created_at;
 
 	return written_at > 0 &&
 	       clock_parse_rfc3339(json_string_or(pod, "metadata.creationTimestamp", ""), &created_at) == 0 &&
 	       created_at > written_at;
+}
+
+static bool mounts_files(const struct reload *reload, const cJSON *pod)
+{
+	const cJSON *volumes = json_at(pod, "spec.volumes");
+
+	if (!reload->token_line)
+		return json_named(volumes, "tls") != NULL;
+	JSON_FOR_EACH (source, json_at(json_named(volumes, "config"), "projected.sources"))
+		if (json_find(json_at(source, "secret.items"), "key", MANIFEST_AGENT_FILE))
+			return true;
+	return false;
 }
 
 /* Only running agents need a reload. Any other agent reads the files when it starts. */
@@ -100,9 +122,9 @@ static int find_agents(struct reload *reload, struct err *err)
 	    unread.kind == ERR_INTERRUPTED)
 		return err_move(err, &unread);
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
-		if (reload->skips_new_pods && is_newer_than_certificate(reload, pod))
+		if (reload->skips_new_pods && is_newer_than_files(reload, pod))
 			continue;
-		if (is_running(pod) && json_named(json_at(pod, "spec.volumes"), "tls"))
+		if (is_running(pod) && mounts_files(reload, pod))
 			strv_add(&reload->waiting, json_string_at(pod, "metadata.name"));
 		if (str_equal(json_string_at(json_find(json_at(pod, "status.conditions"), "type", "Ready"), "status"),
 		              "True"))
@@ -158,10 +180,11 @@ static int take_result(struct reload *reload, struct kube_exec *exec, bool is_la
 	}
 	strv_add(&reload->failed, exec->pod);
 	reload->is_unfinished |= exec->err.kind == ERR_UNAVAILABLE && strv_contains(&reload->ready, exec->pod);
+	reload->has_failed_ready_pod |= strv_contains(&reload->ready, exec->pod);
 	if (!err_is_set(&reload->reason) && err_move(&reload->reason, &exec->err) == 0)
 		err_set(&reload->reason, ERR_FAILED, "pod %s %s", exec->pod,
 		        exec->exit_code == EXIT_OLD_FILES
-		            ? "still has the old certificate files"
+		            ? "still has the old files"
 		            : "could not send SIGHUP to Consul, which is expected to run as PID 1");
 	return 0;
 }
@@ -169,6 +192,7 @@ static int take_result(struct reload *reload, struct kube_exec *exec, bool is_la
 static int try_all(struct reload *reload, bool is_last, struct err *err)
 {
 	const char *const argv[] = { "sh", "-c", reload_script, "sh", reload->bundle, reload->certificate, NULL };
+	const char *const token_argv[] = { "sh", "-c", token_script, NULL };
 	_cleanup_strv_ struct strv pods = reload->waiting;
 	int status = 0;
 
@@ -182,7 +206,9 @@ static int try_all(struct reload *reload, bool is_last, struct err *err)
 			execs[i].namespace_name = reload->state->namespace_name;
 			execs[i].pod = pods.items[first + i];
 			execs[i].container = "consul";
-			execs[i].argv = argv;
+			execs[i].argv = reload->token_line ? token_argv : argv;
+			execs[i].input = reload->token_line;
+			execs[i].input_length = reload->token_line ? strlen(reload->token_line) : 0;
 		}
 		status = kube_exec_perform(reload->client, execs, count,
 		                           kube_deadline(reload->client, REQUEST_LEASED, CLOCK_NEVER), err);
@@ -226,20 +252,27 @@ static int forget_previous_certificate(struct reload *reload, const struct progr
 	return 0;
 }
 
-static int reload_agents(struct reload *reload, const struct progress *progress, struct err *err)
+static int signal_agents(struct reload *reload, const struct progress *progress, struct err *err)
 {
 	struct poller poller = poller_on_client(reload->client, AGAIN_MS, clock_monotonic_ms() + SPREADS_MS);
 
 	poller.lease = progress->lease;
+	while (reload->waiting.count > 0)
+		if (!poller_next(&poller, err) || try_all(reload, poller_is_last(&poller), err) < 0)
+			return -1;
+	return 0;
+}
+
+static int reload_agents(struct reload *reload, const struct progress *progress, struct err *err)
+{
 	if (find_agents(reload, &reload->reason) < 0) {
 		if (reload->reason.kind == ERR_INTERRUPTED)
 			return err_move(err, &reload->reason);
 		reload->is_unfinished = err_is_transient(&reload->reason);
 		strv_release(&reload->waiting);
 	}
-	while (reload->waiting.count > 0)
-		if (!poller_next(&poller, err) || try_all(reload, poller_is_last(&poller), err) < 0)
-			return -1;
+	if (signal_agents(reload, progress, err) < 0)
+		return -1;
 	if (reload->is_unfinished) {
 		err_move(err, &reload->reason);
 		return err_wrap(err, "cannot tell the client agents to reload the certificates");
@@ -264,4 +297,33 @@ int client_agents_finish_reload(struct kube_client *client, const struct cluster
 	};
 
 	return reload_agents(&reload, progress, err);
+}
+
+int client_agents_load_token(struct kube_client *client, const struct cluster_state *state, const char *token,
+                             const struct progress *progress, struct err *err)
+{
+	_cleanup_(reload_release) struct reload reload = {
+		.client = client, .state = state, .skips_new_pods = true, .token_line = xasprintf("%s\n", token)
+	};
+	_cleanup_free_ char *names = NULL;
+
+	if (find_agents(&reload, err) < 0)
+		return -1;
+	if (signal_agents(&reload, progress, err) < 0)
+		return -1;
+	if (reload.has_failed_ready_pod) {
+		(void)err_move(err, &reload.reason);
+		return printed_hint_command(err, cluster_state_target(state),
+		                            "if the cause lasts, restart the agents first", "restart --agents");
+	}
+	if (reload.done > 0)
+		progress_notify(progress, "%zu client agent%s told to load the new token", reload.done,
+		                reload.done == 1 ? " was" : "s were");
+	if (reload.failed.count == 0)
+		return 0;
+	names = list_names(&reload.failed);
+	progress_notify(progress, "Warning: %s did not load the new token, and must restart: %s", names,
+	                reload.reason.message);
+	advise_restart(cluster_state_target(state), progress);
+	return 0;
 }

@@ -6,6 +6,8 @@
 #include "consul/model/inventory/ca_copies.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/lifetime.h"
+#include "consul/model/tokens/own_tokens.h"
+#include "consul/security/client_agents.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/resource.h"
 #include "kube/rest/patch.h"
@@ -15,11 +17,11 @@
 
 static const struct {
 	const char *suffix;
-	const char *token_key;
+	enum own_token own;
 	int policy;
 } kinds[] = {
-	[CLIENT_CREDENTIALS_AGENT] = { "-agent", MANIFEST_AGENT_FILE, ACL_CLIENT },
-	[CLIENT_CREDENTIALS_DATAPLANE] = { "-dataplane", MANIFEST_KEY_TOKEN, ACL_DATAPLANE },
+	[CLIENT_CREDENTIALS_AGENT] = { "-agent", OWN_AGENT, ACL_CLIENT },
+	[CLIENT_CREDENTIALS_DATAPLANE] = { "-dataplane", OWN_DATAPLANE, ACL_DATAPLANE },
 };
 
 /* This struct holds the state of one call to client_credentials_make. */
@@ -32,6 +34,7 @@ struct making {
 	char *name;
 	cJSON *secret;
 	char *token;
+	bool has_new_token;
 };
 
 /* ------------------------------------------------------------------------------------------ the Secret */
@@ -69,41 +72,38 @@ static int change(struct making *making, const struct secret_change *changes, si
 /* ------------------------------------------------------------------------------------------- the token */
 
 /*
- * Returns the token in text, which is the value of the Secret's token key. Returns NULL if text contains no valid
- * token.
- */
-static char *token_in(enum client_credentials_kind kind, const char *text)
-{
-	_cleanup_err_ struct err unusable = ERR_INIT;
-	char *token = NULL;
-
-	if (!text)
-		return NULL;
-	if (kind == CLIENT_CREDENTIALS_AGENT)
-		return acl_decode_agent(text, &token, &unusable) == 0 ? token : NULL;
-	return access_check_token(text, &unusable) == 0 ? xstrdup(text) : NULL;
-}
-
-/*
  * The token is saved in the Secret before it is created in Consul. In the opposite order, an interruption would leave a
  * token in Consul that no Secret contains.
  */
 static int store_token(struct making *making, struct err *err)
 {
-	const char *key = kinds[making->request->kind].token_key;
-	_cleanup_secret_ char *present = NULL, *text = NULL;
+	const enum own_token kind = kinds[making->request->kind].own;
+	_cleanup_json_secret_ cJSON *texts = NULL;
 
-	if (secret_text(making->secret, key, &present, err) < 0)
-		return -1;
-	making->token = token_in(making->request->kind, present);
+	making->token = own_token_read(kind, making->secret);
 	if (making->token)
 		return 0;
 	if (random_uuid(&making->token, err) < 0)
 		return -1;
-	text = making->request->kind == CLIENT_CREDENTIALS_AGENT
-	           ? xasprintf("{\"acl\":{\"tokens\":{\"agent\":\"%s\"}}}", making->token)
-	           : xstrdup(making->token);
-	return change(making, &(struct secret_change){ key, text }, 1, err);
+	making->has_new_token = true;
+	texts = own_token_texts(kind, making->secret, making->token);
+	return secret_patch_texts(making->client, MANIFEST_MANAGED_BY, &making->secret, texts, making->deadline_ms,
+	                          err);
+}
+
+/* If the Secret had a revoked token, the running agents may have loaded it. */
+static int create_token(struct making *making, struct access *access, struct err *err)
+{
+	const enum client_credentials_kind kind = making->request->kind;
+	const struct acl_client added = { kinds[kind].policy, &making->token, &making->secret, making->has_new_token };
+	_cleanup_secret_ char *stored = xstrdup(making->token);
+
+	if (acl_add_client(making->client, making->state, access, &added, making->progress, making->deadline_ms, err) <
+	    0)
+		return -1;
+	if (kind != CLIENT_CREDENTIALS_AGENT || str_equal(stored, making->token))
+		return 0;
+	return client_agents_load_token(making->client, making->state, making->token, making->progress, err);
 }
 
 /* -------------------------------------------------------------------------------------- the certificate */
@@ -215,8 +215,7 @@ int client_credentials_make(struct kube_client *client, const struct cluster_sta
 	if (status == 0 && request->acls)
 		status = store_token(&making, err);
 	if (status == 0 && request->acls)
-		status = acl_add_client(client, state, access, kinds[request->kind].policy, making.token, progress,
-		                        deadline_ms, err);
+		status = create_token(&making, access, err);
 	json_free_secret(making.secret);
 	free_secret(making.token);
 	free(making.name);

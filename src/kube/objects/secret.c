@@ -99,3 +99,14 @@ int secret_required_text(const cJSON *secret, const char *key, char **ret_text, 
 		               json_string_or(secret, "metadata.name", ""), key);
 	return 0;
 }
+
+int secret_patch_texts(struct kube_client *client, const char *manager, cJSON **secret, const cJSON *texts,
+                       int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ struct secret_change *changes = NULL;
+	size_t count = 0;
+
+	JSON_FOR_EACH (text, texts)
+		*ARRAY_PUSH(changes, count) = (struct secret_change){ text->string, text->valuestring };
+	return secret_patch(client, manager, secret, changes, count, false, deadline_ms, err);
+}

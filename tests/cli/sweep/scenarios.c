@@ -260,6 +260,25 @@ static void with_machine(struct stage *stage)
 	stage_run(stage, "client machine db-1 DIR/db-1");
 }
 
+/* Each kind of holder has a token. */
+static void with_all_clients(struct stage *stage)
+{
+	with_mesh(stage);
+	stage_apply(stage, "client agent");
+	stage_run(stage, "client dataplane");
+	stage_run(stage, "client prometheus");
+	stage_run(stage, "client token alice --read-only");
+	stage_run(stage, "client machine db-1 DIR/db-1");
+	stage_run(stage, "ui --create-token");
+	add_application(stage);
+}
+
+static void with_paused_tokens(struct stage *stage)
+{
+	with_application(stage);
+	stage_run(stage, "rotate tokens --pause");
+}
+
 static void with_ui_token(struct stage *stage)
 {
 	deployed(stage);
@@ -303,6 +322,9 @@ const struct scenario scenarios[] = {
 	{ "rotate-ca-pauses", with_application, "rotate ca", "--pause", .changes = "+ */shop/secrets/* data ca.crt *" },
 	{ "rotate-ca-continues", with_paused_rotation, "rotate ca --pause=false", NULL, .changes = "+ certificates consul-0 certificate *" },
 	{ "rotate-gossip-key", with_agents, "rotate gossip-key", NULL, .changes = "+ step removed a gossip key" },
+	{ "rotate-tokens", with_agents, "rotate tokens", NULL, .changes = "+ step deleted the ACL object management token*" },
+	{ "rotate-tokens-pauses", with_all_clients, "rotate tokens", "--pause", .changes = "+ */shop/secrets/* data CONSUL_HTTP_TOKEN *" },
+	{ "rotate-tokens-continues", with_paused_tokens, "rotate tokens --pause=false", NULL, .changes = "+ step deleted the ACL object app web*" },
 	{ "rotate-both-refused", with_failed_agent, "rotate ca gossip-key --pause=false", NULL, .changes = "gossip key", .is_refused = true },
 	{ "uninstall", with_application, "uninstall", "--yes", .changes = "+ step deleted statefulsets/consul" },
 	{ "uninstall-data", deployed, "uninstall --delete-data --delete-keys --snapshot OUT/last.snap", "--yes",

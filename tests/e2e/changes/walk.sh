@@ -21,7 +21,7 @@ cluster=registry datacenter=north domain=corp.example
 # ----------------------------------------------------------------------------------------------------- steps
 # Each changes what is wanted, and runs its commands. $step is its number.
 
-steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
+steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip tokens failover reap recover restore schedule
 	names paused_ca local client app token prometheus dns agents
 	uninstall orphan delete replace storage raced_scale)
 
@@ -73,6 +73,15 @@ step_local() {
 		curl -fsS --noproxy "*" -H @- "$CONSUL_HTTP_ADDR/v1/kv/steps/0?raw"' | grep -x 0
 }
 step_gossip() { no_restart run rotate gossip-key; }
+# The walk's own requests need the new management token, and the applications restart during the pause.
+step_tokens() {
+	local name
+	no_restart run rotate tokens --pause || return
+	echo "X-Consul-Token: $(secret_of "$cluster-acl-bootstrap" token)" >"$scratch/header"
+	for name in "${apps[@]}"; do follow_plans "$name" || return; done
+	: >"$scratch/said"
+	interrupts='' no_restart run rotate tokens
+}
 step_failover() { run failover --leader --yes; }
 step_reap() { no_restart run reap --yes; }
 step_schedule() { no_restart run snapshot schedule --keep "$step" --storage-size 200Mi; }
@@ -295,7 +304,7 @@ works() { app_works "$1" mesh "$($dns && echo dns)"; }
 # Each loss that was named for it takes a restart of the application.
 follow_plans() {
 	local is_lost='(; these registrations will be lost|: these registrations cannot be copied, so they are lost)'
-	was_said "has the services? [^:]*$1[^:]*$is_lost|rollout restart deployment/$1" ||
+	was_said "has the services? [^:]*$1[^:]*$is_lost|rollout restart( deployment/[a-z]+)* deployment/$1" ||
 		{ [ "$1" = direct ] && was_said 'sessions that applications registered with [^:]* will not be recovered'; } || return 0
 	echo "$1 restarts, as the plan has said" >>"$scratch/notes"
 	lost_locks[$1]=0

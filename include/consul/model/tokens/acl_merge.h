@@ -2,8 +2,8 @@
  * consul/model/tokens/acl_merge.h - decides which ACLs a cluster has after a restore that brings back the snapshot's
  * ACLs. Pure.
  *
- * The result has the snapshot's objects, without the tokens that the record lists as revoked. It also has the current
- * tokens that this installation needs:
+ * The result has the snapshot's objects, without the tokens that the record lists as revoked or retired. It also has the
+ * current tokens that this installation needs:
  *   - the tokens in its Secrets, the caller's token, and each client's current token in the record
  *   - if they are newer than the snapshot, the other tokens of the plugin and of the chart's servers, and the logins
  *   - all tokens, if the cluster shares none with the snapshot, because they were then made for these servers

@@ -2,7 +2,8 @@
  * consul/model/tokens/client_key.h - identifies a client and its tokens. Pure.
  *
  * A client's key is KIND.NAME or KIND.NAME.NAMESPACE, such as "token.ci", "app.web.shop" or "prometheus..monitoring".
- * Only a client with a Secret has a namespace. All returned strings are new.
+ * Only a client with a Secret has a namespace. The key own.KIND stands for a token of
+ * consul/model/tokens/own_tokens.h. All returned strings are new.
  */
 #ifndef CONSUL_MODEL_TOKENS_CLIENT_KEY_H
 #define CONSUL_MODEL_TOKENS_CLIENT_KEY_H
@@ -22,6 +23,7 @@ char *client_key(const char *kind, const char *name, const char *namespace_name)
 bool client_key_is_valid(const char *key);
 struct client_parts client_key_split(const char *key) __attribute__((warn_unused_result));
 void client_parts_release(struct client_parts *parts);
+bool client_key_is_own(const char *key);
 bool client_key_has_secret(const char *key);
 bool client_key_has_options(const char *key); /* True for `client app` and `client token`. */
 

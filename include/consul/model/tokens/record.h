@@ -7,6 +7,7 @@
  *     CLIENT_KEY   the options of the client's current token (grants.h)
  *     ACCESSOR_ID  {"client":CLIENT_KEY,"state":"current","at":SECONDS,"expires":SECONDS,"index":NUMBER}
  *     declared     an object whose members are named after the clients that the values file declares
+ *     retired      the fingerprints of replaced secrets (own_tokens.h)
  *     log          [{"at":SECONDS,"user":TEXT,"client":CLIENT_KEY,"action":"granted","options":TEXT}]
  *
  * Earlier releases ignore the keys that contain no dot. A missing or damaged value means "unknown".

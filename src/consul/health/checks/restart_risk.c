@@ -45,6 +45,11 @@ static void check_gossip_secret(struct diagnosis *diagnosis)
 
 static const char *risk_of_rotation(const struct cluster_state *state, const struct unfinished_change *change)
 {
+	if (change->kind == UNFINISHED_TOKEN_ROTATION && change->phase == UNFINISHED_PAUSED)
+		return "the clients' old tokens are still valid; finish the rotation when all clients use their new "
+		       "tokens";
+	if (change->kind == UNFINISHED_TOKEN_ROTATION)
+		return "until the rotation finishes, old tokens may still be valid";
 	if (change->kind == UNFINISHED_GOSSIP_KEY)
 		return "until the rotation finishes, the agents may have both gossip keys, and may still accept the "
 		       "old "
@@ -60,7 +65,7 @@ static void check_rotations(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
 
-	for (enum unfinished_kind kind = UNFINISHED_CERTIFICATE; kind <= UNFINISHED_GOSSIP_KEY; kind++) {
+	for (enum unfinished_kind kind = UNFINISHED_CERTIFICATE; kind <= UNFINISHED_TOKEN_ROTATION; kind++) {
 		const struct unfinished_change *change = &state->unfinished.of[kind];
 		_cleanup_free_ char *description = NULL;
 		struct finding *finding;

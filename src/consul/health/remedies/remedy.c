@@ -701,6 +701,7 @@ void remedy_resume(const struct diagnosis *diagnosis, enum unfinished_kind kind,
 		[UNFINISHED_CERTIFICATE] = ADVICE_ROTATE_CERTS,
 		[UNFINISHED_CA] = ADVICE_ROTATE_CA,
 		[UNFINISHED_GOSSIP_KEY] = ADVICE_ROTATE_GOSSIP_KEY,
+		[UNFINISHED_TOKEN_ROTATION] = ADVICE_ROTATE_TOKENS,
 	};
 	struct unfinished_change change = diagnosis->state->unfinished.of[kind];
 	_cleanup_free_ char *arguments = NULL;

@@ -1,5 +1,7 @@
 #include "consul/model/tokens/acl_merge.h"
 
+#include "consul/model/tokens/own_tokens.h"
+
 /* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
 #define OF_CHART_SERVER "Server Token for "
 #define OF_PLUGIN       "kubectl-consul-"
@@ -8,6 +10,7 @@ struct merge {
 	const struct acl_merge_request *request;
 	bool shares_token;
 	struct strv revoked; /* Accessor IDs, sorted. */
+	struct retired_secrets retired;
 	struct acl_set kept; /* The current objects that the result gets. */
 	struct strv roles;   /* The IDs of the current roles that the kept objects need. */
 	struct strv policies;
@@ -17,6 +20,7 @@ struct merge {
 static void merge_release(struct merge *merge)
 {
 	strv_release(&merge->revoked);
+	retired_secrets_release(&merge->retired);
 	acl_set_release(&merge->kept);
 	strv_release(&merge->roles);
 	strv_release(&merge->policies);
@@ -109,6 +113,9 @@ static bool keeps_token(const struct merge *merge, const struct acl_item *token)
 		return true;
 	if (strv_search(&merge->revoked, token->id) || !is_needed(merge, token))
 		return false;
+	/* A secret is retired before its token is replaced, and the snapshot's version is then left out. */
+	if (retired_secrets_have(&merge->retired, token->secret))
+		return true;
 	return !saved || has_later_grant(merge, token, saved);
 }
 
@@ -249,6 +256,8 @@ static bool is_left_out(const struct merge *merge, enum acl_kind kind, const str
 		return str_equal(saved->id, ACL_SERVER_TOKEN_ID);
 	if (kind != ACL_KIND_TOKEN)
 		return false;
+	if (retired_secrets_have(&merge->retired, saved->secret))
+		return true;
 	return strv_search(&merge->revoked, saved->id) || acl_set_find_secret(&merge->kept, saved->secret);
 }
 
@@ -262,6 +271,7 @@ void acl_merge(const struct acl_merge_request *request, struct acl_set *ret)
 		if (entry->state == TOKEN_REVOKED)
 			strv_add(&merge.revoked, entry->accessor);
 	strv_sort(&merge.revoked);
+	retired_secrets_decode(request->record->data, &merge.retired);
 	choose_current(&merge);
 	acl_set_release(ret);
 	for (enum acl_kind kind = 0; kind < ACL_KINDS; kind++) {

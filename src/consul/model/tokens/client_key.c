@@ -5,6 +5,7 @@
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/inventory/machines.h"
+#include "consul/model/tokens/own_tokens.h"
 
 #define KEY_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-_."
 
@@ -36,12 +37,28 @@ void client_parts_release(struct client_parts *parts)
 	strv_release(&parts->words);
 }
 
+bool client_key_is_own(const char *key)
+{
+	return str_starts_with(key, OWN_TOKEN_KIND ".");
+}
+
+/* Returns NULL unless the key stands for an own token. */
+static const struct own_token_kind *own_kind_of(const char *key)
+{
+	const enum own_token own =
+	    client_key_is_own(key) ? own_token_named(key + strlen(OWN_TOKEN_KIND ".")) : OWN_TOKENS;
+
+	return own == OWN_TOKENS ? NULL : &own_token_kinds[own];
+}
+
 bool client_key_is_valid(const char *key)
 {
 	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
 
 	if (!parts.kind || key[strspn(key, KEY_LETTERS)] || strlen(key) > KEY_LENGTH_MAX)
 		return false;
+	if (own_kind_of(key))
+		return true;
 	if (str_is_one_of(parts.kind, WORDS("machine", CLIENT_KIND_TOKEN)))
 		return parts.name && parts.words.count == 2;
 	if (str_is_one_of(parts.kind, WORDS("prometheus", CLIENT_KIND_UI)))
@@ -66,9 +83,12 @@ bool client_key_is_ui(const char *key)
 
 char *client_key_text(const char *key)
 {
+	const struct own_token_kind *own = own_kind_of(key);
 	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
 
 	assert(parts.kind && (parts.name || parts.namespace_name));
+	if (own)
+		return xstrdup(own->holder);
 	if (parts.name && str_equal(parts.kind, CLIENT_KIND_TOKEN))
 		return xstrdup(parts.name);
 	if (!parts.namespace_name)
@@ -80,8 +100,11 @@ char *client_key_text(const char *key)
 
 char *client_key_description(const char *key)
 {
+	const struct own_token_kind *own = own_kind_of(key);
 	_cleanup_free_ char *text = client_key_text(key);
 
+	if (own)
+		return xstrdup(own->description ? own->description : "");
 	return xasprintf("%s%s" CLIENT_DESCRIPTION_END,
 	                 str_starts_with(key, CLIENT_KIND_TOKEN ".") ? CLIENT_KIND_TOKEN " " : "", text);
 }
@@ -101,13 +124,16 @@ char *client_key_described(const char *description)
 		key = client_key(words.items[0], NULL, words.items[3]);
 	else if (words.count == 5)
 		key = client_key(words.items[0], words.items[1], words.items[4]);
-	return key && client_key_is_valid(key) ? TAKE(key) : NULL;
+	return key && client_key_is_valid(key) && !client_key_is_own(key) ? TAKE(key) : NULL;
 }
 
 char *client_key_command(const char *key, struct command_target target)
 {
 	_cleanup_(client_parts_release) struct client_parts parts = client_key_split(key);
+	const struct own_token_kind *own = own_kind_of(key);
 
+	if (own)
+		return printed_command(target, own->repair);
 	if (str_equal(parts.kind, "machine"))
 		return machine_renew_command(&(struct machine){ .name = parts.words.items[1] }, target);
 	if (str_equal(parts.kind, CLIENT_KIND_UI))
