@@ -41,8 +41,8 @@ static const struct option cluster_options[] = {
 	                "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
 	                "license, pass the new file. A renewal does not restart the servers."),
 	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
-	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
-	                      "pods/exec permission. Other tokens remain valid."),
+	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap, and revoke the old "
+	                      "one. Requires the pods/exec permission."),
 	DEPLOY_OPTION(files, OPTION_LIST, "filename", .letter = 'f', .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Apply the objects in this YAML or JSON file or directory instead of the built-in "
 	                      "objects, and wait for their Consul servers. Use - for standard input. Can be repeated."),

@@ -1,6 +1,7 @@
 #include "servers.h"
 
 #include "cmd/common/live_progress.h"
+#include "consul/clients/rotation_ops.h"
 #include "consul/deploy/want/open_access.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
@@ -17,6 +18,25 @@
 #define SETUP_ATTEMPT_MS  ((int64_t)5 * 1000) /* The time for retries if the run can continue without tokens. */
 #define SETUP_INTERVAL_MS ((int64_t)1000)
 
+/* The Lease keeps a concurrent rotation from losing a management token that it has not stored yet. */
+static int revoke_replaced_token(struct deploy_run *run, int64_t deadline_ms, struct err *err)
+{
+	const bool was_locked = run->cluster->lease != NULL;
+	_cleanup_(token_rotation_kube_release) struct token_rotation_kube kube = { .cluster = run->cluster,
+		                                                                   .deadline_ms = deadline_ms };
+	struct token_rotation_ops ops;
+	int status;
+
+	if (!was_locked && deploy_lock(run, run->cluster, false, err) < 0)
+		return -1;
+	kube.progress = plain_progress(run->context, run->cluster);
+	ops = token_rotation_ops_kube(&kube);
+	status = token_round_revoke_replaced(&ops, err);
+	if (!was_locked)
+		cluster_unlock(run->cluster);
+	return status < 0 ? err_wrap(err, "the earlier management token may still be valid") : 0;
+}
+
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 {
 	options.deadline_ms = cmd_deadline_ms(run->context, WAIT_TIMEOUT_MS);
@@ -29,6 +49,9 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 		if (run->exit_code == CMD_EXIT_FINE || exit_code == CMD_EXIT_CRITICAL)
 			run->exit_code = exit_code;
 	}
+	if (options.reset_acls && options.acls && !run->cluster->access.given &&
+	    revoke_replaced_token(run, options.deadline_ms, err) < 0)
+		return -1;
 	if (has_next && run->exit_code == CMD_EXIT_CRITICAL)
 		return err_set(err, ERR_REFUSED,
 		               "the next step was not started, because the cluster's health is CRITICAL or UNKNOWN");
