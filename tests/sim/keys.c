@@ -207,6 +207,7 @@ static void notice_deletions(struct keys *keys)
 		keys->has_lost_record |= keys->marks->child != NULL;
 		cJSON_Delete(keys->marks);
 		keys->marks = cJSON_CreateObject();
+		free(TAKE(keys->token_mark));
 		keys->set_created_at = keys->model->set.created_at;
 		keys->owes_pause &= next != NULL;
 	}
@@ -258,6 +259,9 @@ void keys_view(struct keys *keys, struct cluster_state *state)
 	JSON_FOR_EACH (mark, keys->marks)
 		json_set(json_member(json_member(set, "metadata"), "annotations"), mark->string,
 		         cJSON_Duplicate(mark, true));
+	if (keys->token_mark)
+		json_set(json_member(json_member(set, "metadata"), "annotations"), MANIFEST_ANNOTATION_ROTATES_TOKENS,
+		         json_string(keys->token_mark));
 	state->unfinished = unfinished_changes_of(set);
 	if (!keys->is_chart) {
 		replace_string(&state->set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
@@ -358,6 +362,7 @@ void keys_release(struct keys *keys)
 	ARRAY_FOR_EACH (client, keys->clients, KEY_CLIENTS)
 		tls_files_release(&client->loaded);
 	cJSON_Delete(keys->objects);
+	free(keys->token_mark);
 	cJSON_Delete(keys->marks);
 	cJSON_Delete(keys->verified);
 	strv_release(&keys->gossip_keys);

@@ -59,6 +59,7 @@ struct keys {
 	bool has_faults;
 	cJSON *objects;     /* by name: the clients' Secrets, the chart's Secrets, and the record of the CA change */
 	cJSON *marks;       /* the annotations of the StatefulSet that record rotations */
+	char *token_mark;   /* the annotation that records a rotation of the tokens (tokens.h), or NULL */
 	int64_t set_created_at;
 	int64_t real_s;     /* the time for certificates, which deploy takes from the real clock */
 	int64_t now_ms;

@@ -147,9 +147,9 @@ static void print_years(const struct totals *totals)
 static void print_rotations(const struct totals *totals)
 {
 	printf("sim: %" PRId64 " certificates, %" PRId64 " CAs (%" PRId64 " pauses) and %" PRId64
-	       " gossip keys rotated; %" PRId64 " printed commands finished changes\n",
+	       " gossip keys rotated; %" PRId64 " rotations of tokens; %" PRId64 " printed commands finished changes\n",
 	       totals->rotated_certificates, totals->rotated_cas, totals->paused_cas, totals->rotated_gossip_keys,
-	       totals->resumed);
+	       totals->rotated_tokens, totals->resumed);
 }
 
 static void print_operators(const struct totals *totals)

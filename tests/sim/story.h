@@ -30,7 +30,7 @@ struct totals {
 	int64_t reported_losses;  /* runs of `health` that had to report a loss */
 	int64_t unprovable_losses; /* see year_rules_evidence */
 	int64_t foreign_requests; /* runs that were asked to add a server whose PVC has foreign data */
-	int64_t rotated_certificates, rotated_cas, paused_cas, rotated_gossip_keys;
+	int64_t rotated_certificates, rotated_cas, paused_cas, rotated_gossip_keys, rotated_tokens;
 	int64_t resumed;     /* printed commands that the rule "resume" has run */
 	int64_t cells, redirected_cells, impossible_cells, faulty_cells; /* see story_matrix.c */
 	int64_t grants, revocations, revoked_again, given_back, declarations; /* see year_access.h */

@@ -5,7 +5,7 @@
  *
  * A cell passes if the command succeeds, or if it is refused and a printed command succeeds. A refusal that prints no
  * command must not be due to the unfinished change. Afterward, the printed commands must finish all changes. The rules
- * of year.h and keys.h apply throughout.
+ * of year.h, keys.h and tokens.h apply throughout.
  */
 #include <stdio.h>
 #include <sys/wait.h>
@@ -54,6 +54,10 @@ static const struct row {
 	{ PLAIN, NULL, "snapshot restore" },
 	{ PLAIN, NULL, "snapshot restore --restore-acls" },
 	{ DENIES | LOST, NULL, "snapshot restore" },
+	{ DENIES, NULL, "rotate tokens --pause" },
+	{ DENIES, "rotate tokens --pause", "rotate tokens" },
+	{ DENIES, NULL, "rotate tokens --only management,recovery" },
+	{ CHART, NULL, "rotate tokens --pause=false" },
 };
 
 enum owner_of_servers { OF_DEPLOY = 1, OF_CHART = 2, OF_BOTH = 3 };
@@ -86,6 +90,8 @@ static const struct {
 	{ OF_BOTH, "rotate ca" },
 	{ OF_BOTH, "rotate ca --pause" },
 	{ OF_BOTH, "rotate gossip-key" },
+	{ OF_BOTH, "rotate tokens" },
+	{ OF_BOTH, "rotate tokens --only clients" },
 };
 
 /* These are the exit codes of the processes. */

@@ -1,4 +1,5 @@
 /* See year.h: chooses the events of a year, and the time between them. */
+#include "tokens.h"
 #include "year.h"
 #include "year_access.h"
 #include "year_backups.h"
@@ -91,6 +92,8 @@ static void live(struct year *year)
 			year_health(year);
 		if (year->model->traits.needs_tokens && rules->violations == 0)
 			year_rotate_sometimes(year, calendar.count - i - 1);
+		if (year->model->traits.needs_tokens)
+			tokens_pass_time(year->tokens);
 	}
 	if (rules->violations == 0 && __builtin_popcount(year->commands) < COMMANDS_MIN)
 		rules_violation(rules, "year", "fewer than %d different commands have run", COMMANDS_MIN);
@@ -103,6 +106,7 @@ struct year *year_new(struct story *story, bool is_plain)
 	year->story = year->deploy.story = story;
 	year->model = year->deploy.api.model = &story->model;
 	year->access = year_access_new(year->model, &story->rules, story->totals);
+	year->tokens = tokens_new(year);
 	year->backups = year_backups_new(year->model->seed, !is_plain);
 	year->journal.schedule = &year->backups->schedule;
 	year->may_fail = true;
@@ -115,6 +119,7 @@ void year_free(struct year *year)
 {
 	keys_release(&year->keys);
 	year_access_free(year->access);
+	tokens_free(year->tokens);
 	year_backups_free(year->backups);
 	sim_journal_delete(&year->journal);
 	api_release(&year->deploy.api);
@@ -182,8 +187,10 @@ void story_chart(struct story *story)
 
 	year_deploy_with(year, false, YEAR_ACLS_OFF);
 	year_keys_begin(year, true, false);
-	for (int left = CHART_EVENTS - 1; left >= 0 && story->rules.violations == 0; left--)
+	for (int left = CHART_EVENTS - 1; left >= 0 && story->rules.violations == 0; left--) {
 		year_rotate_sometimes(year, left);
+		tokens_pass_time(year->tokens);
+	}
 	year_stop_faults(year);
 	year_finish_changes(year);
 	year_free(year);

@@ -32,6 +32,7 @@ void totals_add(struct totals *to, const struct totals *from)
 	to->rotated_cas += from->rotated_cas;
 	to->paused_cas += from->paused_cas;
 	to->rotated_gossip_keys += from->rotated_gossip_keys;
+	to->rotated_tokens += from->rotated_tokens;
 	to->resumed += from->resumed;
 	to->cells += from->cells;
 	to->redirected_cells += from->redirected_cells;

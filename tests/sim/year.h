@@ -81,6 +81,7 @@ struct year {
 	struct model *model;
 	struct sim_journal journal;
 	struct year_access *access; /* year_access.h */
+	struct tokens *tokens;      /* tokens.h */
 	struct year_backups *backups; /* year_backups.h */
 	unsigned commands;          /* a bit for each enum year_command that has run */
 

@@ -1,5 +1,6 @@
 /* See year.h: runs command lines, and the rule "resume". */
 #include "consul/health/assess.h"
+#include "tokens.h"
 #include "view.h"
 #include "year_backups.h"
 
@@ -116,6 +117,9 @@ enum year_outcome year_run_command(struct year *year, const char *line)
 	trace(year->model, "COMMAND %s", line);
 	strv_split(&words, line, ' ');
 	replace_string(&year->last.line, xstrdup(line));
+	if (str_starts_with(line, "rotate tokens"))
+		return tokens_rotate(year->tokens, &words);
+	tokens_follow_command(year->tokens, &words);
 	if (str_is_one_of(words.items[0], WORDS("rotate", "renew")))
 		return rotate(year, &words);
 	if (strv_contains(&words, "--agents"))
