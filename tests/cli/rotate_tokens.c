@@ -2,8 +2,10 @@
 #include "restore_stage.h"
 
 #include <signal.h>
+#include <stdio.h>
 
 #include "consul/model/tokens/own_tokens.h"
+#include "util/file.h"
 
 #define ALL_CLIENTS "rotate-tokens-pauses"
 #define WITH_AGENTS "rotate-tokens"
@@ -202,6 +204,30 @@ Test(rotate_tokens, asks_before_it_drops_a_policy_that_was_attached_by_hand)
 	restore_expect(&stage, AT_ONCE " --yes", 0, "were revoked");
 	after = describe_tokens(stage.live);
 	cr_expect_str_eq(after, recorded);
+}
+
+Test(rotate_tokens, declared_clients_keep_their_new_tokens_and_show_no_drift)
+{
+	_cleanup_stage_ struct stage stage = stage_named("token");
+	_cleanup_free_ char *path = file_join(stage.directory, "values.yaml"), *rotated = NULL, *deployed = NULL;
+	_cleanup_strv_ struct strv old = STRV_INIT;
+	FILE *file = fopen(path, "we");
+
+	cr_assert(file);
+	fputs("clients: {apps: [{name: web, namespace: shop, read: [web/]}], tokens: [{name: ci, readOnly: true}]}",
+	      file);
+	cr_assert_eq(fclose(file), 0);
+	stage_run(&stage, "deploy --values DIR/values.yaml --yes");
+	old = copy_secrets(stage.live);
+	stage_run(&stage, "rotate tokens --pause");
+	rotated = app_token(stage.live);
+	stage_run(&stage, "deploy --values DIR/values.yaml");
+	cr_expect_eq(count_valid(stage.live, &old), 2, "deploy has not kept the pause");
+	stage_run(&stage, "rotate tokens");
+	stage_run(&stage, "diff --values DIR/values.yaml");
+	deployed = app_token(stage.live);
+	cr_expect_str_eq(deployed, rotated);
+	expect_replaced(stage.live, &old, "afterward");
 }
 
 Test(rotate_tokens, only_replaces_the_selected_tokens)

@@ -457,6 +457,20 @@ static void warn_of_managers(const struct planner *planner)
 		          names);
 }
 
+static void warn_of_full_record(const struct planner *planner)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (holder, planner->holders->items, planner->holders->count)
+		count += holder->old_count;
+	if (count > TOKEN_RECORD_FORMER_MAX)
+		strv_addf(
+		    &planner->plan->warnings,
+		    "the record keeps only %d of the %zu revoked tokens, so --restore-acls with an earlier snapshot "
+		    "can bring clients' tokens back",
+		    TOKEN_RECORD_FORMER_MAX, count);
+}
+
 int token_rotation_plan(const struct token_rotation_request *request, const struct cluster_state *state,
                         const struct token_facts *facts, const struct holders *holders,
                         struct token_rotation_plan *plan, struct err *err)
@@ -473,6 +487,7 @@ int token_rotation_plan(const struct token_rotation_request *request, const stru
 			return -1;
 	note_recovery_token(&planner);
 	warn_of_managers(&planner);
+	warn_of_full_record(&planner);
 	ARRAY_FOR_EACH (holder, holders->items, holders->count)
 		describe_holder(&planner, holder);
 	status = plan_clients(&planner, err);

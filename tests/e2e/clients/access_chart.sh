@@ -19,8 +19,15 @@ check 'the repair restores its permissions' is_listed web '.status == "ok" and .
 client token ci --remove
 check 'a revoked token is rejected' is_rejected "$ci"
 
+web=$(token_of web)
+plugin rotate tokens --pause=false -n "$namespace"
+expect "a rotation names the chart's tokens" 0 '1 old token was revoked' "belong to HashiCorp's chart" 'the management token in secret/'
+check "the rotation revokes the application's token" is_rejected "$web"
+check "the application's new token works" responds 200 "$(token_of web)" GET kv/shop/a
+check "the chart's management token stays" responds 200 "$token" GET acl/tokens
+
 check 'Helm removes the servers' helm uninstall m -n "$namespace" --wait
 plugin_until 0 client app web --remove -n "$namespace" --name "$servers"
 check 'the Secret is deleted afterward' prints_nothing kube get "secret/$servers-app-web" --ignore-not-found -o name
-check 'the record keeps only the revocations' jq -e '.data | del(.log) | length == 3 and all(fromjson.state == "revoked")' \
+check 'the record keeps only the revocations' jq -e '.data | del(.log) | length == 4 and all(fromjson.state == "revoked")' \
 	<(kube get configmap "$servers-clients" -o json)

@@ -58,6 +58,7 @@ agents_refuse_all() {
 	done
 }
 
+# The query fails if the response of one agent is lost.
 keyring_has_copied_key() { # true|false
 	as_manager operator/keyring |
 		jq -e --argjson expected "$1" --rawfile file <(copied consul-gossip gossip.json) \
@@ -76,7 +77,7 @@ servers_refuse_copied_certificate() {
 
 is_locked_out() { # LABEL
 	check "$1: no server knows a copied token" until_true 60 servers_know 0
-	check "$1: the keyring does not have the copied gossip key" keyring_has_copied_key false
+	check "$1: the keyring does not have the copied gossip key" until_true 120 keyring_has_copied_key false
 	check "$1: no server accepts the copied certificate" servers_refuse_copied_certificate
 }
 
@@ -141,7 +142,7 @@ must_run as_user client machine db-1 "$scratch/db-1"
 check 'the application works' until_true 300 app_works web
 check 'the Secrets are copied' copy_secrets
 check 'the servers know all nine copied tokens' servers_know 9
-check 'the keyring has the copied gossip key' keyring_has_copied_key true
+check 'the keyring has the copied gossip key' until_true 120 keyring_has_copied_key true
 check 'the copied certificate is accepted' connects_with_copied_certificate "$(pod_field consul-0 .status.podIP)"
 must_run as_user snapshot save "$scratch/before.snap"
 pods=$(pod_ids) template=$(schedule_and_series) lost_locks=$(app_lost_locks web)

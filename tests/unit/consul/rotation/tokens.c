@@ -177,7 +177,7 @@ static char *run_steps(struct scene *scene)
 	static const char *const names[] = { "record", "write", "prove", "store", "servers", "agents", "revoke" };
 	_cleanup_strv_ struct strv words = STRV_INIT;
 
-	while (words.count < 100) {
+	for (int round = 0; round < 30; round++) {
 		read_scene(scene);
 		token_rotation_next(&scene->plan, &scene->progress, &scene->facts, &scene->holders, &scene->step);
 		if (scene->step.kind == TOKEN_STEP_DONE)
@@ -385,6 +385,26 @@ Test(token_rotation, a_wider_rotation_starts_over_and_another_selection_is_refus
 	                                  &scene.state, "new", &scene.plan, &scene.err),
 	             0);
 	cr_expect_str_eq(scene.plan.intent.goal.id, "new");
+}
+
+Test(token_rotation, finishes_with_more_clients_than_the_record_keeps_revocations)
+{
+	_cleanup_scene_ struct scene scene;
+
+	scene_init(&scene, "token");
+	for (int i = 0; i < TOKEN_RECORD_FORMER_MAX + 5; i++) {
+		_cleanup_free_ char *key = xasprintf("token.user-%d", i), *accessor = xasprintf("old-%d", i);
+
+		add_client(&scene, key, accessor, "current");
+	}
+	scene.pause = TRISTATE_NO;
+	cr_assert_eq(plan(&scene), 0);
+	cr_expect(strstr(scene.plan.warnings.items[0], "only 1000 of the 1005"));
+	free(run_steps(&scene));
+	cr_expect_eq(scene.step.kind, TOKEN_STEP_DONE);
+	cr_expect_eq(cJSON_GetArraySize(scene.tokens), 1 + TOKEN_RECORD_FORMER_MAX + 5);
+	JSON_FOR_EACH (token, scene.tokens)
+		cr_assert_not(str_starts_with(json_string_at(token, "AccessorID"), "old-"));
 }
 
 Test(token_rotation, only_has_one_form_for_each_selection)
