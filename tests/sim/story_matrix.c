@@ -5,7 +5,7 @@
  *
  * A cell passes if the command succeeds, or if it is refused and a printed command succeeds. A refusal that prints no
  * command must not be due to the unfinished change. Afterward, the printed commands must finish all changes. The rules
- * of year.h, keys.h and tokens.h apply throughout.
+ * of year.h, keys.h, tokens.h and year_access.h apply throughout.
  */
 #include <stdio.h>
 #include <sys/wait.h>
@@ -58,11 +58,16 @@ static const struct row {
 	{ DENIES, "rotate tokens --pause", "rotate tokens" },
 	{ DENIES, NULL, "rotate tokens --only management,recovery" },
 	{ CHART, NULL, "rotate tokens --pause=false" },
+	{ DENIES, NULL, "declare" },
+	{ DENIES, "declare", "declare" },
 };
 
 enum owner_of_servers { OF_DEPLOY = 1, OF_CHART = 2, OF_BOTH = 3 };
 
-/* "renew" is the stage of deploy that issues a certificate, and "helm" follows advice to upgrade the release. */
+/*
+ * "renew" is the stage of deploy that issues a certificate, "declare" the stage for the clients of a values file, and
+ * "helm" follows advice to upgrade the release.
+ */
 static const struct {
 	enum owner_of_servers of;
 	const char *line;
@@ -76,6 +81,7 @@ static const struct {
 	{ OF_DEPLOY, "upgrade --minor 16" },
 	{ OF_DEPLOY, "upgrade --rollback" },
 	{ OF_DEPLOY, "renew" },
+	{ OF_DEPLOY, "declare" },
 	{ OF_DEPLOY, "uninstall" },
 	{ OF_CHART, "helm" },
 	{ OF_BOTH, "scale 5" },

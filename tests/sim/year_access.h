@@ -12,9 +12,9 @@
  *   withdrawn    A permission that a completed run has taken from a token does not return with a restore.
  *   recorded     The record never lists a permission that no command has asked for.
  *
- * year_access_restore.h has the other rules for restores, and year_access_declared.c those for a values file.
- * These events have their own random numbers, and add to their
- * own clock, so they do not change the rest of a year. Their ACLs are enabled whatever the servers' settings are.
+ * year_access_restore.h has the other rules for restores, and year_access_declared.c those for a values file. These
+ * events have their own random numbers, and add to their own clock, so they do not change the rest of a year. Their
+ * ACLs are enabled whatever the servers' settings are.
  */
 #ifndef SIM_YEAR_ACCESS_H
 #define SIM_YEAR_ACCESS_H
@@ -112,6 +112,9 @@ void year_access_pass_time(struct year_access *access);
 /* Changes the ACLs, as another user or a pod may do during a restore. */
 void year_access_disturb(struct year_access *access);
 
+/* Edits the values file, and deploys its clients. Returns false if the run was killed, before operation `killed_at`. */
+bool year_access_declare(struct year_access *access, int killed_at);
+
 /* These functions are the part of the year's other events that concerns the tokens. */
 void year_access_set_up(struct year_access *access); /* Creates the missing tokens of the servers' Secret. */
 struct acl_data year_access_save(const struct year_access *access);
@@ -185,7 +188,7 @@ void access_run_release(struct access_run *run);
 
 /* -------------------------------------------------------------------------------- year_access_declared.c */
 
-void access_deploy(struct access_run *run);
+bool access_deploy(struct access_run *run); /* Returns whether the run was completed. */
 
 /* ----------------------------------------------------------------------------------- year_rules_access.c */
 

@@ -1,8 +1,9 @@
 /*
- * See year_access.h: `deploy` with a values file that declares some of the clients. These rules apply to a completed
- * run: declared  Each declared client has exactly its permissions, and keeps its token. The anonymous token has none,
- * and no policy is edited. A client that has left the file is revoked. A second run changes nothing. asked     No token
- * loses a permission unless the plan has a risk, which needs confirmation.
+ * See year_access.h: `deploy` with a values file that declares some of the clients. These are its rules:
+ *   declared  After a completed run, each declared client has exactly its permissions, and has kept its token. The
+ *             anonymous token has none, and no policy is edited. A client that has left the file is revoked. A second
+ *             run changes nothing.
+ *   asked     No token loses a permission unless the plan has a risk, which needs confirmation.
  */
 #include "year_access.h"
 
@@ -157,7 +158,7 @@ static void check_completed(struct access_run *run, const struct declaration *wa
 	access->totals->declarations++;
 }
 
-void access_deploy(struct access_run *run)
+bool access_deploy(struct access_run *run)
 {
 	struct year_access *access = run->access;
 	const struct acl_data before = access->consul;
@@ -176,4 +177,14 @@ void access_deploy(struct access_run *run)
 		rules_violation(access->rules, "declared", "deploy fails: %s", err.message);
 	check_asked(access, &before, &plan);
 	access->edited_policies = 0;
+	return !err_is_set(&err);
+}
+
+bool year_access_declare(struct year_access *access, int killed_at)
+{
+	_cleanup_(
+	    access_run_release) struct access_run run = { .access = access, .client = -1, .killed_at = killed_at };
+
+	year_access_set_up(access);
+	return access_deploy(&run);
 }

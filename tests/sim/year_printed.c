@@ -2,6 +2,7 @@
 #include "consul/health/assess.h"
 #include "tokens.h"
 #include "view.h"
+#include "year_access.h"
 #include "year_backups.h"
 
 #define PLUGIN "kubectl consul "
@@ -110,6 +111,14 @@ static enum year_outcome change_servers(struct year *year, const struct strv *wo
 	return year->last.outcome;
 }
 
+static enum year_outcome declare(struct year *year)
+{
+	const bool is_done = year_access_declare(year->access, year->kill_after);
+
+	year_note_end(year, &(struct err)ERR_INIT, !is_done);
+	return is_done ? YEAR_DONE : YEAR_INTERRUPTED;
+}
+
 enum year_outcome year_run_command(struct year *year, const char *line)
 {
 	_cleanup_strv_ struct strv words = STRV_INIT;
@@ -119,6 +128,8 @@ enum year_outcome year_run_command(struct year *year, const char *line)
 	replace_string(&year->last.line, xstrdup(line));
 	if (str_starts_with(line, "rotate tokens"))
 		return tokens_rotate(year->tokens, &words);
+	if (str_equal(line, "declare"))
+		return declare(year);
 	tokens_follow_command(year->tokens, &words);
 	if (str_is_one_of(words.items[0], WORDS("rotate", "renew")))
 		return rotate(year, &words);
