@@ -190,6 +190,48 @@ Test(declared, applications_return_to_the_servers_when_the_agents_leave)
 	    json_at(json_get(stage.live->objects, WEB), "metadata.annotations|kubectl-consul/client-through"));
 }
 
+Test(declared, a_restore_of_the_acls_does_not_bring_removed_clients_back)
+{
+	for (int loses_data = 0; loses_data < 2; loses_data++) {
+		_cleanup_stage_ struct stage stage = stage_named(STAGE);
+
+		restore_write_snapshot(&stage, "old.snap", NULL, 0);
+		stage_run(&stage, "deploy --yes --values DIR/empty.yaml");
+		if (loses_data)
+			live_lose_data(stage.live);
+		stage_run(&stage, RESTORE " --restore-acls --no-undo --yes");
+		cr_expect(!restore_find_token(stage.live, "client agents") &&
+		          !restore_find_token(stage.live, "app web"));
+	}
+}
+
+Test(declared, a_rotation_leaves_no_difference)
+{
+	_cleanup_stage_ struct stage stage = stage_named(STAGE);
+	_cleanup_free_ char *old = secret_of(&stage, "app web");
+
+	restore_expect(&stage, "rotate ca tokens --pause", 0, "paused");
+	restore_expect(&stage, "deploy" FIRST, 0, "HEALTHY");
+	cr_expect(json_find(json_get(stage.live->data, "tokens"), "SecretID", old), "deploy must not end the pause");
+	restore_expect(&stage, "rotate ca tokens", 0, "old tokens were revoked");
+	restore_expect(&stage, "diff" FIRST, 0, "no object would change");
+}
+
+Test(declared, a_reduction_during_a_rotation_applies_to_both_tokens)
+{
+	_cleanup_stage_ struct stage stage = stage_named(STAGE);
+
+	restore_expect(&stage, "rotate tokens --pause", 0, "paused");
+	restore_expect(&stage, "deploy --yes" REDUCED, 0, "- write access to shop/");
+	JSON_FOR_EACH (token, json_get(stage.live->data, "tokens")) {
+		_cleanup_free_ char *text = cJSON_PrintUnformatted(token);
+
+		cr_expect(!strstr(text, "write-shop") && !strstr(text, "worker"), "%s", text);
+	}
+	restore_expect(&stage, "rotate tokens", 0, "1 old token was revoked");
+	restore_expect(&stage, "diff" REDUCED, 0, "no object would change");
+}
+
 Test(declared, a_shorter_lifetime_revokes_the_lasting_token)
 {
 	_cleanup_stage_ struct stage stage = stage_named("declared-new");

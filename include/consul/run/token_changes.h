@@ -38,6 +38,10 @@ int token_changes_grant(const struct token_ops *ops, struct token_plan *plans, s
 int token_changes_revoke(const struct token_ops *ops, const struct strv *clients, const char *user, struct strv *revoked,
 			 struct err *err) __attribute__((warn_unused_result));
 
+/* Records that no restore and no repair may bring these secrets back. Call this before their tokens are deleted. */
+int token_changes_retire(const struct token_ops *ops, enum own_token kind, const struct strv *secrets, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Stores the plan's declaration, and then changes the policies and the tokens. The leaving clients must have been revoked,
  * because no later run would know them.

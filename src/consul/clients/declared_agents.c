@@ -374,15 +374,22 @@ int declared_agents_remove(struct declared *declared, struct err *err)
 {
 	const struct token_ops ops = access_run_ops(&declared->run);
 	const struct client_entry *entry = declared_agents_entry(declared);
+	_cleanup_secret_ char *held = own_token_read(OWN_AGENT, entry ? entry->secret : NULL);
+	_cleanup_(strv_release_secret) struct strv secrets = STRV_INIT;
 	_cleanup_strv_ struct strv accessors = STRV_INIT;
 
-	JSON_FOR_EACH (token, entry ? entry->tokens : NULL)
+	JSON_FOR_EACH (token, entry ? entry->tokens : NULL) {
 		strv_add(&accessors, json_string_at(token, "AccessorID"));
+		strv_add(&secrets, json_string_or(token, "SecretID", ""));
+	}
+	/* A user may have put another token into the Secret. */
+	if (held && entry->status != CLIENT_OTHER_TOKEN)
+		strv_add(&secrets, held);
 	if (delete_object(declared, KUBE_DAEMONSETS, "daemonset", err) < 0 ||
 	    delete_object(declared, KUBE_SERVICES, "service", err) < 0 ||
 	    delete_object(declared, KUBE_CONFIGMAPS, "configmap", err) < 0)
 		return -1;
-	if (ops.revoke(ops.context, &accessors, err) < 0)
+	if (token_changes_retire(&ops, OWN_AGENT, &secrets, err) < 0 || ops.revoke(ops.context, &accessors, err) < 0)
 		return -1;
 	return delete_object(declared, KUBE_SECRETS, "secret", err);
 }

@@ -150,6 +150,22 @@ int token_changes_revoke(const struct token_ops *ops, const struct strv *clients
 	return 0;
 }
 
+int token_changes_retire(const struct token_ops *ops, enum own_token kind, const struct strv *secrets, struct err *err)
+{
+	struct poller poller = ops->poller;
+	bool is_saved = secrets->count == 0;
+
+	while (!is_saved) {
+		struct token_record *record = NULL;
+
+		if (read_again(ops, &poller, &record, err) < 0)
+			return -1;
+		if (save(ops, record, token_plan_record_retirement(record, kind, secrets), &is_saved, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
 static int store_declaration(const struct token_ops *ops, const char *text, struct err *err)
 {
 	struct poller poller = ops->poller;
@@ -157,13 +173,10 @@ static int store_declaration(const struct token_ops *ops, const char *text, stru
 
 	while (!is_saved) {
 		struct token_record *record = NULL;
-		cJSON *data;
 
 		if (read_again(ops, &poller, &record, err) < 0)
 			return -1;
-		data = cJSON_IsObject(record->data) ? cJSON_Duplicate(record->data, true) : cJSON_CreateObject();
-		json_set(data, TOKEN_RECORD_DECLARED, json_string(text));
-		if (save(ops, record, data, &is_saved, err) < 0)
+		if (save(ops, record, token_plan_record_declaration(record, text), &is_saved, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -8,6 +8,7 @@
 
 #include "consul/model/tokens/acl_set.h"
 #include "consul/model/tokens/links.h"
+#include "consul/model/tokens/own_tokens.h"
 #include "consul/model/tokens/record.h"
 
 #define TOKEN_START_OVER "run the command with --remove, and then with the options that you want"
@@ -107,6 +108,14 @@ cJSON *token_plan_record_grants(struct token_record *record, const struct token_
 
 /* Records all tokens of these clients as revoked, and forgets their options. */
 cJSON *token_plan_record_revocation(struct token_record *record, const struct strv *clients, const char *user)
+	__attribute__((warn_unused_result));
+
+/* Records these secrets of an own token as retired (consul/model/tokens/own_tokens.h). */
+cJSON *token_plan_record_retirement(const struct token_record *record, enum own_token kind, const struct strv *secrets)
+	__attribute__((warn_unused_result));
+
+/* Stores the encoded declaration (consul/model/tokens/declaration.h), which may be NULL. */
+cJSON *token_plan_record_declaration(const struct token_record *record, const char *text)
 	__attribute__((warn_unused_result));
 
 /*

@@ -20,6 +20,11 @@ static cJSON *log_event(int64_t at, const char *user, const char *client, const 
 	                   json_string(action), "options", json_string(options), NULL);
 }
 
+static cJSON *copy_data(const struct token_record *record)
+{
+	return cJSON_IsObject(record->data) ? cJSON_Duplicate(record->data, true) : cJSON_CreateObject();
+}
+
 static int read_options(const struct token_record *record, const char *client, struct grants *ret, struct err *err)
 {
 	const char *options = token_record_options(record, client);
@@ -81,6 +86,14 @@ cJSON *token_plan_record_grants(struct token_record *record, const struct token_
 	return data;
 }
 
+cJSON *token_plan_record_declaration(const struct token_record *record, const char *text)
+{
+	cJSON *data = copy_data(record);
+
+	json_set(data, TOKEN_RECORD_DECLARED, json_string(text));
+	return data;
+}
+
 /* ----------------------------------------------------------------------------------------- revocations */
 
 cJSON *token_plan_record_revocation(struct token_record *record, const struct strv *clients, const char *user)
@@ -103,6 +116,18 @@ cJSON *token_plan_record_revocation(struct token_record *record, const struct st
 		json_set(data, *client, NULL);
 	ARRAY_FOR_EACH (client, changed.items, changed.count)
 		token_record_log(data, log_event(record->now_s, user, *client, "revoked", NULL));
+	return data;
+}
+
+cJSON *token_plan_record_retirement(const struct token_record *record, enum own_token kind, const struct strv *secrets)
+{
+	_cleanup_(retired_secrets_release) struct retired_secrets retired = { 0 };
+	cJSON *data = copy_data(record);
+
+	retired_secrets_decode(data, &retired);
+	ARRAY_FOR_EACH (secret, secrets->items, secrets->count)
+		retired_secrets_add(&retired, kind, *secret);
+	retired_secrets_encode(&retired, data);
 	return data;
 }
 
