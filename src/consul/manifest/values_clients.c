@@ -73,9 +73,9 @@ static const struct values_field clients[] = {
 	{ .name = "prometheus", .kind = VALUES_OBJECT, .is_switch = true, .fields = prometheus,
 	  .help = "Create the Secret with which Prometheus scrapes the servers. Implies metrics: true." },
 	{ .name = "apps", .kind = VALUES_OBJECT, .is_list = true, .fields = app,
-	  .help = "Applications, each of which gets a Secret, as with `kubectl consul client app`." },
+	  .help = "Applications, each of which gets a Secret, as with `kubectl consul client app NAME`." },
 	{ .name = "tokens", .kind = VALUES_OBJECT, .is_list = true, .fields = token,
-	  .help = "Tokens for people and pipelines, as with `kubectl consul client token`." },
+	  .help = "Tokens for people and pipelines, as with `kubectl consul client token NAME`." },
 	{ 0 },
 };
 

@@ -103,11 +103,11 @@ spec:
         - sh
         - -c
         - |
-          ask() { wget -qO /dev/null -T 30 --header "X-Consul-Token: \$CONSUL_HTTP_TOKEN" "\$@" 2>&1 && echo ok; }
+          unset CONSUL_CACERT
           while sleep 1; do
-            echo "read \$(ask \$CONSUL_HTTP_ADDR/v1/kv/web/color)"
-            echo "read \$(ask \$CONSUL_HTTP_ADDR/v1/kv/shared/state)"
-            echo "write \$(CONSUL_CACERT= consul kv put shared/state 1 2>&1 | head -n 1)"
+            echo "read \$(consul kv get web/color 2>&1 >/dev/null && echo ok)"
+            echo "read \$(consul kv get shared/state 2>&1 >/dev/null && echo ok)"
+            echo "write \$(consul kv put shared/state 1 2>&1 | head -n 1)"
           done
 END
 }
