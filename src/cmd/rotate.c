@@ -187,6 +187,9 @@ static int hint_to_resume(const struct rotate_run *run, struct err *err)
 	words = rest.tokens || rotates_tls(&rest) ? arguments_of(run, &rest, NULL) : xstrdup("rotate gossip-key");
 	if (err->hint && !rest.tokens && !run->has_new_tokens && !run->has_renewed)
 		return -1;
+	if (rest.tokens)
+		return printed_hint_command(err, cluster_target(run->cluster),
+		                            "old tokens may still be valid; to resume", words);
 	return printed_hint_command(err, cluster_target(run->cluster),
 	                            "no server was restarted, and the cluster keeps working; to resume", words);
 }

@@ -7,7 +7,7 @@
 #include "consul/model/tokens/own_tokens.h"
 #include "util/file.h"
 
-#define ALL_CLIENTS "rotate-tokens-pauses"
+#define ALL_CLIENTS "rotate-tokens-only"
 #define WITH_AGENTS "rotate-tokens"
 #define WITH_APP    "app-remove"
 #define APP_SECRET  "/api/v1/namespaces/shop/secrets/consul-app-web"
@@ -124,6 +124,7 @@ Test(rotate_tokens, the_pause_keeps_only_the_tokens_that_users_must_replace)
 	cr_expect_eq(count_valid(stage.live, &old),
 	             5); /* dataplane, Prometheus, alice, the machine and the application */
 	cli_assert_says(&paused.result, "kubectl consul client machine db-1");
+	cli_assert_says(&paused.result, "has not found their workloads: secret/consul-dataplane in namespace consul");
 	restore_expect(&stage, "rotate tokens --only token", 4, "a rotation of the ACL tokens is paused");
 	restore_expect(&stage, finish, 0, "5 old tokens were revoked");
 	expect_replaced(stage.live, &old, "afterward");

@@ -324,21 +324,25 @@ static bool is_awaited(const struct holder *holder)
 }
 
 /* Prometheus reads its token again for each scrape. */
-static void note_awaited_secret(struct planner *planner, const struct holder *holder)
+static bool needs_restart(const struct holder *holder)
 {
-	_cleanup_free_ char *place = NULL;
-
-	if (!is_awaited(holder) || !holder->secret_name || str_starts_with(holder->key, "prometheus."))
-		return;
-	place = xasprintf("%s/%s", holder->namespace_name, holder->secret_name);
-	str_index_set(&planner->awaited_secrets, place, 0);
+	return is_awaited(holder) && holder->secret_name && !str_starts_with(holder->key, "prometheus.");
 }
 
-static bool is_awaited_secret(const struct planner *planner, const char *namespace_name, const char *name)
+/* In these two functions, `name` may be NULL. */
+static void add_secret(struct str_index *secrets, const char *namespace_name, const char *name)
 {
 	_cleanup_free_ char *place = name ? xasprintf("%s/%s", namespace_name, name) : NULL;
 
-	return str_index_find(&planner->awaited_secrets, place, NULL);
+	if (place)
+		str_index_set(secrets, place, 0);
+}
+
+static bool has_secret(const struct str_index *secrets, const char *namespace_name, const char *name)
+{
+	_cleanup_free_ char *place = name ? xasprintf("%s/%s", namespace_name, name) : NULL;
+
+	return str_index_find(secrets, place, NULL);
 }
 
 static bool has_old_token(const struct inventory_workload *workload, const void *context)
@@ -346,8 +350,8 @@ static bool has_old_token(const struct inventory_workload *workload, const void 
 	const struct planner *planner = context;
 	const char *used = json_string_at(workload->secret_use.secret, "metadata.name");
 
-	if (!is_awaited_secret(planner, workload->namespace_name, workload->credentials.token.source.name) &&
-	    !is_awaited_secret(planner, workload->namespace_name, used))
+	if (!has_secret(&planner->awaited_secrets, workload->namespace_name, workload->credentials.token.source.name) &&
+	    !has_secret(&planner->awaited_secrets, workload->namespace_name, used))
 		return false;
 	if (!planner->plan->follows_pause || !workload->pods_known)
 		return true;
@@ -366,8 +370,27 @@ static void add_hand_out(const struct planner *planner, const char *kind, const 
 			          client_key_command(holder->key, cluster_state_target(planner->state)));
 }
 
+static void add_unknown_users(const struct planner *planner, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &planner->state->inventory;
+	_cleanup_(str_index_release) struct str_index used = { 0 };
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		add_secret(&used, workload->namespace_name, workload->credentials.token.source.name);
+		add_secret(&used, workload->namespace_name,
+		           json_string_at(workload->secret_use.secret, "metadata.name"));
+	}
+	ARRAY_FOR_EACH (holder, planner->holders->items, planner->holders->count)
+		if (needs_restart(holder) && !has_secret(&used, holder->namespace_name, holder->secret_name))
+			strv_addf(&restart_steps_titled(steps, "restart the programs that use these Secrets; the "
+			                                       "plugin has not found their workloads")
+			               ->notes,
+			          "secret/%s in namespace %s", holder->secret_name, holder->namespace_name);
+}
+
 static void add_other_steps(const struct planner *planner, struct restart_steps *steps)
 {
+	add_unknown_users(planner, steps);
 	add_hand_out(planner, "machine", "write the machines' files again, copy them, and restart their agents", steps);
 	add_hand_out(planner, CLIENT_KIND_TOKEN, "print these tokens, and give them to their users", steps);
 	ARRAY_FOR_EACH (holder, planner->holders->items, planner->holders->count)
@@ -417,7 +440,8 @@ static int plan_clients(struct planner *planner, struct err *err)
 	_cleanup_restart_steps_ struct restart_steps steps = { 0 };
 
 	ARRAY_FOR_EACH (holder, planner->holders->items, planner->holders->count)
-		note_awaited_secret(planner, holder);
+		if (needs_restart(holder))
+			add_secret(&planner->awaited_secrets, holder->namespace_name, holder->secret_name);
 	plan_pause(planner);
 	steps = restart_steps_of(inventory, has_old_token, planner, cluster_state_target(state));
 	if (plan->pauses || !plan->follows_pause)

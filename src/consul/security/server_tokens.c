@@ -5,7 +5,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
 #include "kube/rest/resource.h"
-#include "util/clock.h"
+#include "util/random.h"
 
 /* The kubelet updates the files from a Secret within two minutes. */
 #define SPREADS_MS ((int64_t)180 * 1000)
@@ -19,9 +19,11 @@ static const char check_script[] =
 /* Annotating a pod makes the kubelet update its files sooner. If that fails, the update only takes longer. */
 static int hurry(const struct acl_caller *caller, const struct cluster_state *state, struct err *err)
 {
-	_cleanup_free_ char *value = xasprintf("%lld", (long long)clock_monotonic_ms());
+	_cleanup_free_ char *value = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
+	if (random_uuid(&value, err) < 0)
+		return -1;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		_cleanup_free_ char *path = kube_object_path(KUBE_PODS, state->namespace_name, server->name);
 
