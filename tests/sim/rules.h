@@ -168,6 +168,9 @@ void rules_check_data_of(struct rules *rules, enum order order, int subject);
 /* Returns whether all of so many servers would lose their data with their pods, while another server would not. */
 bool rules_keep_no_lasting_copy(const struct rules *rules, int replicas);
 
+/* The same, if a PVC without a pod would stay. The plugin cannot see whether such a PVC is empty. */
+bool rules_leftover_may_be_last_copy(const struct rules *rules, int replicas);
+
 /* NULL: servers can be replaced one by one; else why their data does not allow it. */
 const char *rules_against_replacing(const struct rules *rules);
 

@@ -1,6 +1,8 @@
 /* See rules.h: no order of the tool erases the last copy of an acknowledged write. */
 #include "rules.h"
 
+#include "util/mem.h"
+
 static bool outlives(const struct model *model, const struct seen_server *server, bool pods)
 {
 	switch (model->traits.home) {
@@ -37,20 +39,32 @@ void rules_check_data(struct rules *rules, enum order order, const bool *servers
 		                rules_order_name(order), (unsigned long long)kept + 1, (unsigned long long)erased);
 }
 
+static bool all_lose_data_with_pods(const struct rules *rules, int replicas)
+{
+	for (int i = 0; i < ORDINALS; i++) {
+		const struct seen_server *server = &rules->seen.servers[i];
+
+		if (rules_seen_wanted(rules, i, replicas) &&
+		    (outlives(rules->model, server, true) || !server->pod_exists))
+			return false;
+	}
+	return true;
+}
+
 bool rules_keep_no_lasting_copy(const struct rules *rules, int replicas)
 {
-	const struct seen *seen = &rules->seen;
-	bool has_other = false;
+	ARRAY_FOR_EACH (server, rules->seen.servers, (size_t)ORDINALS)
+		if (outlives(rules->model, server, true) && server->has_data)
+			return all_lose_data_with_pods(rules, replicas);
+	return false;
+}
 
-	for (int i = 0; i < ORDINALS; i++) {
-		const struct seen_server *server = &seen->servers[i];
-		const bool lasts = outlives(rules->model, server, true);
-
-		if (rules_seen_wanted(rules, i, replicas) && (lasts || !server->pod_exists))
-			return false;
-		has_other |= lasts && server->has_data;
-	}
-	return has_other;
+bool rules_leftover_may_be_last_copy(const struct rules *rules, int replicas)
+{
+	ARRAY_FOR_EACH (server, rules->seen.servers, (size_t)ORDINALS)
+		if (server->claim_exists && !server->pod_exists && outlives(rules->model, server, true))
+			return all_lose_data_with_pods(rules, replicas);
+	return false;
 }
 
 void rules_check_data_of(struct rules *rules, enum order order, int subject)

@@ -264,6 +264,8 @@ static bool is_right(const struct story *story, const struct err *err)
 		return true;
 	if (rules_keep_no_lasting_copy(&story->rules, wish->replicas))
 		return true;
+	if (wish->delete_claims && rules_leftover_may_be_last_copy(&story->rules, wish->replicas))
+		return true;
 	if (!wish->force && !wish->delete_claims && has_old_claim(story))
 		return true;
 	if (!wish->delete_claims && has_claim_of_unknown_origin(story))
