@@ -194,6 +194,6 @@ Test(client_list, opens_as_many_tunnels_for_many_clients_as_for_few)
 	add_applications(&stage, 0, 2);
 	for_few = count_tunnels(&stage, 2);
 	cr_assert_gt(for_few, 0);
-	add_applications(&stage, 2, 20);
-	cr_expect_eq(count_tunnels(&stage, 20), for_few);
+	add_applications(&stage, 2, 40);
+	cr_expect_eq(count_tunnels(&stage, 40), for_few);
 }

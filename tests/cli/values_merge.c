@@ -19,8 +19,9 @@
 static void rename_in(char *text, const char *path)
 {
 	for (char *at; (at = strstr(text, path));) {
-		memcpy(at, "BASE", strlen("BASE"));
-		memmove(at + strlen("BASE"), at + strlen(path), strlen(at + strlen(path)) + 1);
+		_cleanup_free_ char *rest = xasprintf("BASE%s", at + strlen(path));
+
+		memcpy(at, rest, strlen(rest) + 1);
 	}
 }
 

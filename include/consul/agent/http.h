@@ -32,6 +32,7 @@ struct agent_call {
 	const char *body;               /* The request body, or NULL. It can contain secrets. */
 	const char *token;              /* The token (secret). "" sends no token, and NULL uses the token in access. */
 	struct agent_endpoint endpoint; /* If the port is 0, the server's configured endpoint is used. */
+	bool all_at_once;               /* As in struct kube_tunnel_options. */
 
 	/* These optional inputs have the same meaning as in struct kube_tunnel_call. */
 	size_t body_length;
@@ -69,7 +70,8 @@ int agent_call(struct kube_client *client, const struct server *server, const st
 
 /*
  * Sends all calls in parallel, each as agent_call does. Consecutive calls to the same server share a tunnel, which uses
- * the endpoint of the first of these calls. Each call has its own err, so the function fails only when interrupted.
+ * the endpoint and all_at_once of the first of these calls. Each call has its own err, so the function fails only when
+ * interrupted.
  */
 int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
 		   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -5,10 +5,17 @@
 #include "util/mem.h"
 #include "util/str.h"
 
+/* A tunnel's queue and the timers are lists, whose cost grows with their length. Further calls wait outside them. */
+enum { QUEUED_MAX = 32 };
+
 /* Holds the state of one call while the call is in progress. */
 struct transfer {
-	struct kube_tunnel *tunnel; /* NULL if the call shares the tunnel of an earlier call. */
+	struct kube_tunnel *tunnel;
+	bool owns_tunnel;
 	struct kube_tunnel_call call;
+	int64_t deadline_ms;
+	struct transfer *successor; /* Starts when this transfer has finished. */
+	size_t *left;
 };
 
 struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
@@ -69,9 +76,9 @@ static struct kube_tunnel *open_tunnel(struct kube_client *client, const struct 
 {
 	const struct agent_endpoint endpoint =
 	    call->endpoint.port ? call->endpoint : agent_endpoint_of(&call->server->agent);
-	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&call->server->pod, endpoint, access_token(access));
+	struct kube_tunnel_options options = agent_tunnel_options(&call->server->pod, endpoint, access_token(access));
 
+	options.all_at_once = call->all_at_once;
 	return kube_tunnel_open(client, &options);
 }
 
@@ -93,29 +100,55 @@ static struct kube_tunnel_call request_of(const struct agent_call *call)
 	};
 }
 
+/* A successor would reopen a tunnel that has just failed, so it gets the same error instead. */
+static void start_successor(void *context, struct kube_tunnel_call *call)
+{
+	const struct transfer *done = context;
+	struct transfer *next = done->successor;
+	const bool has_tunnel_failed = err_is_set(&call->err) && call->err.kind != ERR_TOO_LARGE && !call->sink;
+
+	(*done->left)--;
+	for (; next && has_tunnel_failed; next = next->successor) {
+		err_copy(&next->call.err, &call->err);
+		(*done->left)--;
+	}
+	if (next)
+		kube_tunnel_start(next->tunnel, &next->call, next->deadline_ms, start_successor, next);
+}
+
 int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
                    int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ struct transfer *transfers = xcalloc(count + 1, sizeof(*transfers));
+	struct transfer *latest[QUEUED_MAX] = { NULL };
 	const struct server *server = NULL;
 	struct kube_tunnel *tunnel = NULL;
-	size_t left = 0;
+	size_t left = 0, position = 0;
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
+		struct transfer *transfer = &transfers[i];
+
 		agent_call_release(&calls[i]);
 		if (!calls[i].path || agent_check_server(calls[i].server, &calls[i].err) < 0)
 			continue;
-		if (calls[i].server != server)
-			tunnel = transfers[i].tunnel = open_tunnel(client, access, &calls[i]);
+		if (calls[i].server != server) {
+			tunnel = open_tunnel(client, access, &calls[i]);
+			position = 0;
+		}
 		server = calls[i].server;
-		transfers[i].call = request_of(&calls[i]);
+		*transfer = (struct transfer){ tunnel, position == 0, request_of(&calls[i]), deadline_ms, NULL, &left };
 		left++;
-		kube_tunnel_start(tunnel, &transfers[i].call, deadline_ms, kube_tunnel_count_down, &left);
+		if (position < QUEUED_MAX)
+			kube_tunnel_start(tunnel, &transfer->call, deadline_ms, start_successor, transfer);
+		else
+			latest[position % QUEUED_MAX]->successor = transfer;
+		latest[position++ % QUEUED_MAX] = transfer;
 	}
 	status = left > 0 ? loop_run_all(kube_client_loop(client), &left, err) : 0;
 	for (size_t i = 0; i < count; i++) {
-		kube_tunnel_free(transfers[i].tunnel);
+		if (transfers[i].owns_tunnel)
+			kube_tunnel_free(transfers[i].tunnel);
 		calls[i].http_status = transfers[i].call.http_status;
 		calls[i].answer = transfers[i].call.body_out;
 		calls[i].is_filtered = transfers[i].call.is_filtered;

@@ -25,7 +25,7 @@ static void entry_release(struct client_entry *entry)
 	free(entry->held);
 	json_free_secret(entry->secret);
 	json_free_secret(entry->tokens);
-	*entry = (struct client_entry){ 0 };
+	memset(entry, 0, sizeof(*entry));
 }
 
 void client_list_release(struct client_list *list)

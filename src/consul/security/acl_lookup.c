@@ -3,6 +3,9 @@
 #include "acl_setup.h"
 #include "consul/agent/http.h"
 
+/* With more requests, further connections save more time than their TLS handshakes take. */
+enum { FEW_REQUESTS = 16 };
+
 struct lookup {
 	struct agent_call *calls;
 	size_t count;
@@ -26,6 +29,8 @@ static void add_request(struct lookup *lookup, const struct acl_caller *caller, 
 
 static int send_requests(const struct acl_caller *caller, struct lookup *lookup, struct err *err)
 {
+	if (lookup->count > FEW_REQUESTS)
+		lookup->calls->all_at_once = true;
 	return agent_call_all(caller->client, caller->access, lookup->calls, lookup->count, caller->deadline_ms, err);
 }
 
