@@ -131,6 +131,8 @@ Test(client_list, an_older_record_does_not_grant_the_earlier_permissions_again)
 	stage_run(&stage, "client token ci --remove");
 	stage_run(&stage, "client token ci --read-prefix prod/");
 	newer = xstrdup(json_string_at(token_of(&stage, "token ci"), "AccessorID"));
+	/* The scripted API server's clock is ahead of Consul's, so the index decides which token is newer. */
+	json_set(token_of(&stage, "token ci"), "CreateIndex", live_next_index(stage.live));
 	live_put(stage.live, backup);
 	outdated = list_clients(&stage);
 	expect_json(item_named(outdated, "ci"), "status", "\"record-outdated\"");

@@ -158,13 +158,28 @@ static void adopt(struct token_record *record, struct token_entry *entry)
 		entry->index = json_int_at(entry->listed, "ModifyIndex", 0);
 }
 
+/*
+ * The two times come from different clocks, so Consul's index decides a close case. An index alone proves nothing,
+ * because indexes start over after a loss of data.
+ */
+static bool was_created_after(const cJSON *token, const struct token_entry *recorded)
+{
+	const int64_t created_at = json_time_at(token, "CreateTime");
+
+	if (created_at >= recorded->changed_at)
+		return true;
+	if (recorded->index == 0 || created_at + EXPIRED_KEPT_S < recorded->changed_at)
+		return false;
+	return json_int_at(token, "CreateIndex", 0) > recorded->index;
+}
+
 /* The UI's token is replaced on each request and has no options, so its record cannot mislead. */
 static bool is_newer_than_record(const struct token_record *record, const struct token_entry *entry)
 {
 	if (entry->is_recorded || !token_entry_is_valid(record, entry) || client_key_is_ui(entry->client))
 		return false;
 	TOKEN_RECORD_FOR_CLIENT (other, record, entry->client)
-		if (other->is_recorded && other->changed_at > json_time_at(entry->listed, "CreateTime"))
+		if (other->is_recorded && !was_created_after(entry->listed, other))
 			return false;
 	return token_record_knows(record, entry->client);
 }

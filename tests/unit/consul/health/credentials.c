@@ -378,6 +378,8 @@ Test(credentials, only_a_newer_unrecorded_token_shows_that_the_record_is_outdate
 	list_unrecorded_token(999);
 	cr_expect_null(find("record-outdated"));
 	cr_expect_not_null(find("recorded-access-lost"));
+	json_set(state.diagnostics.tokens.recorded_tokens->child, "CreateIndex", json_int(6));
+	cr_expect_not_null(find("record-outdated"), "the index must decide if the clocks differ");
 	list_unrecorded_token(1000);
 	cr_expect_not_null(find("record-outdated"));
 	cr_expect_null(find("recorded-access-lost"));
