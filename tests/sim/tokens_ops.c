@@ -54,8 +54,10 @@ static int observe_cluster(void *context, bool wants_clients, struct cluster_sta
 	view_tokens(year->model, ret_state);
 	strv_add_once(&ret_state->set.secrets, "consul-acl");
 	ret_state->taken_at = tokens_now_s(tokens);
-	ARRAY_FOR_EACH (server, ret_state->servers, ret_state->server_count)
+	ARRAY_FOR_EACH (server, ret_state->servers, ret_state->server_count) {
 		server->view.self.acls_enabled = 1;
+		server->view.self.datacenters = 1;
+	}
 	return 0;
 }
 

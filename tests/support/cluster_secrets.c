@@ -158,7 +158,7 @@ static void add_manager(struct cluster_secrets *secrets, const char *token, stru
 		say(answer, 500, xstrdup("Invalid Token: SecretID is not a valid UUID"));
 		return;
 	}
-	strv_add(&secrets->managers, token);
+	strv_add_once(&secrets->managers, token); /* The request can also update a token. */
 	say_json(answer, json_object("SecretID", json_string(token), NULL));
 }
 

@@ -53,6 +53,7 @@ struct holder {
 	enum token_omission omission;
 	char *missing_policy; /* Set with TOKEN_LACKS_POLICY. */
 	bool holds_unknown;   /* Consul does not know the token in the Secret. */
+	bool keeps_copies;    /* A token of another installation stays, because that installation may share these ACLs. */
 	bool is_current;      /* The record says that the new token is the client's current one. */
 	bool is_privileged;   /* An old token can read other tokens, including the new ones. */
 };
@@ -83,6 +84,9 @@ bool token_scope_item_selects(const char *item, const char *key);
 
 /* Returns whether the plugin has created the servers' tokens, and not a Helm chart or another tool. */
 bool token_scope_has_servers(const struct cluster_state *state);
+
+/* Returns false if the servers are known to be the only datacenter. Otherwise another installation may use their ACLs. */
+bool token_scope_may_share_acls(const struct cluster_state *state);
 
 /* Replaces *ret with the selected holders. The own ones come first. The caller then reads their Secrets. */
 void holders_list(const struct token_scope *scope, const struct token_facts *facts, struct holders *ret);

@@ -200,7 +200,9 @@ static bool is_own_token(const struct comparison *comparison, const struct holde
 		return is_described || (!entry && !is_management(facts, token));
 	if (entry)
 		return str_equal(entry->client, holder->key);
-	if (is_described && token_scope_has_servers(comparison->scope->state))
+	if (is_described && !token_scope_may_share_acls(comparison->scope->state))
+		return true;
+	if (is_described && client_accessor_is_of(accessor_of(token), facts->record.installation))
 		return true;
 	return retired_secrets_find(&facts->retired, json_string_at(token, "SecretID")) == holder->own;
 }
@@ -260,6 +262,7 @@ static const struct token_entry *sort_tokens(const struct comparison *comparison
 	const struct token_record *record = &comparison->facts->record;
 	const struct token_entry *current = NULL, *held = NULL;
 
+	holder->keeps_copies = token_scope_may_share_acls(comparison->scope->state);
 	TOKEN_RECORD_FOR_CLIENT (entry, record, holder->key)
 		if (was_granted_during_pause(comparison, entry))
 			replace_string(&holder->accessor, xstrdup(entry->accessor));
@@ -272,8 +275,7 @@ static const struct token_entry *sort_tokens(const struct comparison *comparison
 			held = entry;
 		if (str_equal(entry->accessor, holder->accessor))
 			holder->created = entry->listed;
-		/* A token of another installation may be in use there, if the datacenters share their ACLs. */
-		else if (entry->listed && (entry->state != TOKEN_COPIED || entry == held))
+		else if (entry->listed && (entry->state != TOKEN_COPIED || entry == held || !holder->keeps_copies))
 			*ARRAY_PUSH(holder->old, holder->old_count) = entry->listed;
 	}
 	holder->is_current = current && str_equal(current->accessor, holder->accessor);

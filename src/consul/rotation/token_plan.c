@@ -512,6 +512,9 @@ int token_rotation_plan(const struct token_rotation_request *request, const stru
 	note_recovery_token(&planner);
 	warn_of_managers(&planner);
 	warn_of_full_record(&planner);
+	if (token_scope_may_share_acls(state))
+		strv_add(&plan->warnings,
+		         "other datacenters may share these ACLs, so the tokens of other installations stay valid");
 	ARRAY_FOR_EACH (holder, holders->items, holders->count)
 		describe_holder(&planner, holder);
 	status = plan_clients(&planner, err);

@@ -83,3 +83,13 @@ bool token_scope_has_servers(const struct cluster_state *state)
 {
 	return statefulset_is_ours(&state->set) && access_is_secured(&state->set);
 }
+
+bool token_scope_may_share_acls(const struct cluster_state *state)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	/* The servers of `deploy` cannot have a primary datacenter. */
+	if (token_scope_has_servers(state))
+		return false;
+	return !leader || leader->view.self.datacenters != 1;
+}

@@ -167,9 +167,12 @@ static void record_revocation(struct token_record *record, const struct holder *
 
 		set_state(record, entry ? entry : token_record_add(record, accessor, holder->key), TOKEN_REVOKED);
 	}
-	TOKEN_RECORD_FOR_CLIENT (entry, record, holder->key)
-		if (!entry->listed && entry->state != TOKEN_COPIED && !token_entry_is_expired(record, entry))
+	TOKEN_RECORD_FOR_CLIENT (entry, record, holder->key) {
+		if (entry->state == TOKEN_COPIED && holder->keeps_copies)
+			continue;
+		if (!entry->listed && !token_entry_is_expired(record, entry))
 			set_state(record, entry, TOKEN_REVOKED);
+	}
 }
 
 static void record_holder(const struct stepper *stepper, const struct holder *holder)
@@ -260,5 +263,6 @@ void token_rotation_next_after_reset(struct token_facts *facts, struct holder *m
 	if (choose_record(facts, ret))
 		return;
 	ret->kind = TOKEN_STEP_REVOKE;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer misses that the release clears the pointer */
 	*ARRAY_PUSH(ret->holders, ret->count) = management;
 }

@@ -22,6 +22,7 @@ check 'a revoked token is rejected' is_rejected "$ci"
 web=$(token_of web)
 plugin rotate tokens --pause=false -n "$namespace"
 expect "a rotation names the chart's tokens" 0 '1 old token was revoked' "belong to HashiCorp's chart" 'the management token in secret/'
+check 'the servers are known to be the only datacenter' does_not_say 'other datacenters'
 check "the rotation revokes the application's token" is_rejected "$web"
 check "the application's new token works" responds 200 "$(token_of web)" GET kv/shop/a
 check "the chart's management token stays" responds 200 "$token" GET acl/tokens

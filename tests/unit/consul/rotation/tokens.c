@@ -262,7 +262,7 @@ Test(token_rotation, revokes_a_persons_management_token_without_a_pause_and_asks
 	cr_expect_not(grants_is_attached(json_find(scene.tokens, "SecretID", "new-" CI), "global-management"));
 }
 
-Test(token_rotation, revokes_a_lost_token_but_leaves_that_of_another_installation)
+Test(token_rotation, revokes_lost_tokens_and_those_that_a_restore_has_copied)
 {
 	_cleanup_scene_ struct scene scene;
 
@@ -273,6 +273,20 @@ Test(token_rotation, revokes_a_lost_token_but_leaves_that_of_another_installatio
 	scene.pause = TRISTATE_NO;
 	expect_steps(&scene, "record, write " CI ", record, prove " CI ", record, revoke " CI);
 	cr_expect(is_revoked(&scene, "lost"));
+	cr_expect(!is_valid(&scene, "other") && is_revoked(&scene, "other"));
+}
+
+Test(token_rotation, leaves_the_token_of_another_installation_if_datacenters_share_their_acls)
+{
+	_cleanup_scene_ struct scene scene;
+
+	scene_init(&scene, "token");
+	replace_string(&scene.state.set.managed_by, xstrdup("Helm"));
+	scene.state.servers[0].view.self.datacenters = 2;
+	add_client(&scene, CI, "ci", "current");
+	add_client(&scene, CI, "other", "copied");
+	scene.pause = TRISTATE_NO;
+	expect_steps(&scene, "record, write " CI ", record, prove " CI ", record, revoke " CI);
 	cr_expect(is_valid(&scene, "other") && !is_revoked(&scene, "other"));
 }
 
@@ -354,6 +368,7 @@ Test(token_rotation, on_the_chart_only_the_clients_are_rotated)
 	scene_init(&scene, "management");
 	replace_string(&scene.state.set.managed_by, xstrdup("Helm"));
 	scene.state.owner.is_chart = true;
+	scene.state.servers[0].view.self.datacenters = 2;
 	scene.state.owner.token_secret = xstrdup("consul-bootstrap-acl-token");
 	add_client(&scene, CI, "ci", "current");
 	add_token(&scene, "server", "Server Token for 10.0.0.10", "agent-token");

@@ -159,11 +159,11 @@ Test(acl, existing_objects_are_not_created_again)
 
 Test(acl, a_killed_run_is_continued)
 {
-	/* The writes: bootstrap, the Secret's token (before 1.15 only), two policies, two tokens. */
+	/* The writes: bootstrap, the Secret's token (since 1.15, its description), two policies, two tokens. */
 	for (int i = 1; i <= 6 * 4; i++) {
 		struct fixture fixture;
 		struct cluster_secrets how = { .chooses = i & 1, .fail_after = i & 2, .fail_at = (i - 1) / 4 + 1 };
-		bool fails = how.chooses ? how.fail_at != 2 : how.fail_at <= 5, lost;
+		bool fails = how.fail_at != 2, lost;
 
 		start(&fixture, &how);
 		cr_expect_eq(run(&fixture, false), fails ? -1 : 0, "write %d", how.fail_at);
