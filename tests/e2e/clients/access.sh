@@ -82,9 +82,9 @@ client token day --read-prefix shop/db/ --expires 24h
 day=$out
 client token day --expires 1h
 expect 'another expiry is refused' 4
-client token day --write-prefix day/ --expires 1d
+client token day --read-prefix shop/db/ --write-prefix day/ --expires 1d
 check 'a second run prints the same token' test "$out" = "${day:-none}"
-check 'it adds its option and keeps the expiry' is_listed day \
+check 'it adds the new option and keeps the expiry' is_listed day \
 	'.permissions == "reads keys shop/db/; writes keys day/" and (.accessors | length) == 1 and .expires'
 check 'the agents are listed' is_listed agent '.status == "ok"'
 

@@ -83,7 +83,7 @@ if use_release 11991bd8; then
 	client token hidden --remove
 	expect 'the removal then succeeds' 0
 	check 'the edited token of 11991bd8 is revoked' is_rejected "$hidden"
-	client token old --write-prefix shop/
+	client token old --read-prefix shop/ --write-prefix shop/
 	check 'a token of 11991bd8 is kept and extended' test "$out $(status_of "$out" PUT kv/shop/b)" = "${revoked[old]} 200"
 fi
 for name in "${!revoked[@]}"; do check "$name works before its removal" responds 200 "${revoked[$name]}" GET acl/token/self; done
@@ -96,7 +96,7 @@ client machine vm1 --remove
 plugin ui -n "$namespace" --revoke-token
 client token ci --read-prefix shop/
 ci=$out
-for name in "${!extended[@]}"; do client app "$name" --write-prefix second/; done
+for name in "${!extended[@]}"; do client app "$name" --write-prefix first/ --write-prefix second/ --yes; done
 client token late --read-prefix shop/
 late=$out
 client prometheus
@@ -170,20 +170,22 @@ plugin history -n "$namespace" -o json
 expect 'history shows grants and revocations' 0 'granted access for ci: --write-prefix shop/' 'revoked access for ci' \
 	'changed access for app web'
 
-pids=()
+pids=() rivals=()
 for i in 1 2 3; do
 	"$KUBECTL_CONSUL" client token "both$i" -n "$namespace" --read-prefix shop/ &>/dev/null &
 	pids+=($!)
-	"$KUBECTL_CONSUL" client app web -n "$namespace" --write-prefix "part$i/" &>/dev/null &
-	pids+=($!)
+	"$KUBECTL_CONSUL" client app web -n "$namespace" --write-prefix "part$i/" --yes &>"$scratch/part$i" &
+	rivals+=($!)
 done
-for pid in "${pids[@]}"; do check 'a concurrent run succeeds' wait "$pid"; done
+for pid in "${pids[@]}"; do check 'a concurrent run for another client succeeds' wait "$pid"; done
+for i in 1 2 3; do
+	wait "${rivals[i - 1]}" || check 'a concurrent run for one client fails only by a conflict' grep 'has just changed' "$scratch/part$i"
+done
 record=$(kube get configmap consul-clients -o json)
 for i in 1 2 3; do
-	check 'concurrent runs lose no prefix' responds 200 "${extended[web]}" PUT "kv/part$i/a"
-	check 'concurrent runs lose no update' jq -e --arg i "$i" \
-		'.data | (.[keys[] | select(startswith("app.web."))] | contains("part\($i)/")) and any(.[]; contains("{\"client\":\"token.both\($i)\""))' <<<"$record"
+	check 'concurrent runs lose no update' jq -e --arg i "$i" '.data | any(.[]; contains("{\"client\":\"token.both\($i)\""))' <<<"$record"
 done
+check 'the application has the access of one run' is_listed web '.access.write | length == 1'
 check 'the record has no secret' lacks "$(request "$token" GET acl/tokens | jq -r 'map(.SecretID) | join("|")')" echo "$record"
 
 # ------------------------------------------------------------------------------------------- another cluster

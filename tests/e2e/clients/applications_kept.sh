@@ -43,7 +43,7 @@ ours client app none --to-namespace "$users" --policy missing
 expect 'a policy must exist' 1 'no ACL policy named missing'
 check 'and nothing is made without it' fails_with NotFound in_users get secret consul-app-none
 consul_in consul-0 acl policy create -name shared -rules 'key_prefix "shared/" { policy = "write" } key_prefix "no/" { policy = "deny" }' >/dev/null
-ours client app direct --to-namespace "$users" --policy shared --key-prefix no/ --key-prefix 'a"b\c/'
+ours client app direct --to-namespace "$users" --policy shared --key-prefix direct/ --key-prefix no/ --key-prefix 'a"b\c/'
 expect 'a right that a policy denies is not claimed' 0 'the token is denied the permission key:write for no/'
 check 'the policy counts' as_app direct kv put shared/a 1
 check 'a prefix stays text' as_app direct kv put 'a"b\c/d' 1
