@@ -122,13 +122,6 @@ static bool takes_steps(const struct stepper *stepper, const struct holder *hold
 
 /* ------------------------------------------------------------------------------------------------ the record */
 
-static void set_state(const struct token_record *record, struct token_entry *entry, enum token_status state)
-{
-	if (entry->state != state)
-		entry->changed_at = record->now_s;
-	entry->state = state;
-}
-
 static void retire_old_secrets(struct token_facts *facts, const struct holder *holder)
 {
 	for (size_t i = 0; i < holder->old_count; i++)
@@ -153,8 +146,8 @@ static void make_current(struct token_record *record, const struct holder *holde
 
 	TOKEN_RECORD_FOR_CLIENT (entry, record, holder->key)
 		if (entry->state == TOKEN_CURRENT)
-			set_state(record, entry, TOKEN_FORMER);
-	set_state(record, created, TOKEN_CURRENT);
+			token_record_set_state(record, entry, TOKEN_FORMER);
+	token_record_set_state(record, created, TOKEN_CURRENT);
 	created->index = token_record_options(record, holder->key) ? json_int_at(holder->created, "ModifyIndex", 1) : 0;
 }
 
@@ -165,13 +158,14 @@ static void record_revocation(struct token_record *record, const struct holder *
 		const char *accessor = json_string_at(holder->old[i], "AccessorID");
 		struct token_entry *entry = token_record_find(record, accessor);
 
-		set_state(record, entry ? entry : token_record_add(record, accessor, holder->key), TOKEN_REVOKED);
+		token_record_set_state(record, entry ? entry : token_record_add(record, accessor, holder->key),
+		                       TOKEN_REVOKED);
 	}
 	TOKEN_RECORD_FOR_CLIENT (entry, record, holder->key) {
 		if (entry->state == TOKEN_COPIED && holder->keeps_copies)
 			continue;
 		if (!entry->listed && !token_entry_is_expired(record, entry))
-			set_state(record, entry, TOKEN_REVOKED);
+			token_record_set_state(record, entry, TOKEN_REVOKED);
 	}
 }
 

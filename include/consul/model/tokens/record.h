@@ -89,6 +89,7 @@ void token_record_compare(struct token_record *record);
 
 /* Adds an entry in the state TOKEN_FORMER. Earlier pointers to entries become invalid. */
 struct token_entry *token_record_add(struct token_record *record, const char *accessor, const char *client);
+void token_record_set_state(const struct token_record *record, struct token_entry *entry, enum token_status state);
 
 /* These functions return NULL if there is no such entry. `accessor` may be NULL. */
 struct token_entry *token_record_find(const struct token_record *record, const char *accessor);

@@ -3,13 +3,6 @@
 
 enum { LOGGED_OPTIONS_MAX = 240 };
 
-static void set_state(const struct token_record *record, struct token_entry *entry, enum token_status state)
-{
-	if (entry->state != state)
-		entry->changed_at = record->now_s;
-	entry->state = state;
-}
-
 static cJSON *log_event(int64_t at, const char *user, const char *client, const char *action,
                         const struct grants *grants)
 {
@@ -48,8 +41,8 @@ static void make_current(struct token_record *record, const struct token_plan *p
 		entry->expires_at = record->now_s + plan->grants.lifetime_s;
 	other = token_record_current(record, plan->client);
 	if (other && other != entry)
-		set_state(record, other, TOKEN_FORMER);
-	set_state(record, entry, TOKEN_CURRENT);
+		token_record_set_state(record, other, TOKEN_FORMER);
+	token_record_set_state(record, entry, TOKEN_CURRENT);
 	if (client_key_has_options(plan->client))
 		entry->index = json_int_at(entry->listed, "ModifyIndex", 1);
 }
@@ -58,7 +51,7 @@ static void revoke_outliving(struct token_record *record, const struct token_pla
 {
 	TOKEN_RECORD_FOR_CLIENT (entry, record, plan->client)
 		if (entry->state != TOKEN_CURRENT && strv_contains(&plan->outliving, entry->accessor))
-			set_state(record, entry, TOKEN_REVOKED);
+			token_record_set_state(record, entry, TOKEN_REVOKED);
 }
 
 cJSON *token_plan_record_grants(struct token_record *record, const struct token_plan *plans, size_t count)
@@ -106,7 +99,7 @@ cJSON *token_plan_record_revocation(struct token_record *record, const struct st
 
 		TOKEN_RECORD_FOR_CLIENT (entry, record, *client) {
 			has_changed |= entry->state != TOKEN_REVOKED;
-			set_state(record, entry, TOKEN_REVOKED);
+			token_record_set_state(record, entry, TOKEN_REVOKED);
 		}
 		if (has_changed)
 			strv_add(&changed, *client);

@@ -42,6 +42,13 @@ struct token_entry *token_record_add(struct token_record *record, const char *ac
 	return &record->entries[record->count - 1];
 }
 
+void token_record_set_state(const struct token_record *record, struct token_entry *entry, enum token_status state)
+{
+	if (entry->state != state)
+		entry->changed_at = record->now_s;
+	entry->state = state;
+}
+
 struct token_entry *token_record_find(const struct token_record *record, const char *accessor)
 {
 	size_t position;
