@@ -17,8 +17,4 @@ int token_batch_list(const struct acl_caller *caller, cJSON **ret_tokens, struct
 /* Creates the tokens in the array that have a SecretID, unless they exist, and updates the others by their AccessorID. */
 int token_batch_write(const struct acl_caller *caller, const cJSON *tokens, struct err *err) __attribute__((warn_unused_result));
 
-/* Works like acl_token_delete. */
-int token_batch_delete(const struct acl_caller *caller, const struct strv *accessors, struct err *err)
-	__attribute__((warn_unused_result));
-
 #endif

@@ -5,6 +5,7 @@
 #include "consul/observe/observe.h"
 #include "consul/run/state_annotations.h"
 #include "consul/security/acl_lists.h"
+#include "consul/security/acl_edits.h"
 #include "consul/security/acl_lookup.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/token_batch.h"
@@ -163,7 +164,7 @@ static int delete_tokens(void *context, const struct strv *accessors, struct err
 {
 	const struct acl_caller caller = caller_of(context);
 
-	return token_batch_delete(&caller, accessors, err);
+	return acl_edits_delete(&caller, accessors, err);
 }
 
 static void use_token(void *context, const char *secret)

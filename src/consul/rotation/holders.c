@@ -2,6 +2,7 @@
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
+#include "consul/model/tokens/own_policies.h"
 #include "util/clock.h"
 
 /* Consul refuses a token that expires within a minute. The rest allows for the duration of the run. */
@@ -285,13 +286,9 @@ static const struct token_entry *sort_tokens(const struct comparison *comparison
 /* Earlier releases recorded no options. Only the policies that the options create are then known to be intended. */
 static void derive_grants(const cJSON *token, struct grants *ret)
 {
-	static const char *const prefixes[] = { "kubectl-consul-read-", "kubectl-consul-write-",
-		                                "kubectl-consul-keys-" };
-
 	JSON_FOR_EACH (link, json_get(token, "Policies"))
-		ARRAY_FOR_EACH (prefix, prefixes, ARRAY_SIZE(prefixes))
-			if (str_starts_with(json_string_or(link, "Name", ""), *prefix))
-				grants_add_policy(ret, json_string_at(link, "Name"), NULL);
+		if (own_policy_is_of_option(json_string_or(link, "Name", "")))
+			grants_add_policy(ret, json_string_at(link, "Name"), NULL);
 }
 
 /* See consul/security/machine_token.h. The machines of earlier releases work without the policy. */

@@ -292,9 +292,6 @@ void token_rotation_list_managers(const struct token_facts *facts, const struct 
 	}
 }
 
-/* The chart's ACL job gives each server's token a description with this prefix. */
-#define OF_CHART_SERVER "Server Token for "
-
 void token_rotation_list_chart(const struct cluster_state *state, const struct token_facts *facts,
                                struct strv *ret_lines)
 {

@@ -1,33 +1,11 @@
 #include "consul/security/acl_lookup.h"
 
-#include "acl_setup.h"
-#include "consul/agent/http.h"
+#include "acl_batch.h"
 
 /* With more requests, further connections save more time than their TLS handshakes take. */
 enum { FEW_REQUESTS = 16 };
 
-struct lookup {
-	struct agent_call *calls;
-	size_t count;
-	struct strv paths;
-};
-
-static void lookup_release(struct lookup *lookup)
-{
-	agent_calls_release(lookup->calls, lookup->count);
-	free(lookup->calls);
-	strv_release(&lookup->paths);
-}
-
-/* Takes ownership of `path`. */
-static void add_request(struct lookup *lookup, const struct acl_caller *caller, char *path, const char *token)
-{
-	*ARRAY_PUSH(lookup->calls, lookup->count) =
-	    (struct agent_call)AGENT_CALL(.server = caller->server, .path = path, .token = token);
-	strv_take(&lookup->paths, path);
-}
-
-static int send_requests(const struct acl_caller *caller, struct lookup *lookup, struct err *err)
+static int send_requests(const struct acl_caller *caller, struct acl_batch *lookup, struct err *err)
 {
 	if (lookup->count > FEW_REQUESTS)
 		lookup->calls->all_at_once = true;
@@ -37,8 +15,7 @@ static int send_requests(const struct acl_caller *caller, struct lookup *lookup,
 /* Leaves *ret_json unchanged if Consul does not have the object. */
 static int parse_response(const struct agent_call *call, const char *what, cJSON **ret_json, struct err *err)
 {
-	int64_t index;
-	const enum acl_response response = acl_read(call->http_status, buf_text(&call->answer), &index);
+	const enum acl_response response = acl_batch_response(call);
 
 	if (response == ACL_RESPONSE_UNKNOWN_TOKEN && !err_is_set(&call->err))
 		return 0;
@@ -52,7 +29,7 @@ static int parse_response(const struct agent_call *call, const char *what, cJSON
 int acl_lookup_policies(const struct acl_caller *caller, const struct strv *names, struct token_record *record,
                         struct err *err)
 {
-	_cleanup_(lookup_release) struct lookup lookup = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch lookup = { 0 };
 	_cleanup_(str_index_release) struct str_index seen = { 0 };
 	_cleanup_strv_ struct strv wanted = STRV_INIT;
 
@@ -61,7 +38,7 @@ int acl_lookup_policies(const struct acl_caller *caller, const struct strv *name
 			continue;
 		str_index_set(&seen, *name, wanted.count);
 		strv_add(&wanted, *name);
-		add_request(&lookup, caller, acl_path("policy/name", *name), NULL);
+		acl_batch_add(&lookup, caller, acl_path("policy/name", *name), NULL);
 	}
 	if (send_requests(caller, &lookup, err) < 0)
 		return -1;
@@ -79,10 +56,10 @@ int acl_lookup_policies(const struct acl_caller *caller, const struct strv *name
 int acl_lookup_accessors(const struct acl_caller *caller, const struct strv *secrets, struct strv *ret_accessors,
                          struct err *err)
 {
-	_cleanup_(lookup_release) struct lookup lookup = { 0 };
+	_cleanup_(acl_batch_release) struct acl_batch lookup = { 0 };
 
 	ARRAY_FOR_EACH (secret, secrets->items, secrets->count)
-		add_request(&lookup, caller, xstrdup("/v1/acl/token/self"), *secret);
+		acl_batch_add(&lookup, caller, xstrdup("/v1/acl/token/self"), NULL)->token = *secret;
 	if (send_requests(caller, &lookup, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (call, lookup.calls, lookup.count) {

@@ -82,17 +82,3 @@ int token_batch_write(const struct acl_caller *caller, const cJSON *tokens, stru
 	}
 	return 0;
 }
-
-int token_batch_delete(const struct acl_caller *caller, const struct strv *accessors, struct err *err)
-{
-	_cleanup_(acl_batch_release) struct acl_batch deletions = { 0 };
-
-	ARRAY_FOR_EACH (accessor, accessors->items, accessors->count)
-		acl_batch_add(&deletions, caller, acl_path("token", *accessor), NULL)->method = KUBE_DELETE;
-	if (acl_batch_send(caller, &deletions, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (call, deletions.calls, deletions.count)
-		if (call->http_status != 200 && acl_batch_response(call) != ACL_RESPONSE_UNKNOWN_TOKEN)
-			return agent_refused(call, caller->server, "delete an ACL token", ACL_BATCH_RIGHT, err);
-	return 0;
-}

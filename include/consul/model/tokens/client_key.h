@@ -12,6 +12,8 @@
 #include "util/str.h"
 
 #define CLIENT_DESCRIPTION_END ", made by kubectl-consul"
+/* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
+#define OF_CHART_SERVER "Server Token for "
 
 /* `name` and `namespace_name` are NULL if the kind has none. They point into `words`. */
 struct client_parts {

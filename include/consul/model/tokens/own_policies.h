@@ -19,6 +19,9 @@
 /* Returns the policy of this kind of client, such as "dns", or NULL if the kind's policies depend on options. */
 const struct acl_grant *own_policy_of(const char *kind);
 
+/* Returns whether the name starts like those of the policies that the permission options create. */
+bool own_policy_is_of_option(const char *name);
+
 /*
  * Returns whether `name` is one of the plugin's policies for clients, and `policy` has other rules than any release gives
  * it, or is limited to some datacenters. Returns false if `policy` is NULL.

@@ -2,9 +2,7 @@
 
 #include "consul/model/tokens/own_tokens.h"
 
-/* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
-#define OF_CHART_SERVER "Server Token for "
-#define OF_PLUGIN       "kubectl-consul-"
+#define OF_PLUGIN "kubectl-consul-"
 
 struct merge {
 	const struct acl_merge_request *request;

@@ -41,18 +41,24 @@ static bool has_known_rules(const struct own_policy *own, const cJSON *policy)
 	return str_equal(json_string_at(policy, "Rules"), own->grant->rules);
 }
 
-/* The name of a prefix's policy has only the start of the prefix, and then its checksum. */
-static bool is_named_after_prefix(const char *name)
+bool own_policy_is_of_option(const char *name)
 {
 	static const char *const starts[] = { "kubectl-consul-read-", "kubectl-consul-write-", "kubectl-consul-keys-" };
-	const char *dash = strrchr(name, '-');
 
-	if (!dash || strlen(dash + 1) != CHECKSUM_DIGITS || strspn(dash + 1, "0123456789abcdef") != CHECKSUM_DIGITS)
-		return false;
 	ARRAY_FOR_EACH (start, starts, ARRAY_SIZE(starts))
 		if (str_starts_with(name, *start))
 			return true;
 	return false;
+}
+
+/* The name of a prefix's policy has only the start of the prefix, and then its checksum. */
+static bool is_named_after_prefix(const char *name)
+{
+	const char *dash = strrchr(name, '-');
+
+	if (!dash || strlen(dash + 1) != CHECKSUM_DIGITS || strspn(dash + 1, "0123456789abcdef") != CHECKSUM_DIGITS)
+		return false;
+	return own_policy_is_of_option(name);
 }
 
 bool own_policy_is_edited(const char *name, const cJSON *policy)
