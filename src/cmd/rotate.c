@@ -130,7 +130,8 @@ static int prepare_tokens(struct rotate_run *run, struct err *err)
 {
 	const struct token_rotation_ops ops = token_ops_of(run);
 	_cleanup_secret_ char *caller = xstrdup_null(access_token(&run->cluster->access));
-	const struct token_rotation_request request = { &run->rotation->only, run->request.pause, caller };
+	const struct token_rotation_request request = { &run->rotation->only, run->request.pause, caller,
+		                                        run->rotation->gossip_key };
 
 	if (token_round_prepare(&ops, &request, &run->tokens, err) < 0)
 		return -1;

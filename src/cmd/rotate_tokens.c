@@ -1,6 +1,7 @@
 #include "rotate_tokens.h"
 
 #include "cmd/common/ca_notes.h"
+#include "util/clock.h"
 #include "util/format.h"
 
 #define REMAINING_STEPS "these clients may still use their old tokens; follow these steps in order:"
@@ -53,6 +54,18 @@ static void print_managers(const struct cmd_context *context, const struct token
 	cmd_print(context, "  %s", command);
 }
 
+static void print_resumed(const struct cmd_context *context, const struct token_round *round)
+{
+	const int64_t paused_at = round->plan.intent.goal.paused_at;
+	_cleanup_free_ char *time = clock_format_time_and_age(paused_at, round->state.taken_at);
+
+	if (round->plan.follows_pause)
+		cmd_print(context,
+		          "the new tokens have existed since %s; to lock out a user who could read them "
+		          "after that, rotate them again",
+		          time);
+}
+
 void rotate_tokens_print_result(const struct cmd_context *context, const struct token_round *round,
                                 const struct access *access)
 {
@@ -74,6 +87,7 @@ void rotate_tokens_print_result(const struct cmd_context *context, const struct 
 	               plan->follows_pause ? REMAINING_STEPS
 	                                   : "to give the clients their new tokens, follow these steps now, in order:",
 	               &plan->steps);
+	print_resumed(context, round);
 	print_chart(context, round);
 	print_managers(context, round, access);
 }

@@ -110,6 +110,18 @@ Test(rotate_tokens, replaces_every_token_with_one_that_has_the_same_permissions)
 	cr_expect_str_eq(after, before);
 }
 
+Test(rotate_tokens, a_lockout_does_not_only_finish_a_forgotten_rotation)
+{
+	_cleanup_stage_ struct stage stage = stage_named(ALL_CLIENTS);
+	_cleanup_strv_ struct strv known = STRV_INIT;
+
+	stage_run(&stage, "rotate tokens --pause");
+	known = copy_secrets(stage.live);
+	stage_run(&stage, "rotate gossip-key tokens --pause");
+	restore_expect(&stage, "rotate gossip-key tokens", 0, "the new tokens have existed since");
+	expect_replaced(stage.live, &known, "after the lockout");
+}
+
 Test(rotate_tokens, the_pause_keeps_only_the_tokens_that_users_must_replace)
 {
 	_cleanup_stage_ struct stage stage = stage_named(ALL_CLIENTS);

@@ -271,7 +271,8 @@ static int run_rotation(struct tokens *tokens, const struct strv *only, struct t
 	const struct token_rotation_ops ops = tokens_ops(tokens);
 	_cleanup_free_ char *caller = xstrdup_null(tokens->caller);
 
-	if (token_round_prepare(&ops, &(struct token_rotation_request){ only, tokens->pause, caller }, round, err) < 0)
+	if (token_round_prepare(&ops, &(struct token_rotation_request){ only, tokens->pause, caller, false }, round,
+	                        err) < 0)
 		return -1;
 	if (!round->plan.is_resumed)
 		strv_release(&tokens->known);

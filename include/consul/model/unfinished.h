@@ -53,6 +53,7 @@ struct unfinished_goal {
 	char id[33];                    /* TOKEN_ROTATION: a random text, from which the new accessor IDs follow. */
 	char only[1024];                /* TOKEN_ROTATION: the sorted items of --only with commas, or "" for all tokens. */
 	char replaced_recovery[33];     /* TOKEN_ROTATION: the fingerprint of the old recovery token, or "". */
+	bool has_gossip_key;            /* TOKEN_ROTATION: its first run also replaced the gossip key. */
 	int64_t paused_at;              /* TOKEN_ROTATION: when the clients' new tokens were ready, or 0. */
 };
 

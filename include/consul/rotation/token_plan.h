@@ -22,6 +22,7 @@ struct token_rotation_request {
 	const struct strv *only; /* The values of --only. */
 	enum tristate pause;
 	const char *caller; /* The token with which the run starts. Secret. */
+	bool has_gossip_key; /* The run also replaces the gossip key, as a lockout does. */
 };
 
 /* The struct must be zero-initialized, and owns its members. */

@@ -123,6 +123,7 @@ static struct unfinished_change decode_token_rotation(const char *mark)
 	snprintf(goal->only, sizeof(goal->only), "%s", json_string_or(intent, "only", ""));
 	snprintf(goal->replaced_recovery, sizeof(goal->replaced_recovery), "%s",
 	         json_string_or(intent, "recovery", ""));
+	goal->has_gossip_key = json_bool_at(intent, "gossipKey", false);
 	goal->paused_at = json_int_at(intent, "pausedAt", 0);
 	change.phase = goal->paused_at > 0 ? UNFINISHED_PAUSED : UNFINISHED_STARTED;
 	if (json_get(intent, "pause"))
@@ -136,6 +137,8 @@ static char *encode_token_rotation(const struct unfinished_change *change)
 	cJSON *intent = json_object("id", json_string(goal->id), "only", json_string(goal->only), "recovery",
 	                            json_string(goal->replaced_recovery), NULL);
 
+	if (goal->has_gossip_key)
+		json_set(intent, "gossipKey", json_bool(true));
 	if (change->wants_pause != TRISTATE_UNSET)
 		json_set(intent, "pause", json_bool(change->wants_pause == TRISTATE_YES));
 	if (change->phase == UNFINISHED_PAUSED)

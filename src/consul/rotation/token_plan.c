@@ -71,6 +71,9 @@ int token_rotation_begin(const struct token_rotation_request *request, const str
 	plan->is_resumed = earlier->phase != UNFINISHED_ABSENT && *earlier->goal.id;
 	/* A wider rotation starts over, because the tokens that it adds may have read the earlier run's new tokens. */
 	plan->is_resumed &= str_equal(earlier->goal.only, intent->goal.only);
+	/* So does a lockout, because the user whom it is for may have read them. */
+	plan->is_resumed &= earlier->goal.has_gossip_key || !request->has_gossip_key;
+	intent->goal.has_gossip_key = request->has_gossip_key;
 	if (plan->is_resumed)
 		*intent = *earlier;
 	else

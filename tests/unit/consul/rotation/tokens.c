@@ -139,7 +139,7 @@ static void read_scene(struct scene *scene)
 
 static int plan(struct scene *scene)
 {
-	const struct token_rotation_request request = { &scene->only, scene->pause, scene->caller };
+	const struct token_rotation_request request = { &scene->only, scene->pause, scene->caller, false };
 
 	token_rotation_plan_release(&scene->plan);
 	if (token_rotation_begin(&request, &scene->state, "id", &scene->plan, &scene->err) < 0)
