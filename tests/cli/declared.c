@@ -4,6 +4,8 @@
 #include <signal.h>
 
 #include "consul/model/tokens/links.h"
+#include "consul/model/tokens/own_tokens.h"
+#include "util/base64.h"
 
 /* On this stage, first.yaml has declared the agents, DNS, the applications web and worker, and the token auditor. */
 #define STAGE "declared-reduced"
@@ -12,6 +14,7 @@
 #define REDUCED " --values DIR/reduced.yaml"
 #define OWN     " --values DIR/own.yaml"
 #define WEB     "/api/v1/namespaces/shop/secrets/consul-app-web"
+#define AGENTS  LIVE_CORE "secrets/consul-agent"
 #define RECORD  LIVE_CORE "configmaps/consul-clients"
 
 enum { DIFFERS = 1, FAILS = 1, CANNOT_COMPARE = 2, REFUSED = 4 };
@@ -150,6 +153,24 @@ Test(declared, undeclared_dns_is_a_difference_but_keeps_working)
 	restore_expect(&stage, "diff" OWN, 0, "no object would change");
 }
 
+Test(declared, the_anonymous_token_keeps_what_only_serves_dns_or_denies)
+{
+	_cleanup_stage_ struct stage stage = stage_named("declared-new");
+
+	add_policy(&stage, "queries", "query_prefix \"\" { policy = \"read\" }\nservice \"db\" { policy = \"deny\" }");
+	add_policy(&stage, "closed", "key_prefix \"\" { policy = \"deny\" }\nacl = \"deny\"");
+	attach(&stage, "Anonymous", "Policies", "{\"ID\":\"closed\",\"Name\":\"closed\"}");
+	attach(&stage, "Anonymous", "Policies", MANAGEMENT);
+	stage_write(&stage, "own.yaml", "clients: {}");
+	restore_expect(&stage, "deploy --yes" OWN, 0, "- DNS, if it uses the following permissions");
+	restore_expect(&stage, "diff" OWN, 0, "no object would change");
+	attach(&stage, "Anonymous", "Policies", "{\"ID\":\"queries\",\"Name\":\"queries\"}");
+	attach(&stage, "Anonymous", "TemplatedPolicies", "{\"TemplateName\":\"builtin/dns\"}");
+	stage_run(&stage, "deploy --yes" OWN);
+	cr_expect(has_link(&stage, "Anonymous", "closed") && has_link(&stage, "Anonymous", "queries"));
+	cr_expect(has_link(&stage, "Anonymous", "builtin/dns") && !has_link(&stage, "Anonymous", "management"));
+}
+
 Test(declared, a_client_of_the_command_line_keeps_its_token_when_it_is_declared)
 {
 	_cleanup_stage_ struct stage stage = stage_named("declared-new");
@@ -230,6 +251,63 @@ Test(declared, a_reduction_during_a_rotation_applies_to_both_tokens)
 	}
 	restore_expect(&stage, "rotate tokens", 0, "1 old token was revoked");
 	restore_expect(&stage, "diff" REDUCED, 0, "no object would change");
+}
+
+Test(declared, applications_do_not_keep_the_address_of_agents_that_are_gone)
+{
+	_cleanup_stage_ struct stage stage = stage_named(STAGE);
+	cJSON *before = cJSON_Duplicate(json_get(stage.live->objects, WEB), true);
+
+	stage_write(&stage, "own.yaml", "clients: {apps: [{name: web, namespace: shop}]}");
+	stage_run(&stage, "deploy --yes" OWN);
+	json_set(stage.live->objects, WEB, before);
+	restore_expect(&stage, "deploy" OWN, 0, "CONSUL_HTTP_ADDR in secret/consul-app-web");
+}
+
+Test(declared, the_agents_get_their_own_token_back_and_never_a_deleted_one)
+{
+	_cleanup_stage_ struct stage stage = stage_named(STAGE);
+	_cleanup_free_ char *own = secret_of(&stage, "client agents"), *next = NULL, *stored = NULL;
+	_cleanup_free_ char *other = secret_of(&stage, "token auditor");
+	cJSON *secret = json_member(stage.live->objects, AGENTS);
+	_cleanup_json_ cJSON *texts = own_token_texts(OWN_AGENT, secret, other);
+
+	JSON_FOR_EACH (text, texts) {
+		_cleanup_free_ char *encoded = base64_encode(text->valuestring, strlen(text->valuestring));
+
+		json_set(json_member(secret, "data"), text->string, json_string(encoded));
+	}
+	expect_repair(&stage, "their token in secret/consul-agent");
+	stored = own_token_read(OWN_AGENT, json_get(stage.live->objects, AGENTS));
+	cr_expect_str_eq(stored, own);
+
+	restore_delete_token(stage.live, "client agents");
+	restore_expect(&stage, "deploy" FIRST, 0, "told to load the new token");
+	next = secret_of(&stage, "client agents");
+	cr_expect_str_neq(next, own);
+	restore_expect(&stage, "diff" FIRST, 0, "no object would change");
+}
+
+static void forbid_shop(void *context, struct trial *trial, const struct apiserver_request *request,
+                        struct http_answer *answer)
+{
+	(void)context, (void)trial;
+	if (strstr(request->path, "/namespaces/shop/") || str_equal(request->path, "/api/v1/secrets"))
+		live_answer_text(answer, 403, "{\"kind\":\"Status\",\"reason\":\"Forbidden\",\"message\":\"no\"}");
+}
+
+Test(declared, a_closed_namespace_blocks_neither_the_servers_nor_a_removal)
+{
+	_cleanup_stage_ struct stage stage = stage_named(STAGE);
+	const struct trial_options hooks = { .on_request = forbid_shop };
+	_cleanup_trial_ struct trial scaled = stage_advance(&stage, "deploy --replicas 3", hooks);
+	_cleanup_trial_ struct trial removed = stage_advance(&stage, "deploy --yes --values DIR/empty.yaml", hooks);
+
+	cli_assert_says(&scaled.result, "the servers are deployed, but the declared clients are not");
+	cr_expect(json_get(stage.live->objects, LIVE_CORE "pods/consul-2"));
+	cli_assert_says(&removed.result, "secret/consul-app-web may remain in namespace shop");
+	cr_expect_null(restore_find_token(stage.live, "app web"));
+	restore_expect(&stage, "diff --values DIR/empty.yaml", 0, "no object would change");
 }
 
 Test(declared, a_shorter_lifetime_revokes_the_lasting_token)
@@ -362,6 +440,7 @@ static void expect_continued_after_each_kill(const char *name, const char *value
 		restore_expect(&stage, deploy, 0, "HEALTHY");
 		restore_expect(&stage, diff, 0, "no object would change");
 		cr_expect_eq(restore_find_token(stage.live, "app worker") != NULL, !str_equal(values, "empty.yaml"));
+		cr_expect_eq(has_link(&stage, "Anonymous", "dns"), !str_equal(values, "empty.yaml"));
 		live_free(stage.live);
 		stage.live = live_copy(start);
 	}

@@ -21,6 +21,7 @@ struct declared_request {
 	const char *user;
 	const struct progress *progress;
 	int64_t deadline_ms;
+	int64_t per_client_ms; /* Extends the deadline for each client of the file and of the stored declaration. */
 	int64_t agents_deadline_ms; /* For the start of new agents. */
 	bool only_compares; /* A missing permission for a dry run is no error. */
 

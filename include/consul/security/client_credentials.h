@@ -30,6 +30,7 @@ struct client_credentials_request {
 	enum client_credentials_kind kind;
 	const char *datacenter;
 	bool acls;                        /* the clients need an ACL token */
+	const char *token;                /* if set, replaces the token in the Secret */
 	const struct key_pair *authority; /* the signing CA, with its key; NULL if the clients need no certificate */
 	const char *bundle;               /* the CAs that the servers trust */
 	const char *servers_chain;        /* the servers' tls.crt, as a source of missing intermediate CAs; may be NULL */

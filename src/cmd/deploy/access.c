@@ -37,7 +37,6 @@ static struct access_stage stage_of(struct deploy_run *run, const struct deploy_
 static struct declared_request request_of(const struct access_stage *stage)
 {
 	const struct deploy_run *run = stage->run;
-	const int64_t clients_ms = run->context->global->timeout_ms ? 0 : PER_CLIENT_MS * (int64_t)run->clients.count;
 
 	return (struct declared_request){
 		.cluster = run->cluster,
@@ -46,12 +45,23 @@ static struct declared_request request_of(const struct access_stage *stage)
 		.authority = run->request.authority,
 		.user = stage->user,
 		.progress = &stage->progress,
-		.deadline_ms = deploy_deadline_ms(run) + clients_ms,
+		.deadline_ms = deploy_deadline_ms(run),
+		.per_client_ms = run->context->global->timeout_ms ? 0 : PER_CLIENT_MS,
 		.agents_deadline_ms = cmd_deadline_ms(run->context, AGENTS_MS),
 		.only_compares = run->options->mode == DEPLOY_DIFF,
 		.has_servers = true,
 		.has_acls = stage->round->wanted.settings.acls != MANIFEST_ACLS_OFF,
 	};
+}
+
+/* A run without a file may be a repair of the servers, so a problem of a client fails only its last stage. */
+static int postpone_failure(const struct deploy_run *run, struct deploy_access *access, struct err *err)
+{
+	if (run->request.values || err->kind == ERR_INTERRUPTED)
+		return -1;
+	access->is_managed = true;
+	err_move(&access->unread, err);
+	return 0;
 }
 
 int deploy_plan_access(struct deploy_run *run, struct deploy_round *round, struct err *err)
@@ -69,7 +79,7 @@ int deploy_plan_access(struct deploy_run *run, struct deploy_round *round, struc
 		request.set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL)->json;
 	}
 	if (declared_plan(&request, &stage.declared, err) < 0)
-		return -1;
+		return postpone_failure(run, access, err);
 	if (!stage.declared)
 		return 0;
 	access->is_managed = true;

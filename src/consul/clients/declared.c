@@ -207,6 +207,9 @@ int declared_plan(const struct declared_request *request, struct declared **ret,
 		return -1;
 	if (!declared->facts.wanted->exists && !declared->stored.exists)
 		return 0;
+	declared->request.deadline_ms +=
+	    request->per_client_ms * (int64_t)(declared->facts.wanted->count + declared->stored.count);
+	declared->caller.deadline_ms = declared->request.deadline_ms;
 	if (check_request(declared, err) < 0 || observe_clients(declared, err) < 0)
 		return -1;
 	if (access_plan_make(&declared->facts, &declared->plan, err) < 0 || declared_secrets_check(declared, err) < 0)

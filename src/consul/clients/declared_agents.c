@@ -13,6 +13,7 @@
 #include "kube/objects/delete.h"
 #include "kube/objects/sync_marks.h"
 #include "util/clock.h"
+#include "util/random.h"
 
 /* The agents that were created before this time still have to restart. */
 #define ANNOTATION_ROLLOUT MANIFEST_ANNOTATION_PREFIX "restart-before"
@@ -157,15 +158,16 @@ static void plan_restart(struct declared *declared)
 static void plan_credentials(struct declared *declared)
 {
 	const struct client_entry *entry = declared_agents_entry(declared);
-	const bool has_secret = entry && entry->secret;
+	const char *name = declared->state.set.name;
 
-	if (!declared->facts.record)
+	if (!declared->facts.record || !declared->cluster.has_token || declared->facts.agents_token)
 		return;
-	if (declared->cluster.has_token && !declared->facts.agents_token) {
-		declared->agents.needs_credentials = true;
-		access_plan_add(&declared->plan, ACCESS_ADDS, DECLARED_AGENTS_KEY, "%s secret/%s-agent",
-		                has_secret ? "the token in" : "a new token in", declared->state.set.name);
-	}
+	declared->agents.needs_credentials = true;
+	access_plan_add(&declared->plan, ACCESS_ADDS, DECLARED_AGENTS_KEY, "%s secret/%s-agent",
+	                entry && entry->token ? "their token in" : "a new token in", name);
+	if (entry && entry->status == CLIENT_OTHER_TOKEN)
+		promises_add(&declared->plan.promises, RISK_REPLACES, DECLARED_AGENTS_KEY " token",
+		             "the token that a user has written to secret/%s-agent is replaced", name);
 }
 
 /* Applications may connect to agents that were set up without the file. */
@@ -174,10 +176,13 @@ static int find_undeclared(struct declared *declared, struct err *err)
 	_cleanup_free_ char *path = path_of(declared, KUBE_DAEMONSETS);
 	_cleanup_json_ cJSON *live = NULL;
 
-	if (!declared->facts.record || strv_contains(&declared->plan.leaving, DECLARED_AGENTS_KEY))
+	declared->agents.are_gone = strv_contains(&declared->plan.leaving, DECLARED_AGENTS_KEY);
+	if (!declared->facts.record || declared->agents.are_gone)
 		return 0;
-	if (kube_get_visible(declared->caller.client, path, declared->caller.deadline_ms, &live, err) < 0)
-		return -1;
+	if (kube_client_get(declared->caller.client, path, declared->caller.deadline_ms, &live, err) < 0) {
+		declared->agents.are_gone = err->kind == ERR_NOT_FOUND;
+		return declared->agents.are_gone ? err_ignore(err, ERR_NOT_FOUND) : err_ignore(err, ERR_FORBIDDEN);
+	}
 	declared->agents.are_ready = json_int_at(live, "status.numberReady", 0) > 0;
 	return 0;
 }
@@ -230,15 +235,30 @@ static int begin_rollout(struct declared *declared, struct err *err)
 	return send_object(declared, held, APPLY_FOR_REAL, err);
 }
 
+/* A token that was deleted in Consul may have leaked, so its secret is not used again. Leaves *ret NULL for new agents.
+ */
+static int choose_token(const struct declared *declared, char **ret, struct err *err)
+{
+	const struct client_entry *entry = declared_agents_entry(declared);
+
+	if (!declared->agents.needs_credentials || !entry)
+		return 0;
+	*ret = xstrdup_null(json_string_at(entry->token, "SecretID"));
+	return *ret ? 0 : random_uuid(ret, err);
+}
+
 int declared_agents_apply(struct declared *declared, struct err *err)
 {
 	const struct declared_agents *agents = &declared->agents;
 	const struct clients_request request = request_of(declared);
 	struct consul_cluster *cluster = declared->request.cluster;
+	_cleanup_secret_ char *token = NULL;
 
 	if (!agents->needs_apply && !agents->needs_credentials)
 		return 0;
-	if (clients_make_agent_credentials(cluster->client, &request, &declared->state, &cluster->access,
+	if (choose_token(declared, &token, err) < 0)
+		return -1;
+	if (clients_make_agent_credentials(cluster->client, &request, token, &declared->state, &cluster->access,
 	                                   declared->request.progress, declared->request.deadline_ms, err) < 0)
 		return err_wrap(err, DECLARATION_KEY ".agents");
 	ARRAY_FOR_EACH (object, agents->objects.items, agents->objects.count) {

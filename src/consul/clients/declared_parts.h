@@ -17,6 +17,7 @@ struct declared_agents {
 	bool needs_apply, needs_credentials;
 	bool restarts;
 	bool are_ready; /* Undeclared agents are running, and stay. */
+	bool are_gone;  /* The agents leave, or their DaemonSet does not exist. */
 };
 
 struct declared {

@@ -214,8 +214,7 @@ static int choose_route(const struct declared *declared, const struct declared_c
 	const char *through = json_string_or(client->settings, "through", "auto");
 	const bool are_declared = declaration_find(declared->facts.wanted, DECLARED_AGENTS_KEY) != NULL;
 	const bool has_agents = are_declared || declared->agents.are_ready;
-	const bool keeps_agents =
-	    app_secret_uses_agent(secret) && !strv_contains(&declared->plan.leaving, DECLARED_AGENTS_KEY);
+	const bool keeps_agents = app_secret_uses_agent(secret) && !declared->agents.are_gone;
 	_cleanup_free_ char *name = declared_text(client->key);
 
 	if (str_equal(through, "auto"))
@@ -366,8 +365,15 @@ int declared_secrets_remove(struct declared *declared, struct err *err)
 		if (!client_key_has_secret(*key))
 			continue;
 		secret = secret_of(declared, *key, &names);
-		if (client_secret_remove(&secret, err) < 0)
+		if (client_secret_remove(&secret, err) == 0)
+			continue;
+		/* A deleted namespace takes the RoleBinding with it. The token is revoked, so the Secret is harmless.
+		 */
+		if (err->kind != ERR_FORBIDDEN)
 			return -1;
+		progress_notify(declared->request.progress, "Warning: secret/%s may remain in namespace %s: %s",
+		                secret.name, secret.namespace_name, err->message);
+		err_release(err);
 	}
 	return 0;
 }

@@ -120,12 +120,14 @@ static int make_credentials(struct kube_client *client, const struct client_cred
 	return gossip_backlog_expire(client, access, state, BACKLOG_BEFORE_CLIENT, deadline_ms, err);
 }
 
-int clients_make_agent_credentials(struct kube_client *client, const struct clients_request *request,
+int clients_make_agent_credentials(struct kube_client *client, const struct clients_request *request, const char *token,
                                    const struct cluster_state *state, struct access *access,
                                    const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
-	struct client_credentials_request keys = { .kind = CLIENT_CREDENTIALS_AGENT, .now_s = request->now_s };
+	struct client_credentials_request keys = { .kind = CLIENT_CREDENTIALS_AGENT,
+		                                   .token = token,
+		                                   .now_s = request->now_s };
 	struct manifest_settings settings = { 0 };
 
 	if (clients_read_cluster(client, request, deadline_ms, &existing, &settings, err) < 0)

@@ -3,6 +3,9 @@
 #include "consul/model/tokens/own_policies.h"
 #include "util/hcl.h"
 
+/* Consul 1.17 and newer have this policy for DNS (documentation, "Templated policies"). */
+#define LINK_OF_DNS_TEMPLATE "templated policy builtin/dns"
+
 void access_plan_release(struct access_plan *plan)
 {
 	strv_release(&plan->leaving);
@@ -179,64 +182,93 @@ static void plan_agents(const struct access_facts *facts, struct access_plan *pl
 	edit_token(facts, DECLARED_AGENTS_KEY, facts->agents_token, &wanted, &surplus, plan);
 }
 
-/* Returns whether the rules allow nothing but what DNS needs, like those that HashiCorp's chart attaches. */
-static bool only_reads_catalog(const char *rules)
-{
-	_cleanup_err_ struct err invalid = ERR_INIT;
-	_cleanup_json_ cJSON *parsed = NULL;
+/* Ordered by what the anonymous token can do with a link. */
+enum reach { REACHES_NOTHING, REACHES_DNS, REACHES_MORE };
 
-	if (!rules || hcl_parse(rules, strlen(rules), &parsed, &invalid) < 0)
-		return false;
-	JSON_FOR_EACH (resource, parsed) {
-		if (!str_is_one_of(resource->string, WORDS("node", "node_prefix", "service", "service_prefix")))
-			return false;
-		if (!cJSON_IsObject(resource))
-			return false;
-		JSON_FOR_EACH (rule, resource)
-			if (cJSON_GetArraySize(rule) != 1 || !str_equal(json_string_at(rule, "policy"), "read"))
-				return false;
-	}
-	return true;
+static enum reach reach_of_rule(const char *resource, const cJSON *rule)
+{
+	const char *access = cJSON_IsString(rule) ? rule->valuestring : json_string_at(rule, "policy");
+	const bool is_of_dns =
+	    str_is_one_of(resource, WORDS("node", "node_prefix", "service", "service_prefix", "query", "query_prefix"));
+
+	if (cJSON_GetArraySize(rule) > 1)
+		return REACHES_MORE;
+	if (str_equal(access, "deny"))
+		return REACHES_NOTHING;
+	return is_of_dns && str_equal(access, "read") ? REACHES_DNS : REACHES_MORE;
 }
 
-static bool serves_dns(const struct token_record *record, const char *link)
+static enum reach wider(enum reach a, enum reach b)
 {
-	return only_reads_catalog(json_string_at(token_record_policy(record, links_policy_of(link)), "Rules"));
+	return a > b ? a : b;
+}
+
+static enum reach reach_of_link(const struct token_record *record, const char *link)
+{
+	const char *rules = json_string_at(token_record_policy(record, links_policy_of(link)), "Rules");
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	_cleanup_json_ cJSON *parsed = NULL;
+	enum reach reach = REACHES_NOTHING;
+
+	if (str_equal(link, LINK_OF_DNS_TEMPLATE))
+		return REACHES_DNS;
+	if (!rules || hcl_parse(rules, strlen(rules), &parsed, &invalid) < 0)
+		return REACHES_MORE;
+	JSON_FOR_EACH (resource, parsed) {
+		if (!cJSON_IsObject(resource))
+			reach = wider(reach, reach_of_rule(resource->string, resource));
+		JSON_FOR_EACH (rule, resource)
+			reach = wider(reach, reach_of_rule(resource->string, rule));
+	}
+	return reach;
 }
 
 /*
  * DNS that was set up without the file is a client that was never declared, so it keeps working. It still counts as a
- * difference, because the anonymous token can do more than the file says.
+ * difference, because the anonymous token can do more than the file says. A policy that only denies always stays.
  */
-static void plan_anonymous(const struct access_facts *facts, struct access_plan *plan)
+static void sort_anonymous_links(const struct access_facts *facts, const struct links *wanted, struct strv *unwanted,
+                                 struct access_plan *plan)
 {
-	const cJSON *token = facts->record->anonymous;
-	const bool is_declared = declaration_find(facts->wanted, DECLARED_DNS_KEY) != NULL;
-	const bool leaves = strv_contains(&plan->leaving, DECLARED_DNS_KEY);
-	_cleanup_free_ char *own = links_name_of_policy(links_dns_policy.policy);
-	_cleanup_strv_ struct strv surplus = STRV_INIT, unwanted = STRV_INIT;
-	_cleanup_links_ struct links wanted = { 0 };
+	_cleanup_strv_ struct strv surplus = STRV_INIT;
+	bool has_dns = wanted->names.count > 0, loses_more = false;
 
-	if (!token)
-		return;
-	if (is_declared)
-		links_add_policy(&wanted, &links_dns_policy);
-	if (leaves)
-		strv_add(&unwanted, own);
-	if (facts->wanted->exists)
-		links_list_surplus(token, &wanted, &surplus);
+	links_list_surplus(facts->record->anonymous, wanted, &surplus);
 	ARRAY_FOR_EACH (link, surplus.items, surplus.count) {
 		_cleanup_free_ char *phrase = token_plan_describe_link(facts->record, NULL, *link);
+		const enum reach reach = reach_of_link(facts->record, *link);
 
-		if (!serves_dns(facts->record, *link))
-			strv_add(&unwanted, *link);
-		else if (!is_declared && !strv_contains(&unwanted, *link))
+		if (strv_contains(unwanted, *link) || reach == REACHES_NOTHING)
+			continue;
+		has_dns |= reach == REACHES_DNS;
+		loses_more |= reach == REACHES_MORE;
+		if (reach == REACHES_MORE)
+			strv_add(unwanted, *link);
+		else if (wanted->names.count == 0)
 			access_plan_add(
 			    plan, ACCESS_STAYS, DECLARED_DNS_KEY,
 			    "%s is not declared, but stays because DNS may need it; add \"dns: true\", or detach it",
 			    phrase);
 	}
-	edit_token(facts, DECLARED_DNS_KEY, token, &wanted, &unwanted, plan);
+	if (loses_more && !has_dns && !strv_contains(&plan->leaving, DECLARED_DNS_KEY))
+		access_plan_add(plan, ACCESS_TAKES, DECLARED_DNS_KEY,
+		                "DNS, if it uses the following permissions; to keep it, add \"dns: true\"");
+}
+
+static void plan_anonymous(const struct access_facts *facts, struct access_plan *plan)
+{
+	_cleanup_strv_ struct strv unwanted = STRV_INIT;
+	_cleanup_links_ struct links wanted = { 0 };
+
+	if (!facts->record->anonymous)
+		return;
+	if (declaration_find(facts->wanted, DECLARED_DNS_KEY))
+		links_add_policy(&wanted, &links_dns_policy);
+	if (strv_contains(&plan->leaving, DECLARED_DNS_KEY))
+		strv_take(&unwanted, links_name_of_policy(links_dns_policy.policy));
+	if (facts->wanted->exists)
+		sort_anonymous_links(facts, &wanted, &unwanted, plan);
+	edit_token(facts, DECLARED_DNS_KEY, facts->record->anonymous, &wanted, &unwanted, plan);
 }
 
 /* ---------------------------------------------------------------------------------------------- the plan */

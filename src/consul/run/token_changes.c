@@ -182,15 +182,27 @@ static int store_declaration(const struct token_ops *ops, const char *text, stru
 	return 0;
 }
 
+static int edit_tokens(const struct token_ops *ops, struct access_plan *plan, bool adds, struct err *err)
+{
+	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count) {
+		if ((edit->added.count > 0) != adds)
+			continue;
+		if (ops->edit(ops->context, &edit, 1, err) < 0 || err_move(err, &edit->err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* Only the stored declaration tells a later run what must leave, so it has each client for as long as that has access.
+ */
 int token_changes_declare(const struct token_ops *ops, struct access_plan *plan, struct err *err)
 {
-	if (store_declaration(ops, plan->declaration, err) < 0)
+	if (edit_tokens(ops, plan, false, err) < 0 || store_declaration(ops, plan->declaration, err) < 0)
 		return -1;
 	if (json_first(plan->resets) && ops->replace_policies(ops->context, plan->resets, err) < 0)
 		return -1;
-	ARRAY_FOR_EACH (edit, plan->edits, plan->edit_count)
-		if (ops->edit(ops->context, &edit, 1, err) < 0 || err_move(err, &edit->err) < 0)
-			return -1;
+	if (edit_tokens(ops, plan, true, err) < 0)
+		return -1;
 	return token_changes_grant(ops, plan->clients, plan->client_count, err);
 }
 

@@ -80,10 +80,10 @@ static int store_token(struct making *making, struct err *err)
 	const enum own_token kind = kinds[making->request->kind].own;
 	_cleanup_json_secret_ cJSON *texts = NULL;
 
-	making->token = own_token_read(kind, making->secret);
-	if (making->token)
+	making->token = making->request->token ? xstrdup(making->request->token) : own_token_read(kind, making->secret);
+	if (making->token && !making->request->token)
 		return 0;
-	if (random_uuid(&making->token, err) < 0)
+	if (!making->token && random_uuid(&making->token, err) < 0)
 		return -1;
 	making->has_new_token = true;
 	texts = own_token_texts(kind, making->secret, making->token);
@@ -91,7 +91,7 @@ static int store_token(struct making *making, struct err *err)
 	                          err);
 }
 
-/* If the Secret had a revoked token, the running agents may have loaded it. */
+/* If the Secret had another token, the running agents may have loaded it. */
 static int create_token(struct making *making, struct access *access, struct err *err)
 {
 	const enum client_credentials_kind kind = making->request->kind;
@@ -101,7 +101,7 @@ static int create_token(struct making *making, struct access *access, struct err
 	if (acl_add_client(making->client, making->state, access, &added, making->progress, making->deadline_ms, err) <
 	    0)
 		return -1;
-	if (kind != CLIENT_CREDENTIALS_AGENT || str_equal(stored, making->token))
+	if (kind != CLIENT_CREDENTIALS_AGENT || (!making->request->token && str_equal(stored, making->token)))
 		return 0;
 	return client_agents_load_token(making->client, making->state, making->token, making->progress, err);
 }
