@@ -479,6 +479,32 @@ Test(declared, options_state_the_whole_access_and_the_printed_command_adds_inste
 	cr_expect(!has_link(&stage, "token ci", "write-a") && has_link(&stage, "token ci", "read-b"));
 }
 
+Test(declared, only_a_real_loss_needs_confirmation)
+{
+	static const struct {
+		const char *options, *keys, *loss;
+	} rows[] = {
+		{ "--read-prefix a/", "read: [a/]", NULL },
+		{ "--write-prefix a/", "write: [a/]", NULL },
+		{ "--write-prefix a/ --read-prefix a/b/", "write: [a/], read: [a/b/]", "write access to a/b/" },
+		{ "--key-prefix a/ --read-prefix a/b/", "lock: [a/], read: [a/b/]", NULL },
+		{ "--write-prefix a/ --read-prefix a/b/", "write: [a/], read: [a/b/]", "locks and write access to a/" },
+	};
+	_cleanup_stage_ struct stage stage = stage_named("declared-new");
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_free_ char *file = xasprintf("clients: {tokens: [{name: ci, %s}]}", row->keys);
+		_cleanup_free_ char *command = xasprintf("client token own %s", row->options);
+		_cleanup_free_ char *confirmed = xasprintf("%s --yes", command);
+
+		stage_write(&stage, "own.yaml", file);
+		restore_expect(&stage, "deploy" OWN, row->loss ? FAILS : 0, row->loss ? row->loss : "HEALTHY");
+		restore_expect(&stage, command, row->loss ? FAILS : 0, row->loss ? row->loss : "ACL");
+		stage_run(&stage, "deploy --yes" OWN);
+		stage_run(&stage, confirmed);
+	}
+}
+
 Test(declared, a_rerun_without_options_neither_removes_nor_records_a_manual_policy)
 {
 	_cleanup_stage_ struct stage stage = stage_named("token");

@@ -100,8 +100,10 @@ static int carry_out(struct access_run *run, struct access_plan *plan, struct er
 static void check_asked(struct year_access *access, const struct acl_data *before, const struct access_plan *plan)
 {
 	for (int token = 1; promises_count_risks(&plan->promises) == 0 && token <= access->token_count; token++) {
-		const unsigned after = access_is_valid(access, token) ? access->consul.tokens[token].permissions : 0;
+		unsigned after = access_is_valid(access, token) ? access->consul.tokens[token].permissions : 0;
 
+		if (after & WRITES_A)
+			after |= READS_A;
 		if (access_is_valid_in(access, before, token) && !access->truth[token].may_be_revoked &&
 		    (before->tokens[token].permissions & ~after))
 			rules_violation(access->rules, "asked", "token %d loses a permission without a question",

@@ -1,6 +1,7 @@
 #include "consul/clients/access.h"
 
 #include "access_run.h"
+#include "consul/model/tokens/losses.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "util/format.h"
 
@@ -24,11 +25,21 @@ static void giving_release(struct giving *giving)
 	token_plan_release(&giving->plan);
 }
 
+/* Without stated options, the plan removes only links whose withdrawal the user has approved before. */
+static struct strv list_losses(const struct giving *giving)
+{
+	struct strv losses = STRV_INIT;
+
+	ARRAY_FOR_EACH (edit, giving->plan.edits, giving->plan.is_stated ? giving->plan.edit_count : 0)
+		losses_of_edit(&giving->run.list.record, edit, &losses);
+	return losses;
+}
+
 static int make_plan(void *context, struct promises *ret, struct err *err)
 {
 	struct giving *giving = context;
 	const struct token_ops ops = access_run_ops(&giving->run);
-	_cleanup_strv_ struct strv policies = STRV_INIT, removed = STRV_INIT;
+	_cleanup_strv_ struct strv policies = STRV_INIT, losses = STRV_INIT;
 	struct token_record *record = NULL;
 
 	token_plan_release(&giving->plan);
@@ -39,11 +50,9 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 		return -1;
 	if (token_plan_grant(record, &giving->request, &giving->plan, err) < 0)
 		return -1;
-	/* Otherwise, the plan removes only links whose withdrawal the user has approved before. */
-	if (giving->plan.is_stated)
-		token_plan_list_removed(&giving->plan, &removed);
-	ARRAY_FOR_EACH (link, removed.items, removed.count)
-		promises_add(ret, RISK_REPLACES, *link, "the client loses %s", *link);
+	losses = list_losses(giving);
+	ARRAY_FOR_EACH (loss, losses.items, losses.count)
+		promises_add(ret, RISK_REPLACES, *loss, "the client loses %s", *loss);
 	return 0;
 }
 
@@ -76,14 +85,12 @@ static void advise_addition(const struct giving *giving)
 static int show_plan(void *context, bool asks, struct err *err)
 {
 	const struct giving *giving = context;
-	_cleanup_strv_ struct strv removed = STRV_INIT;
-	_cleanup_free_ char *client = client_key_text(giving->plan.client), *phrase = NULL;
+	_cleanup_strv_ struct strv losses = list_losses(giving);
+	_cleanup_free_ char *client = client_key_text(giving->plan.client), *phrase = strv_join(&losses, ", ", " and ");
 
 	(void)asks, (void)err;
-	token_plan_list_removed(&giving->plan, &removed);
-	if (removed.count == 0 || !giving->plan.is_stated)
+	if (losses.count == 0)
 		return 0;
-	phrase = describe_links(&giving->run.list.record, &removed);
 	progress_notify(giving->run.list.client->progress, "The options state the whole access, so %s loses %s.",
 	                client, phrase);
 	advise_addition(giving);
@@ -188,6 +195,9 @@ static void warn_of_other_tokens(const struct access_run *run, const struct toke
 		progress_notify(
 		    client->progress,
 		    "Earlier tokens keep working until they expire. To revoke all tokens, use --revoke-token.");
+	else if (count > 0 && client->state->unfinished.of[UNFINISHED_TOKEN_ROTATION].phase != UNFINISHED_ABSENT)
+		progress_notify(client->progress, "This client's earlier token works until the rotation of the tokens "
+		                                  "has finished.");
 	else if (count > 0 && plan->reason != TOKEN_REASON_NEARLY_EXPIRED)
 		progress_notify(
 		    client->progress,

@@ -329,20 +329,22 @@ static int plan_target(struct declared *declared, const struct token_plan *grant
 	return 0;
 }
 
-static void advise_new_tokens(struct declared *declared)
+/* Prints the command for the first of the new clients of this kind. */
+static void advise_new(struct declared *declared, enum declared_kind kind, const char *one, const char *several)
 {
-	const struct command_target target = cluster_state_target(&declared->state);
 	_cleanup_strv_ struct strv keys = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
 
-	for (size_t i = 0; i < declared->plan.client_count; i++)
-		if (declared->plan.clients[i].is_new && !declared->run.targets[i].secret.name)
-			strv_add(&keys, declared->plan.clients[i].client);
+	ARRAY_FOR_EACH (grant, declared->plan.clients, declared->plan.client_count) {
+		const bool is_new = kind == DECLARED_TOKEN ? grant->is_new : !find_secret(declared, grant->client);
+
+		if (is_new && declaration_find(declared->facts.wanted, grant->client)->kind == kind)
+			strv_add(&keys, grant->client);
+	}
 	if (keys.count == 0)
 		return;
-	command = client_key_command(keys.items[0], target);
-	strv_add(&declared->steps,
-	         keys.count == 1 ? "To print the new token:" : "To print a new token, pass its name, as in:");
+	command = client_key_command(keys.items[0], cluster_state_target(&declared->state));
+	strv_add(&declared->steps, keys.count == 1 ? one : several);
 	strv_addf(&declared->steps, "  %s", command);
 }
 
@@ -352,7 +354,9 @@ int declared_secrets_plan(struct declared *declared, struct err *err)
 	for (size_t i = 0; i < declared->plan.client_count; i++)
 		if (plan_target(declared, &declared->plan.clients[i], &declared->run.targets[i], err) < 0)
 			return -1;
-	advise_new_tokens(declared);
+	advise_new(declared, DECLARED_APP, "To print the settings for the application's pods:",
+	           "To print the settings for an application's pods, pass its name, as in:");
+	advise_new(declared, DECLARED_TOKEN, "To print the new token:", "To print a new token, pass its name, as in:");
 	return 0;
 }
 

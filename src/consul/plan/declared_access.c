@@ -1,5 +1,6 @@
 #include "consul/plan/declared_access.h"
 
+#include "consul/model/tokens/losses.h"
 #include "consul/model/tokens/own_policies.h"
 #include "util/hcl.h"
 
@@ -34,18 +35,26 @@ void access_plan_add(struct access_plan *plan, enum access_effect effect, const 
 	    (struct access_change){ effect, xstrdup(client), FORMAT_ARGUMENTS(format) };
 }
 
-/* Adds a change that needs confirmation. `what` identifies it among the changes of the client. */
-static void add_loss(struct access_plan *plan, const char *client, const char *what, const char *text)
+/* Adds a change that needs confirmation. */
+static void add_loss(struct access_plan *plan, const char *client, const char *text)
 {
-	_cleanup_free_ char *subject = xasprintf("%s %s", client, what), *name = declared_text(client);
+	_cleanup_free_ char *subject = xasprintf("%s %s", client, text), *name = declared_text(client);
 
 	access_plan_add(plan, ACCESS_TAKES, client, "%s", text);
 	promises_add(&plan->promises, RISK_REPLACES, subject, "%s: %s", name, text);
 }
 
+static void add_losses(struct access_plan *plan, const char *client, const struct strv *losses)
+{
+	ARRAY_FOR_EACH (text, losses->items, losses->count)
+		add_loss(plan, client, *text);
+}
+
 static void add_edit_changes(const struct token_record *record, const char *client, const struct token_edit *edit,
                              struct access_plan *plan)
 {
+	_cleanup_strv_ struct strv losses = STRV_INIT;
+
 	if (edit->is_new)
 		access_plan_add(plan, ACCESS_ADDS, client, "a new token");
 	ARRAY_FOR_EACH (link, edit->added.items, edit->added.count) {
@@ -53,11 +62,10 @@ static void add_edit_changes(const struct token_record *record, const char *clie
 
 		access_plan_add(plan, ACCESS_ADDS, client, "%s", phrase);
 	}
-	ARRAY_FOR_EACH (link, edit->removed.items, edit->removed.count) {
-		_cleanup_free_ char *phrase = token_plan_describe_link(record, NULL, *link);
-
-		add_loss(plan, client, *link, phrase);
-	}
+	losses_of_edit(record, edit, &losses);
+	add_losses(plan, client, &losses);
+	if (edit->added.count == 0 && edit->removed.count > 0 && losses.count == 0)
+		access_plan_add(plan, ACCESS_CHANGES, client, "its policies, one of which a wider one has replaced");
 }
 
 /* Clients share policies, so each one is reset only once, but is named for every client that it affects. */
@@ -67,7 +75,7 @@ static void add_resets(const char *client, const cJSON *resets, struct access_pl
 		const char *name = json_string_at(policy, "Name");
 		_cleanup_free_ char *text = xasprintf("the edits to policy %s", name);
 
-		add_loss(plan, client, name, text);
+		add_loss(plan, client, text);
 		if (!json_find(plan->resets, "Name", name))
 			cJSON_AddItemToArray(plan->resets, cJSON_Duplicate(policy, true));
 	}
@@ -101,7 +109,7 @@ static void add_replacement(const struct token_plan *grant, struct access_plan *
 	if (grant->has_revived)
 		access_plan_add(plan, ACCESS_TAKES, grant->client, "a revoked token that is valid again");
 	if (grant->outliving.count > 0)
-		add_loss(plan, grant->client, "token", "the current token, because Consul cannot change its expiry");
+		add_loss(plan, grant->client, "the current token, because Consul cannot change its expiry");
 }
 
 static int plan_client(const struct access_facts *facts, const struct declared_client *client, struct access_plan *plan,
@@ -122,19 +130,15 @@ static int plan_client(const struct access_facts *facts, const struct declared_c
 	return 0;
 }
 
-static void add_link_difference(const char *client, const struct links *these, const struct links *others,
-                                bool are_lost, struct access_plan *plan)
+static void add_gains(const char *client, const struct links *before, const struct links *after,
+                      struct access_plan *plan)
 {
-	ARRAY_FOR_EACH (link, these->names.items, these->names.count) {
+	ARRAY_FOR_EACH (link, after->names.items, after->names.count) {
 		const char *policy = links_policy_of(*link);
 		_cleanup_free_ char *phrase =
-		    links_describe(*link, policy ? cJSON_GetStringValue(json_get(these->rules, policy)) : NULL);
+		    links_describe(*link, policy ? cJSON_GetStringValue(json_get(after->rules, policy)) : NULL);
 
-		if (strv_contains(&others->names, *link))
-			continue;
-		if (are_lost)
-			add_loss(plan, client, *link, phrase);
-		else
+		if (!strv_contains(&before->names, *link))
 			access_plan_add(plan, ACCESS_ADDS, client, "%s", phrase);
 	}
 }
@@ -145,11 +149,13 @@ static void plan_unread_client(const struct access_facts *facts, const struct de
 {
 	const struct declared_client *stored = declaration_find(facts->stored, client->key);
 	_cleanup_links_ struct links wanted = token_plan_links(client->key, &client->grants), before = { 0 };
+	_cleanup_strv_ struct strv losses = STRV_INIT;
 
 	if (stored)
 		before = token_plan_links(stored->key, &stored->grants);
-	add_link_difference(client->key, &wanted, &before, false, plan);
-	add_link_difference(client->key, &before, &wanted, true, plan);
+	add_gains(client->key, &before, &wanted, plan);
+	losses_of_links(&before, &wanted, &losses);
+	add_losses(plan, client->key, &losses);
 }
 
 /* ----------------------------------------------------------------- the agents, and the anonymous token */

@@ -2,6 +2,7 @@
 #include "consul/model/tokens/plan.h"
 
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/tokens/losses.h"
 
 /* The record keeps this many withdrawn links of a client. */
 enum { WITHDRAWN_MAX = 32 };
@@ -418,9 +419,9 @@ char *token_plan_describe_link(const struct token_record *record, const struct t
 bool token_plan_find_addition(const struct token_record *record, const struct token_plan *plan,
                               const struct grants *given, struct grants *ret)
 {
-	_cleanup_strv_ struct strv removed = STRV_INIT, still_removed = STRV_INIT;
+	_cleanup_strv_ struct strv removed = STRV_INIT, still_removed = STRV_INIT, losses = STRV_INIT;
 	_cleanup_(grants_release) struct grants stated = { 0 };
-	_cleanup_links_ struct links links = { 0 };
+	_cleanup_links_ struct links had = links_of_client(plan->client, &plan->recorded), links = { 0 };
 
 	grants_add(ret, given, NULL);
 	token_plan_list_removed(plan, &removed);
@@ -432,7 +433,8 @@ bool token_plan_find_addition(const struct token_record *record, const struct to
 	take_given(record, plan->client, ret, &stated);
 	links = links_of_client(plan->client, &stated);
 	strv_add_except(&still_removed, &removed, &links.names);
-	return still_removed.count == 0;
+	losses_of_links(&had, &links, &losses);
+	return still_removed.count == 0 && losses.count == 0;
 }
 
 /* ---------------------------------------------------------------------------------------------- review */
