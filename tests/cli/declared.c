@@ -494,7 +494,7 @@ Test(declared, only_a_real_loss_needs_confirmation)
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
 		_cleanup_free_ char *file = xasprintf("clients: {tokens: [{name: ci, %s}]}", row->keys);
-		_cleanup_free_ char *command = xasprintf("client token own %s", row->options);
+		_cleanup_free_ char *command = xasprintf("client app own %s", row->options);
 		_cleanup_free_ char *confirmed = xasprintf("%s --yes", command);
 
 		stage_write(&stage, "own.yaml", file);

@@ -119,7 +119,7 @@ Test(rotate_tokens, a_lockout_does_not_only_finish_a_forgotten_rotation)
 	known = copy_secrets(stage.live);
 	stage_run(&stage, "rotate gossip-key tokens --pause");
 	restore_expect(&stage, "rotate gossip-key tokens", 0, "the new tokens have existed since");
-	expect_replaced(stage.live, &known, "after the lockout");
+	cr_expect_eq(count_valid(stage.live, &known), 0);
 }
 
 Test(rotate_tokens, the_pause_keeps_only_the_tokens_that_users_must_replace)

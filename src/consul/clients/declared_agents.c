@@ -6,7 +6,6 @@
 
 #include "consul/clients/manifests.h"
 #include "consul/manifest/clients.h"
-#include "consul/manifest/merge.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/run/agents_restart.h"
@@ -116,7 +115,7 @@ static int send_object(const struct declared *declared, struct apply_object *obj
 	return apply_send(declared->caller.client, object, &options, err);
 }
 
-static int test_object(const struct declared *declared, struct apply_object *object, struct err *err)
+static int test_object(struct declared *declared, struct apply_object *object, struct err *err)
 {
 	if (object->live && !is_own(object->live)) {
 		err_set(err, ERR_REFUSED,
@@ -128,11 +127,11 @@ static int test_object(const struct declared *declared, struct apply_object *obj
 		return 0;
 	if (!declared->request.only_compares || err->kind != ERR_FORBIDDEN)
 		return -1;
+	/* The manifest depends on the servers' Secret, so a user who may only read cannot compare it. */
 	err_release(err);
-	object->result = merge_predict(object->json, object->live);
-	object->change = object->live ? APPLY_CONFIGURED : APPLY_CREATED;
-	if (object->live && apply_is_part(object->result, object->live))
-		object->change = APPLY_UNCHANGED;
+	declared->agents.are_unchecked |= object->live != NULL;
+	object->result = cJSON_Duplicate(object->live ? object->live : object->json, true);
+	object->change = object->live ? APPLY_UNCHANGED : APPLY_CREATED;
 	return 0;
 }
 
@@ -208,6 +207,9 @@ int declared_agents_plan(struct declared *declared, struct err *err)
 		access_plan_add(&declared->plan, object->live ? ACCESS_CHANGES : ACCESS_ADDS, client->key, "%s",
 		                object->resource);
 	}
+	if (agents->are_unchecked)
+		progress_notify(declared->request.progress,
+		                "Not checked: the manifest of the client agents (permission denied)");
 	plan_restart(declared);
 	plan_credentials(declared);
 	if (!daemon_set_of(declared)->live || agents->restarts)

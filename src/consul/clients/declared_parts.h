@@ -16,6 +16,7 @@ struct declared_agents {
 	struct apply_list objects; /* Empty unless the agents are declared, and the servers exist. */
 	bool needs_apply, needs_credentials;
 	bool restarts;
+	bool are_unchecked; /* The API server has refused a dry run for a comparison. */
 	bool are_ready; /* Undeclared agents are running, and stay. */
 	bool are_gone;  /* The agents leave, or their DaemonSet does not exist. */
 };

@@ -177,6 +177,7 @@ test_read_only() {
 	local announced=(
 		'could not fully check whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
+		', access without a token \([^)]*acl:read.\)'
 		'not checked: volume and memory usage \(no permission to exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
 		'(,| and) the gossip key in the Secret \(permission denied\)'
 		'needed to redact the Secret.s values from the logs\): secrets "[^"]+" is forbidden'
@@ -240,15 +241,15 @@ read_only_sees_outage() {
 # ------------------------------------------------------------------------------------------- declared clients
 
 test_declared_clients() {
-	local role=pipeline announced=("${cluster_wide[@]}") withheld='' servers=$namespace users
-	new_namespace roles-apps
-	users=$namespace namespace=$servers
+	local role=pipeline announced=("${cluster_wide[@]}") withheld='' users=$namespace-apps file=$scratch/clients.yaml
+	kubectl create namespace "$users" >/dev/null
+	namespaces+=("$users")
 	write_file 3 "$schedule" "$settings" "clients: {agents: true, apps: [{name: web, namespace: $users, read: [web/]}]}"
 	run deploy --values "$file" --yes
 	expect "$role: another namespace needs a second Role" 1 "cannot read secret/consul-app-web in namespace $users"
 	check 'and nothing was created' is_absent daemonset/consul-agent
-	sed -n '/^    # secrets.yaml$/,/^$/s/^    //p' src/manual/declare.md | kubectl apply -n "$users" -f -
-	kubectl create rolebinding consul-secrets -n "$users" --role consul-secrets --user "$namespace-$role"
+	sed -n '/^    # secrets.yaml$/,/^$/s/^    //p' src/manual/declare.md | kubectl apply -n "$users" -f - >/dev/null
+	kubectl create rolebinding consul-secrets -n "$users" --role consul-secrets --user "$namespace-$role" >/dev/null
 	must_run until_true 120 kubectl auth can-i delete secrets -n "$users" --as "$namespace-$role"
 	run deploy --values "$file" --yes --timeout 10m
 	allowed 'deploy sets up the clients' 0 'declared clients configured'
