@@ -11,7 +11,7 @@ struct access_target {
 	const cJSON *texts;   /* As for client_secret_write. */
 	client_writer *write; /* Replaces the writing of the token and of the Secret. */
 	void *context;
-	bool is_current; /* The Secret, if any, needs no write, and nobody needs an existing token's secret. */
+	bool is_current; /* The Secret, if any, needs no write, and an existing token's secret is not needed. */
 
 	char *token;
 	bool has_changed; /* The contents of an existing Secret have changed. */
