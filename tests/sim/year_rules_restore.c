@@ -112,12 +112,21 @@ static bool has_server_of(const struct year *year, const struct backup_file *fil
 	return stored_shares_server(&file->servers, &servers);
 }
 
+/* The tokens of other servers belong to no life, but two lives can both have restored them. */
+static bool has_tokens_of(const struct acl_data *data, const struct acl_data *snapshot)
+{
+	for (int token = ANONYMOUS_TOKEN + 1; token < ACCESS_TOKENS_MAX; token++)
+		if (data->tokens[token].exists && snapshot->tokens[token].exists)
+			return true;
+	return (data->lives & snapshot->lives) != 0;
+}
+
 void restore_rules_choice(struct year *year, const struct restore_plan *plan)
 {
 	const struct year_backups *backups = year->backups;
 	const struct data_loss *loss = &year->journal.of_run.loss;
 	const bool is_rescue = loss->is_proven && stored_shares_server(&backups->source->servers, &loss->voters);
-	const bool has_acls_back = (year->access->consul.lives & backups->source->acls.lives) != 0;
+	const bool has_acls_back = has_tokens_of(&year->access->consul, &backups->source->acls);
 	struct rules *rules = year->model->rules;
 
 	if (repeats_confirmed(year) && !plan->only_finishes)
