@@ -69,7 +69,7 @@ for each in "${revoked[@]}"; do check 'every server and agent rejects the revoke
 check 'every server and agent rejects the expired token' until_true 300 everywhere is_rejected "$brief"
 check 'the list marks the expired token' until_true 60 is_listed brief '.status == "expired"'
 client token brief
-expect 'the next token also expires' 0 'The token expires at' 'read-prefix shop/'
+expect 'the next token also expires' 0 'The token expires at' 'read keys that start with shop/'
 
 client token month --read-prefix shop/ --expires 30d
 if [ "$code" = 0 ]; then

@@ -60,7 +60,7 @@ if use_release fe68de94; then
 	wanted=$(links_of "$(token_of old)")
 	check 'a client of an earlier release is listed' is_listed old '.permissions | contains("writes keys old/")'
 	client app old
-	expect 'recording it does not change its Secret' 0 'consul-app-old unchanged' '--key-prefix old/'
+	expect 'recording it does not change its Secret' 0 'consul-app-old unchanged' 'keys that start with old/'
 	lose_token "$(token_of old)"
 	check 'it is repaired' is_repaired old
 fi
