@@ -175,11 +175,14 @@ static void check_copy(struct year *year, const char *name, uint64_t writes)
 		                copy ? copy->name : "the missing copy");
 }
 
-/* The journal may still know an attempt from before the servers were replaced, and then starts with that attempt. */
+/*
+ * The journal may still know an attempt from before the servers were replaced, and then starts with that attempt. If
+ * that attempt found no data, the first copy is from any later one.
+ */
 static bool precedes_doubtful_attempt(const struct year_backups *backups, const struct backup_file *copy)
 {
 	ARRAY_FOR_EACH (writes, backups->doubtful_writes, backups->doubtful_count)
-		if (copy && copy->writes == *writes)
+		if (copy && (copy->writes == *writes || *writes == 0))
 			return true;
 	return false;
 }
