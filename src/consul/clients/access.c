@@ -110,13 +110,13 @@ static void explain_options(const struct giving *giving, const struct client_ent
 		progress_notify(client->progress,
 		                "The token is missing these recorded options, so they are forgotten:%s", dropped);
 	if (*ungranted && plan->is_new)
-		progress_notify(client->progress, "The new token does not get %s, which the plugin has not granted.",
+		progress_notify(client->progress, "The new token does not get %s, which the record does not list.",
 		                ungranted);
 	else if (*ungranted)
 		progress_notify(
 		    client->progress,
-		    "Warning: the token has %s, which the plugin has not granted. To take that away, pass the "
-		    "client's permission options.",
+		    "Warning: the token has %s, which the record does not list. To record it or to take it away, pass "
+		    "all permission options that the client should have.",
 		    ungranted);
 	if (client->has_token && !entry->record && !entry->token && json_at(entry->secret, "data.CONSUL_HTTP_TOKEN"))
 		progress_notify(client->progress, "Warning: found no record of this client's options. If its earlier "

@@ -60,7 +60,9 @@ if use_release fe68de94; then
 	wanted=$(links_of "$(token_of old)")
 	check 'a client of an earlier release is listed' is_listed old '.permissions | contains("writes keys old/")'
 	client app old
-	expect 'recording it does not change its Secret' 0 'consul-app-old unchanged' 'keys that start with old/'
+	expect 'a policy of the user is not recorded unasked' 0 'consul-app-old unchanged' 'policy own, which the record does not list'
+	client app old --key-prefix old/ --policy own
+	expect 'recording it does not change its Secret' 0 'consul-app-old unchanged'
 	lose_token "$(token_of old)"
 	check 'it is repaired' is_repaired old
 fi
@@ -89,7 +91,7 @@ for each in prometheus dns vm1 ui; do check "$each is listed" is_listed "$each" 
 request "$token" PUT acl/token -d '{}' >/dev/null
 client list -o json
 check 'the token that another user created is counted' test "$(jq .otherTokens <<<"$out")" = 1
-secrets=$(request "$token" GET acl/tokens | jq -r 'map(.SecretID) | join("|")')
+secrets=$(request "$token" GET acl/tokens | jq -r 'map(.SecretID) - ["anonymous"] | join("|")')
 for format in wide json; do check "-o $format has no secret" lacks "$secrets" "$KUBECTL_CONSUL" client list -n "$namespace" -o "$format"; done
 client list
 show_last

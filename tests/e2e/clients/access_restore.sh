@@ -186,6 +186,7 @@ for i in 1 2 3; do
 	check 'concurrent runs lose no update' jq -e --arg i "$i" '.data | any(.[]; contains("{\"client\":\"token.both\($i)\""))' <<<"$record"
 done
 check 'the application has the access of one run' is_listed web '.access.write | length == 1'
+client app web --write-prefix first/ --write-prefix second/ --yes
 check 'the record has no secret' lacks "$(request "$token" GET acl/tokens | jq -r 'map(.SecretID) | join("|")')" echo "$record"
 
 # ------------------------------------------------------------------------------------------- another cluster
