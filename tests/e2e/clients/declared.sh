@@ -33,6 +33,7 @@ with_files() { plugin "$@" -n "$namespace" --values "$folder/base.yaml" --values
 
 in_users() { kubectl -n "$users" "$@"; }
 token_of() { namespace=$users secret_of "consul-app-$1" CONSUL_HTTP_TOKEN; }
+prometheus_token() { namespace=$users secret_of "$1-consul-prometheus" token; } # NAMESPACE of the servers
 request() { # TOKEN METHOD PATH [OPTION…]
 	curl -sSk --noproxy '*' -m 60 -H @<(echo "X-Consul-Token: $1") -X "$2" \
 		"https://$(pod_field consul-0 .status.podIP):8501/v1/$3" "${@:4}"
@@ -71,8 +72,7 @@ build_environment() { # NAME
 	read_token
 	check "$1: deploy prints no token" lacks '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}' echo "$out$err"
 	check "$1: the agents are members" until_true 120 has_agents
-	check "$1: Prometheus can read the metrics" responds 200 "$(namespace=$users secret_of "$namespace-consul-prometheus" token)" \
-		GET 'agent/metrics?format=prometheus'
+	check "$1: Prometheus can read the metrics" responds 200 "$(prometheus_token "$namespace")" GET 'agent/metrics?format=prometheus'
 	check "$1: requests without a token see the catalog" eval "request '' GET catalog/services | grep consul"
 	fingerprint >"$scratch/before"
 	with_files diff
