@@ -405,7 +405,7 @@ int declared_agents_remove(struct declared *declared, struct err *err)
 		strv_add(&secrets, json_string_or(token, "SecretID", ""));
 	}
 	/* A user may have put another token into the Secret. */
-	if (held && entry->status != CLIENT_OTHER_TOKEN)
+	if (entry && held && entry->status != CLIENT_OTHER_TOKEN)
 		strv_add(&secrets, held);
 	if (delete_object(declared, KUBE_DAEMONSETS, "daemonset", err) < 0 ||
 	    delete_object(declared, KUBE_SERVICES, "service", err) < 0 ||

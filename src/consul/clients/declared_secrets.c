@@ -89,9 +89,9 @@ int declared_secrets_check(struct declared *declared, struct err *err)
 		*ARRAY_PUSH(secrets, count) = secret_of(declared, client->key, &names);
 		strv_add(&keys, client->key);
 	}
-	ARRAY_FOR_EACH (secret, secrets, count) {
-		kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, secret->namespace_name, secret->name));
-		strv_add_once(&namespaces, secret->namespace_name);
+	for (size_t i = 0; i < count; i++) {
+		kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, secrets[i].namespace_name, secrets[i].name));
+		strv_add_once(&namespaces, secrets[i].namespace_name);
 	}
 	ARRAY_FOR_EACH (name, namespaces.items, namespaces.count)
 		kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, *name));
