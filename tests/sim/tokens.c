@@ -274,7 +274,8 @@ static int run_rotation(struct tokens *tokens, const struct strv *only, struct t
 	if (token_round_prepare(&ops, &(struct token_rotation_request){ only, tokens->pause, caller, false }, round,
 	                        err) < 0)
 		return -1;
-	if (!round->plan.is_resumed)
+	/* A full rotation may have failed before it was recorded, so that a narrow one is resumed instead. */
+	if (!round->plan.is_resumed || only->count > 0)
 		strv_release(&tokens->known);
 	if (!round->plan.is_resumed && only->count == 0)
 		tokens_list_secrets(tokens, &tokens->known);
