@@ -549,5 +549,5 @@ Test(declared, a_grant_does_not_recreate_a_token_that_was_just_revoked)
 
 	stage_run(&stage, "client token ci --read-prefix a/");
 	trial = restore_try(&stage, "client token ci --read-prefix a/ --read-prefix b/", hooks, FAILS);
-	cr_expect_null(restore_find_token(stage.live, "token ci"));
+	cr_expect_null(restore_find_token(stage.live, "token ci"), "%s", trial.result.output);
 }
