@@ -231,6 +231,9 @@ allow_exec() {
 	kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy "$namespace" && until_true 120 kube exec consul-0 -- true
 }
 
+# The restore has brought back the service of the application's earlier pod, whose token is revoked. If that pod ran on
+# another node, a restart of the agents would wait for the service.
+must_run nodes_sync
 must_run deny_exec
 ours rotate tokens --only agent
 expect 'the old token stays if an agent cannot load the new one' 1 'cannot load the new token' 'kubectl consul restart --agents'
