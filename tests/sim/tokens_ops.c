@@ -48,7 +48,7 @@ static int observe_cluster(void *context, bool wants_clients, struct cluster_sta
 
 	(void)wants_clients;
 	if (year->model->set.is_deleted)
-		return err_set(err, ERR_NOT_FOUND, "the StatefulSet does not exist");
+		return view_no_set(err);
 	view_at_once(year->model, ret_state);
 	keys_view(&year->keys, ret_state);
 	view_tokens(year->model, ret_state);
