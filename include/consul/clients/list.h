@@ -58,8 +58,8 @@ int client_list_read(struct client_list *list, bool everywhere, struct err *err)
 int client_list_read_record(struct client_list *list, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Reads policies for token_record_policy(&list->record, NAME), through one tunnel: those of the listed clients' tokens,
- * those of the anonymous token, and those in more_names, which may be NULL. Does nothing without ACLs.
+ * Reads policies for token_record_policy(&list->record, NAME), through one tunnel: the policies of the listed clients'
+ * tokens and of the anonymous token, and more_names, which may be NULL. Does nothing without ACLs.
  */
 int client_list_read_policies(struct client_list *list, const struct strv *more_names, struct err *err)
 	__attribute__((warn_unused_result));

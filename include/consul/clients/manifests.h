@@ -31,7 +31,7 @@ int clients_text(struct kube_client *client, const struct clients_request *reque
 		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Does what clients_text does for CLIENTS_AGENT, except for the manifest. `token`, if set, replaces the present one. */
+/* Creates the agents' Secret, certificate and token, but no manifest. `token`, if set, replaces the present one. */
 int clients_make_agent_credentials(struct kube_client *client, const struct clients_request *request, const char *token,
 				   const struct cluster_state *state, struct access *access, const struct progress *progress,
 				   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

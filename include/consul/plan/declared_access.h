@@ -52,7 +52,7 @@ struct access_plan {
 
 void access_plan_release(struct access_plan *plan);
 
-/* Adds the names of the policies that the plan needs, besides those of the tokens. */
+/* Adds the names of the policies that the plan needs, besides the tokens' policies. */
 void access_plan_list_policies(const struct access_facts *facts, struct strv *ret_names);
 
 /* Fails as token_plan_grant does. The caller releases *ret even after a failure. */

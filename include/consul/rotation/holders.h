@@ -48,7 +48,7 @@ struct holder {
 	const cJSON *source;  /* The token that the holder has used so far, or NULL. */
 	const cJSON **old;    /* The listed tokens that the rotation revokes. */
 	size_t old_count;
-	struct links links; /* Those of the new token. */
+	struct links links; /* The new token's links. */
 	int64_t expires_at;
 	enum token_omission omission;
 	char *missing_policy; /* Set with TOKEN_LACKS_POLICY. */

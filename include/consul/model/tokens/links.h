@@ -64,7 +64,7 @@ static inline bool token_edit_is_empty(const struct token_edit *edit)
 const char *links_policy_of(const char *name);
 
 /*
- * Returns a new, printable phrase for a link, such as "write access to shop/". `rules` are those of the linked policy, or
+ * Returns a new, printable phrase for a link, such as "write access to shop/". `rules` is the linked policy's text, or
  * NULL.
  */
 char *links_describe(const char *name, const char *rules) __attribute__((warn_unused_result));

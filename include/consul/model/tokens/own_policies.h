@@ -19,7 +19,7 @@
 /* Returns the policy of this kind of client, such as "dns", or NULL if the kind's policies depend on options. */
 const struct acl_grant *own_policy_of(const char *kind);
 
-/* Returns whether the name starts like those of the policies that the permission options create. */
+/* Returns whether the name has the prefix of a policy that a permission option creates. */
 bool own_policy_is_of_option(const char *name);
 
 /*

@@ -59,7 +59,7 @@ void token_plan_release(struct token_plan *plan);
 /* Returns the links that these options stand for, as far as that can be known without Consul. */
 struct links token_plan_links(const char *client, const struct grants *given) __attribute__((warn_unused_result));
 
-/* Adds the names of the policies that the record must have before token_plan_grant, besides those of the tokens. */
+/* Adds the names of the policies that the record must have before token_plan_grant, besides the tokens' policies. */
 void token_plan_list_policies(const struct token_record *record, const struct token_request *request,
 			      struct strv *ret_names);
 
