@@ -188,26 +188,27 @@ $(BUILD)/scripts.c: src/consul/manifest/scripts.awk $(POD_SCRIPTS)
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -f $^ > $@
 
-# The texts of findings, words and commands, as tables.
-REFERENCE     := $(addprefix $(BUILD)/reference/,findings glossary commands)
+# The texts of findings, cures, words and commands, as tables.
+REFERENCE     := $(addprefix $(BUILD)/reference/,findings cures glossary commands)
+ID_HEADERS    := $(addprefix $(BUILD)/include/,finding_ids.h cure_ids.h)
 
-$(REFERENCE:%=%.c): $(BUILD)/reference/%.c: src/manual/reference/%.md src/manual/entries.awk
+$(REFERENCE:%=%.c): $(BUILD)/reference/%.c: $(wildcard src/manual/reference/*.md) src/manual/entries.awk
 	$(call say,PAGES,$@)
 	$(Q)mkdir -p $(@D)
-	$(Q)awk -v table=$* -f src/manual/entries.awk $< > $@
+	$(Q)awk -v table=$* -f src/manual/entries.awk src/manual/reference/$(*:cures=findings).md > $@
 
-# The kinds of findings as an enum. The header changes only with its content, and is there before any object is compiled.
-$(BUILD)/include/finding_ids.h: always
+# The findings and the cures as enums. A header changes only with its content, and is there before any object is compiled.
+$(ID_HEADERS): $(BUILD)/include/%_ids.h: always
 	$(Q)mkdir -p $(@D)
-	$(Q)ids=$$(awk -v table=findings -v ids=1 -f src/manual/entries.awk src/manual/reference/findings.md) && \
+	$(Q)ids=$$(awk -v table=$*s -v ids=1 -f src/manual/entries.awk src/manual/reference/findings.md) && \
 		{ echo "$$ids" | cmp -s - $@ || echo "$$ids" > $@; }
-$(BUILD)/flags: | $(BUILD)/include/finding_ids.h
+$(BUILD)/flags: | $(ID_HEADERS)
 
 $(BUILD)/manual.o $(BUILD)/client_texts.o $(BUILD)/scripts.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)$(COMPILE) -c -o $@ $<
 
-$(call lib,consul): $(BUILD)/reference/findings.o $(BUILD)/reference/glossary.o $(BUILD)/scripts.o
+$(call lib,consul): $(addprefix $(BUILD)/reference/,findings.o cures.o glossary.o) $(BUILD)/scripts.o
 $(call lib,cmd): $(BUILD)/reference/commands.o $(BUILD)/manual.o $(BUILD)/client_texts.o
 
 $(BUILD)/%.o: %.c $(BUILD)/flags

@@ -1,9 +1,9 @@
-/* Implements `explain`, which prints a page of the manual, or explains a finding or a term. It needs no cluster. */
+/* Implements `explain`, which prints a page of the manual, or explains a finding, a cure or a term. */
 #include "cmd/cli/manual.h"
 #include "cmd/cli/pager.h"
 #include "cmd/cmd.h"
 
-#include "consul/health/finding.h"
+#include "consul/health/cure.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -25,12 +25,13 @@ static const struct option option_table[] = {
 };
 
 /*
- * Refers to one topic, which is a page of the manual, a finding, or a glossary term. The other members are NULL. The
- * pointers are borrowed.
+ * Refers to one topic, which is a page of the manual, a finding, a cure, or a glossary term. The other members are
+ * NULL. The pointers are borrowed.
  */
 struct subject {
 	const struct manual_page *page;
 	const struct finding_kind *kind;
+	const struct cure *cure;
 	const struct glossary_word *word;
 };
 
@@ -62,6 +63,8 @@ static int unknown_subject(const struct cmd_context *context, const char *word, 
 		strv_add(&names, kind->code);
 		strv_add(&names, kind->name);
 	}
+	for (const struct cure *cure = cures; cure->name; cure++)
+		strv_add(&names, cure->name);
 	for (const struct glossary_word *entry = glossary; entry->name; entry++)
 		strv_add(&names, entry->name);
 	if (names.count > 0)
@@ -77,9 +80,10 @@ static int select_operands(const struct cmd_context *context, struct selection *
 	for (size_t i = 0; i < operands->count; i++) {
 		struct subject subject = { .page = manual_find(operands->items[i]),
 			                   .kind = finding_kind_find(operands->items[i]),
+			                   .cure = cure_find(operands->items[i]),
 			                   .word = glossary_find(operands->items[i]) };
 
-		if (!subject.page && !subject.kind && !subject.word)
+		if (!subject.page && !subject.kind && !subject.cure && !subject.word)
 			return unknown_subject(context, operands->items[i], err);
 		*ARRAY_PUSH(selection->subjects, selection->count) = subject;
 	}
@@ -179,13 +183,13 @@ static void add_kind(const struct finding_kind *kind, const struct term *term, s
 	add_explanation(explanation, term, out);
 }
 
-static void add_word(const struct glossary_word *word, const struct term *term, struct buf *out)
+static void add_topic(const char *name, const char *title, const char *text, const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *title = term_text(term, word->title), *text = term_text(term, word->text);
+	_cleanup_free_ char *shown_title = term_text(term, title), *shown_text = term_text(term, text);
 
-	term_add_styled(out, term, TERM_BOLD, word->name);
-	buf_addf(out, "\n%s\n\n", title);
-	add_explanation(text, term, out);
+	term_add_styled(out, term, TERM_BOLD, name);
+	buf_addf(out, "\n%s\n\n", shown_title);
+	add_explanation(shown_text, term, out);
 }
 
 static void print_text(const struct cmd_context *context, const struct selection *selection)
@@ -208,10 +212,18 @@ static void print_text(const struct cmd_context *context, const struct selection
 			manual_show(subject->page, term, &out);
 		else if (subject->kind)
 			add_kind(subject->kind, term, &out);
+		else if (subject->cure)
+			add_topic(subject->cure->name, subject->cure->title, subject->cure->text, term, &out);
 		else
-			add_word(subject->word, term, &out);
+			add_topic(subject->word->name, subject->word->title, subject->word->text, term, &out);
 	}
 	pager_print(context, buf_text(&out));
+}
+
+static cJSON *topic_json(const char *name, const char *title, const char *text)
+{
+	return json_object("name", json_string(name), "title", json_string(title), "explanation", json_string(text),
+	                   NULL);
 }
 
 static cJSON *subject_json(const struct subject *subject)
@@ -222,12 +234,12 @@ static cJSON *subject_json(const struct subject *subject)
 	if (subject->page) {
 		_cleanup_free_ char *title = manual_title(subject->page);
 
-		return json_object("name", json_string(subject->page->name), "title", json_string(title), "explanation",
-		                   json_string(subject->page->text), NULL);
+		return topic_json(subject->page->name, title, subject->page->text);
 	}
+	if (subject->cure)
+		return topic_json(subject->cure->name, subject->cure->title, subject->cure->text);
 	if (!kind)
-		return json_object("name", json_string(word->name), "title", json_string(word->title), "explanation",
-		                   json_string(word->text), NULL);
+		return topic_json(word->name, word->title, word->text);
 	return json_object("code", json_string(kind->code), "name", json_string(kind->name), "severity",
 	                   json_string(severity_name(kind->severity)), "title", json_string(kind->title), "explanation",
 	                   json_string(kind->explanation), NULL);

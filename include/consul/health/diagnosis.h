@@ -29,6 +29,7 @@
 #include <stddef.h>
 
 #include "consul/health/assess.h"
+#include "consul/health/cure.h"
 #include "consul/model/cluster_state.h"
 #include "consul/model/journal/leftover.h"
 
@@ -178,6 +179,7 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind,
 /*
  * Sets the finding's cause. Use finding_set_cause only for a cause that was observed, or that follows with certainty
  * from an observation. Use finding_guess for everything else. A guess never replaces an observed cause.
+ * Each cause needs a command that fixes it, or a cure (consul/health/cure.h).
  */
 void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

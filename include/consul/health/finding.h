@@ -46,6 +46,8 @@ enum finding_class {
 	CLASS_NOT_BY_CHANGE = 1 << 9,  /* A change to the pod template, a ConfigMap or a Secret cannot cause the finding. */
 	CLASS_STANDING      = 1 << 10, /* Describes the cluster's configuration, and so was already true before any outage. */
 	CLASS_CLIENT_FAULT  = 1 << 11, /* The servers may be working, but clients are failing now. */
+	/* The causes that the check names differ only in details, so the finding's page is their cure. */
+	CLASS_ONE_CURE      = 1 << 12,
 };
 
 struct finding_kind {
@@ -131,6 +133,8 @@ struct advice {
 	struct change_request change; /* For ADVICE_DEPLOY. */
 };
 
+struct cure;
+
 /* One finding in one cluster. It owns its strings, except where noted. */
 struct finding {
 	const struct finding_kind *kind;
@@ -142,6 +146,7 @@ struct finding {
 	char *message;       /* One line that states what is wrong. */
 	char *cause;         /* One line that states the cause, or NULL if there is none. */
 	enum cause_basis basis;
+	const struct cure *cure; /* What to do about the cause, or NULL. See consul/health/cure.h. */
 	struct evidence *evidence; /* Observations in addition to the message. */
 	size_t evidence_count;
 	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */

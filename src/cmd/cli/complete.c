@@ -2,7 +2,7 @@
 #include "cmd/cli/complete.h"
 
 #include "cmd/cli/manual.h"
-#include "consul/health/finding.h"
+#include "consul/health/cure.h"
 #include "util/mem.h"
 
 #define ACTIVE_HELP "_activeHelp_ "
@@ -93,6 +93,8 @@ static void add_topics(struct completion *completion)
 	}
 	for (const struct finding_kind *kind = finding_kinds; kind->code; kind++)
 		complete_add(completion, by_name ? kind->name : kind->code, kind->title);
+	for (const struct cure *cure = cures; by_name && cure->name; cure++)
+		complete_add(completion, cure->name, cure->title);
 	for (const struct glossary_word *word = glossary; by_name && word->name; word++)
 		complete_add(completion, word->name, word->title);
 }

@@ -4,6 +4,7 @@
  */
 #include "cmd/screen/health.h"
 
+#include "consul/health/cure.h"
 #include "consul/model/logs/log_lines.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -158,6 +159,14 @@ static void add_obstacle(const struct findings_screen *screen, const struct find
 		add_labelled(screen, i == 0 ? "note" : i == 1 ? "first" : "", lines.items[i]);
 }
 
+static void add_cure(const struct findings_screen *screen, const struct finding *finding)
+{
+	_cleanup_free_ char *command = finding->cure ? cure_command(finding->cure) : NULL;
+
+	if (command && !str_equal(command, finding->command))
+		add_command(screen->out, screen->term, "help", command);
+}
+
 static void add_finding(struct findings_screen *screen, const struct finding *finding)
 {
 	screen->forms[finding - screen->findings->items] = FORM_NONE;
@@ -182,6 +191,7 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 	}
 	if (finding->space_command)
 		add_command(screen->out, screen->term, "usage", finding->space_command);
+	add_cure(screen, finding);
 }
 
 /* --------------------------------------------------------------------------------------- all findings */

@@ -7,6 +7,7 @@
 #include "consul/health/clients_summary.h"
 #include "consul/health/evidence/acl_denial.h"
 #include "consul/health/evidence/evidence.h"
+#include "consul/health/remedies/remedy.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -233,6 +234,17 @@ static void add_evidence(struct diagnosis *diagnosis)
 	evidence_of_past(diagnosis);
 }
 
+/* The finding's page covers all of its causes, so the cure for the observed cause takes the page's place. */
+static void prefer_cures(struct diagnosis *diagnosis)
+{
+	FOR_EACH_FINDING (finding, diagnosis) {
+		_cleanup_free_ char *page = xasprintf("kubectl consul explain %s", finding->kind->name);
+
+		if (finding->cure && str_equal(finding->command, page))
+			remedy_explain(finding);
+	}
+}
+
 void assess(const struct cluster_state *state, struct assessment *ret_assessment)
 {
 	struct diagnosis diagnosis;
@@ -245,6 +257,7 @@ void assess(const struct cluster_state *state, struct assessment *ret_assessment
 	diagnosis_infer_from_status(&diagnosis);
 	ret_assessment->verdict = judge(&diagnosis);
 	add_evidence(&diagnosis);
+	prefer_cures(&diagnosis);
 	ret_assessment->summary = make_summary(&diagnosis);
 	ret_assessment->clients =
 	    clients_summary(&state->inventory, diagnosis.members_of ? &diagnosis.members_of->view : NULL);

@@ -41,12 +41,15 @@ void finding_put_cause(struct finding *finding, enum cause_basis basis, const ch
 		return;
 	replace_string(&finding->cause, FORMAT_ARGUMENTS(format));
 	finding->basis = basis;
+	finding->cure = NULL;
 }
 
 void finding_drop_guess(struct finding *finding)
 {
-	if (finding->basis != CAUSE_SEEN)
-		replace_string(&finding->cause, NULL);
+	if (finding->basis == CAUSE_SEEN)
+		return;
+	replace_string(&finding->cause, NULL);
+	finding->cure = NULL;
 	finding->basis = CAUSE_SEEN;
 }
 

@@ -173,7 +173,10 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
-/* Suggests `kubectl consul explain` for this kind of finding. Use it if the fix does not fit in one command. */
+/*
+ * Suggests `kubectl consul explain` for the finding's cure, or for its kind if it has no cure. Use it if the fix does
+ * not fit in one command.
+ */
 void remedy_explain(struct finding *finding);
 
 /*

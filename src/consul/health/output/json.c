@@ -1,6 +1,7 @@
 #include "consul/health/output/json.h"
 
 #include "consul/health/conditions.h"
+#include "consul/health/cure.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/encryption.h"
 #include "util/clock.h"
@@ -367,6 +368,7 @@ static cJSON *findings_json(const struct findings *findings)
 						       "message", json_string(finding->message),
 						       "cause", json_string(finding->cause),
 						       "causeIsGuess", finding->cause ? json_bool(finding->basis != CAUSE_SEEN) : NULL,
+						       "cureTopic", finding->cure ? json_string(finding->cure->name) : NULL,
 						       "evidence", evidence_json(finding),
 						       "consequenceOf", root != finding ? json_int(root - findings->items) : NULL,
 						       "command", json_string(finding->command),

@@ -124,7 +124,8 @@ void remedy_health(const char *option, struct finding *finding)
 
 void remedy_explain(struct finding *finding)
 {
-	finding_set_lookup(finding, "kubectl consul explain %s", finding->kind->name);
+	finding_set_lookup(finding, "kubectl consul explain %s",
+	                   finding->cure ? finding->cure->name : finding->kind->name);
 }
 
 /*

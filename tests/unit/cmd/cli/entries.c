@@ -56,6 +56,18 @@ Test(entries, become_rows)
 	            "{ \"a b\", \"x\", NULL },\n\t{ \"c\", NULL, \"# y\\nz\\n\\nw\" },");
 }
 
+Test(entries, a_cure_is_a_row_and_a_part_of_its_finding)
+{
+	static const char markdown[] =
+	    "## CON001 a (info): A\n<!-- classes: none -->\n\nx\n\n### b-c: B\n\ny\n\n    z\n"
+	    "\n### de: D\n\nw\n";
+
+	expect_made("findings", markdown, 0, "\"x\\n\\n-- B --\\n\\ny\\n\\n    z\\n\\n-- D --\\n\\nw\" },");
+	expect_made("cures", markdown, 0,
+	            "{ CURE_B_C, \"b-c\", \"B\", FINDING_A, \"y\\n\\n    z\" },\n"
+	            "\t{ CURE_DE, \"de\", \"D\", FINDING_A, \"w\" },");
+}
+
 Test(entries, a_malformed_one_is_an_error_with_its_line)
 {
 	static const struct {
@@ -67,6 +79,9 @@ Test(entries, a_malformed_one_is_an_error_with_its_line)
 		{ "findings", "## CON001 a (info): A\n\nx\n", ":2: this line must give the classes" },
 		{ "findings", "## CON001 a (info): A\n<!-- classes: none -->\nx\n## CON001 b (info): B\nx\n",
 		  ":4: CON001 has an entry already" },
+		{ "cures", "## CON001 a (info): A\n<!-- classes: none -->\nx\n### bc: B\n",
+		  ":4: this cure has no text" },
+		{ "cures", "## CON001 a (info): A\n<!-- classes: none -->\nx\n### B\n", ":4: the heading of a cure" },
 		{ "glossary", "## a: A\nx\n## b, a: B\nx\n", ":3: a has an entry already" },
 		{ "glossary", "## a: A\n\n## b: B\nx\n", ":1: this entry has no text" },
 		{ "glossary", "## a: A\nx\n# More\ny\n", ":4: this text belongs to no entry" },
