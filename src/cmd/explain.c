@@ -64,7 +64,7 @@ static int unknown_subject(const struct cmd_context *context, const char *word, 
 		strv_add(&names, kind->name);
 	}
 	for (const struct cure *cure = cures; cure->name; cure++)
-		strv_add(&names, cure->name);
+		strv_add_once(&names, cure->name);
 	for (const struct glossary_word *entry = glossary; entry->name; entry++)
 		strv_add(&names, entry->name);
 	if (names.count > 0)

@@ -75,11 +75,17 @@ function begin_cure(heading,    word, title) {
 	end_cure()
 	word = substr(heading, 1, index(heading, ": ") - 1)
 	title = substr(heading, index(heading, ": ") + 2)
-	cure_row = constant("CURE_", word) ", " name(word) ", " quoted(title) ", " substr(row, 1, index(row, ",") - 1)
+	cure_row = constant("CURE_", word) ", " name(word) ", " quoted(title)
 	cure_line = NR
 	gap = "\n\n"
 	add("-- " title " --", "\n\n")
 	cure_start = length(text) + 1
+}
+
+# The page of a finding with the class one-cure is a cure too. Its row has the finding's name, and no text.
+function page_cure(    field) {
+	split(row, field, ", ")
+	return "CURE_" substr(field[1], length("FINDING_") + 1) ", " field[3] ", NULL"
 }
 
 function end_entry() {
@@ -90,6 +96,8 @@ function end_entry() {
 		fail(entry_line, "this entry has no text")
 	if (part != "" && table != "cures")
 		emit(row, text)
+	if (part != "" && table == "cures" && row ~ /CLASS_ONE_CURE/)
+		emit(page_cure(), "")
 	part = text = ""
 }
 

@@ -13,11 +13,12 @@
 
 #define WORKLOADS(...) ((const struct scripted_workload[]){ __VA_ARGS__, { 0 } })
 
-#define REJECTION(namespace_)                                                                                          \
+#define REJECTION_WITH(namespace_, error_)                                                                             \
 	"[{\"reason\":\"FailedCreate\",\"involvedObject\":{\"kind\":\"ReplicaSet\",\"name\":\"shop-5d\","              \
 	"\"namespace\":\"" namespace_ "\"},"                                                                           \
 	"\"message\":\"Error creating: Internal error occurred: failed calling webhook \\\"" INSTALLATION_WEBHOOK      \
-	"\\\": failed to call webhook: context deadline exceeded\"}]"
+	"\\\": failed to call webhook: " error_ "\"}]"
+#define REJECTION(namespace_) REJECTION_WITH(namespace_, "context deadline exceeded")
 
 static struct cluster *cluster;
 static struct installation_script script;
@@ -358,6 +359,27 @@ Test(installation, believes_a_rejection_only_while_the_workload_misses_pods)
 	expect_fault("next kubectl rollout restart deployment/shop -n consul");
 	serve_shop(1);
 	expect_no_fault(NULL);
+}
+
+#define MANAGER .name = "mesh-webhook-cert-manager", .component = "webhook-cert-manager", .desired = 1
+
+Test(installation, restarts_the_certificate_manager_if_the_injector_is_not_trusted)
+{
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 }, { MANAGER });
+	script.failure_policy = "Fail";
+	script.events = REJECTION_WITH("consul", "x509: certificate signed by unknown authority");
+	serve_shop(0);
+	expect_fault("cause the webhook's caBundle is empty");
+	cli_assert_says(&result, "next kubectl rollout restart deployment/mesh-webhook-cert-manager -n consul "
+	                         "help kubectl consul explain webhook-ca");
+
+	script.ca_bundle = "Q0E=";
+	expect_fault("guess the webhook's caBundle does not match");
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 }, { MANAGER, .age_s = 1 });
+	expect_fault("next kubectl rollout restart deployment/shop -n consul");
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 });
+	expect_fault("next kubectl describe mutatingwebhookconfiguration mesh-consul-connect-injector "
+	             "help kubectl consul explain webhook-ca");
 }
 
 Test(installation, reads_the_logs_of_ready_controllers)

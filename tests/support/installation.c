@@ -218,7 +218,7 @@ static void list_webhooks(void *context, const struct apiserver_request *request
 		"webhooks", json_array(json_object(
 			"name", json_string(INSTALLATION_WEBHOOK),
 			"failurePolicy", json_string(script->failure_policy),
-			"clientConfig", json_object("service", json_object("name", json_string("injector"), "namespace", json_string(script->cluster->state.namespace_name), NULL), NULL),
+			"clientConfig", json_object("caBundle", json_string(script->ca_bundle), "service", json_object("name", json_string("injector"), "namespace", json_string(script->cluster->state.namespace_name), NULL), NULL),
 			NULL)),
 		NULL)), NULL));
 }

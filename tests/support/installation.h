@@ -28,6 +28,7 @@ struct scripted_workload {
 struct installation_script {
 	const struct scripted_workload *workloads;
 	const char *failure_policy; /* of the webhook; NULL: there is none */
+	const char *ca_bundle;      /* of the webhook; NULL: it has none */
 	const char *events;         /* a JSON array, whose events get the current time; NULL: none */
 	const char *members;        /* a JSON array of further members; NULL: none */
 	const char *pod;            /* the JSON of a further pod in the servers' namespace; NULL: none */

@@ -179,14 +179,18 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind,
 /*
  * Sets the finding's cause. Use finding_set_cause only for a cause that was observed, or that follows with certainty
  * from an observation. Use finding_guess for everything else. A guess never replaces an observed cause.
- * Each cause needs a command that fixes it, or a cure (consul/health/cure.h).
+ *
+ * Use these two only if a command of the finding fixes the cause, or if the finding has CLASS_ONE_CURE. Otherwise, use
+ * finding_explain or finding_suspect, which also name a cure (consul/health/cure.h).
  */
-void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
-#define finding_set_cause(finding, ...) finding_put_cause(finding, CAUSE_SEEN, __VA_ARGS__)
-#define finding_guess(finding, ...)     finding_put_cause(finding, CAUSE_GUESS, __VA_ARGS__)
+void finding_put_cause(struct finding *finding, enum cause_basis basis, enum cure_id cure, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
+#define finding_set_cause(finding, ...) finding_put_cause(finding, CAUSE_SEEN, CURE_NONE, __VA_ARGS__)
+#define finding_guess(finding, ...)     finding_put_cause(finding, CAUSE_GUESS, CURE_NONE, __VA_ARGS__)
+#define finding_explain(finding, ...)   finding_put_cause(finding, CAUSE_SEEN, __VA_ARGS__)
+#define finding_suspect(finding, ...)   finding_put_cause(finding, CAUSE_GUESS, __VA_ARGS__)
 /* Sets a guess that blames the network between the servers. The guess is removed if the connection tests succeed. */
-#define finding_guess_network(finding, ...) finding_put_cause(finding, CAUSE_GUESS_NETWORK, __VA_ARGS__)
+#define finding_suspect_network(finding, ...) finding_put_cause(finding, CAUSE_GUESS_NETWORK, __VA_ARGS__)
 void finding_drop_guess(struct finding *finding);
 
 void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
@@ -195,7 +199,7 @@ void finding_add_evidence(struct finding *finding, enum evidence_source source, 
  * Makes the most recently added evidence the finding's cause. Returns false, and changes nothing, if the finding
  * already has an observed cause.
  */
-bool finding_take_as_cause(struct finding *finding);
+bool finding_take_as_cause(struct finding *finding, enum cure_id cure);
 
 /*
  * Sets the finding's suggested command. The format can contain the placeholders of kube/config/printed_command.h. A

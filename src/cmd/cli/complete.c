@@ -94,7 +94,8 @@ static void add_topics(struct completion *completion)
 	for (const struct finding_kind *kind = finding_kinds; kind->code; kind++)
 		complete_add(completion, by_name ? kind->name : kind->code, kind->title);
 	for (const struct cure *cure = cures; by_name && cure->name; cure++)
-		complete_add(completion, cure->name, cure->title);
+		if (cure->title)
+			complete_add(completion, cure->name, cure->title);
 	for (const struct glossary_word *word = glossary; by_name && word->name; word++)
 		complete_add(completion, word->name, word->title);
 }

@@ -174,7 +174,8 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s: %" PRId64 " time%s in the log, last: %s",
 	                        what, group_names(&group), most->count, PLURAL(most->count), most->words);
 	group_mark(&group, finding, false);
-	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", most->sign->cause);
+	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, most->sign->cure, "%s",
+	                  most->sign->cause);
 	finding_add_senders(finding, diagnosis, &senders, most->last_at);
 	finding->log_error = log_error;
 	remedy_errors(finding);

@@ -11,7 +11,7 @@ const struct cure *cure_of(enum cure_id id)
 const struct cure *cure_find(const char *name)
 {
 	for (const struct cure *cure = cures; cure->name; cure++)
-		if (str_equal_nocase(cure->name, name))
+		if (cure->text && str_equal_nocase(cure->name, name))
 			return cure;
 	return NULL;
 }

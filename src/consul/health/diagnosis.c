@@ -35,13 +35,13 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind,
 	return finding;
 }
 
-void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
+void finding_put_cause(struct finding *finding, enum cause_basis basis, enum cure_id cure, const char *format, ...)
 {
 	if (basis != CAUSE_SEEN && finding->cause && finding->basis == CAUSE_SEEN)
 		return;
 	replace_string(&finding->cause, FORMAT_ARGUMENTS(format));
 	finding->basis = basis;
-	finding->cure = NULL;
+	finding_set_cure(finding, cure);
 }
 
 void finding_drop_guess(struct finding *finding)
@@ -63,12 +63,12 @@ void finding_add_evidence(struct finding *finding, enum evidence_source source, 
 	*ARRAY_PUSH(finding->evidence, finding->evidence_count) = (struct evidence){ source, TAKE(text) };
 }
 
-bool finding_take_as_cause(struct finding *finding)
+bool finding_take_as_cause(struct finding *finding, enum cure_id cure)
 {
 	assert(finding->evidence_count > 0);
 	if (finding->cause && finding->basis == CAUSE_SEEN)
 		return false;
-	finding_set_cause(finding, "%s", finding->evidence[finding->evidence_count - 1].text);
+	finding_explain(finding, cure, "%s", finding->evidence[finding->evidence_count - 1].text);
 	return true;
 }
 

@@ -71,11 +71,29 @@ has_newer_injector() { # PATTERN
 	delete_pods -l component=connect-injector && kube rollout status deployment/injector --timeout 5m && reports CON612 "$1"
 }
 
+create_shop() { # KIND
+	chart_workload "$1" shop none '(.metadata.labels, .spec.selector.matchLabels, .spec.template.metadata.labels) = {app: "shop"}'
+}
+
 retries_pod() { # KIND PATTERN
-	block_pods &&
-		chart_workload "$1" shop none '(.metadata.labels, .spec.selector.matchLabels, .spec.template.metadata.labels) = {app: "shop"}' &&
+	block_pods && create_shop "$1" &&
 		eventually has_newer_injector "$2" && apply_webhooks false && eventually admits_pods && follow &&
 		kube rollout status "$1/shop" --timeout 5m && eventually is_healthy_without CON612 && kube delete "$1/shop"
+}
+
+# The API server calls itself instead of the injector, and so gets a certificate that it does not trust. The certificate
+# manager is a stand-in: the test repairs the webhook once that Deployment has a new pod.
+trusts_injector_again() {
+	local port manager=mesh-consul-webhook-cert-manager
+	port=$(kubectl get endpointslice kubernetes -n default -o 'jsonpath={.ports[0].port}') &&
+		kube create service externalname injector --external-name localhost &&
+		chart_workload Deployment "$manager" webhook-cert-manager . && kube rollout status "deployment/$manager" --timeout 5m &&
+		apply_webhooks true && kubectl patch mutatingwebhookconfiguration "$configuration" --type json \
+		-p '[{"op": "replace", "path": "/webhooks/1/clientConfig/service/port", "value": '"$port"'}]' &&
+		eventually fails_with x509 admits_pods && create_shop Deployment &&
+		eventually reports CON612 "rollout restart deployment/$manager" && follow &&
+		kube rollout status "deployment/$manager" --revision 2 --timeout 5m && apply_webhooks false &&
+		kube rollout status deployment/shop --timeout 10m && eventually is_healthy_without CON612
 }
 
 webhook() {
@@ -96,6 +114,7 @@ webhook() {
 		eval 'finding_cures CON612 scale && kube rollout status deployment/injector --timeout 5m'
 	check 'CON612: a Deployment gets its rejected pod' retries_pod Deployment 'rollout restart'
 	check 'CON612: a StatefulSet gets its rejected pod' retries_pod StatefulSet annotate
+	check 'CON612: the certificate manager is restarted' trusts_injector_again
 }
 
 # --------------------------------------------------------------------------------------------------- release

@@ -131,6 +131,7 @@ struct inventory_webhook {
 	char *name;
 	char *injector_namespace; /* The namespace of the Service that the webhook calls, or NULL if it calls a URL. */
 	bool fails_closed;        /* new pods are rejected while the webhook is unreachable */
+	bool has_ca_bundle;
 	bool blocks_servers;      /* The servers' pods are rejected too. Evaluated only for servers that deploy created. */
 	bool lacks_injector;      /* No pod serves the webhook, and the servers' namespace has no injector Deployment. */
 

@@ -12,6 +12,7 @@
 #include "consul/model/logs/log_entry.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/model/logs/startup_error.h"
+#include "cure_ids.h"
 
 /*
  * The plugin tests an auth method by sending logins to this path. These logins always fail, so their log lines are
@@ -92,7 +93,8 @@ struct log_pattern {
 	enum log_credential_fault credential_fault;
 	bool is_guess;                    /* The line suggests the cause but does not prove it. */
 	bool follows_return;              /* The line is normal for LOG_RETURN_S after a server has started. */
-	const char *cure;                 /* The plugin command that fixes the error if deploy created the cluster. */
+	enum cure_id cure;                /* What to do about the cause. See consul/health/cure.h. */
+	const char *command;              /* The plugin command that fixes the error if deploy created the cluster. */
 	const char *const *resolves;      /* An earlier error that contains one of these strings has ended. */
 	enum machine_symptom symptom;
 	enum request_failure failure;

@@ -333,22 +333,25 @@ static char *silence_of(const struct err *err)
 }
 
 /* Returns the probable reason why a server does not respond, or NULL if there is nothing to add to the error. */
-static const char *silent_guess(const struct err *err)
+static void guess_silence(const struct err *err, struct finding *finding)
 {
 	if (!err)
-		return "the server was not queried";
-	if (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"))
-		return "the process is hung, its disk is stuck, or its node is unreachable";
-	if (has_just_ended(err))
-		return "its process has just exited; Kubernetes will restart it";
-	if (is_refused(err))
-		return "the agent is still starting, or listens on another port or address than expected";
-	if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
-		return "the consul command or the shell is missing from the image, or is installed in an unusual "
-		       "location";
-	if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
-		return "the plugin cannot determine which container runs Consul";
-	return NULL;
+		finding_suspect(finding, CURE_RESULT_INCOMPLETE, "the server was not queried");
+	else if (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"))
+		finding_suspect(finding, CURE_AGENT_HUNG,
+		                "the process is hung, its disk is stuck, or its node is unreachable");
+	else if (has_just_ended(err))
+		finding_suspect(finding, CURE_CONTAINER_EXITS,
+		                "its process has just exited; Kubernetes will restart it");
+	else if (is_refused(err))
+		finding_suspect(finding, CURE_AGENT_NOT_LISTENING,
+		                "the agent is still starting, or listens on another port or address than expected");
+	else if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
+		finding_suspect(finding, CURE_CANNOT_EXEC,
+		                "the consul command or the shell is missing from the image, or is installed in an "
+		                "unusual location");
+	else if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
+		finding_suspect(finding, CURE_CANNOT_EXEC, "the plugin cannot determine which container runs Consul");
 }
 
 /*
@@ -361,10 +364,10 @@ static void explain_long_start(const struct diagnosis *diagnosis, const struct k
 	_cleanup_free_ char *age = diagnosis_age(diagnosis, container->started_at);
 
 	if (container->started_at > 0 && diagnosis->state->taken_at - container->started_at >= STARTING_S)
-		finding_guess(finding,
-		              "its container has been running for %s: Consul or a startup script is waiting for "
-		              "something, or Consul listens on an unexpected port or address",
-		              age);
+		finding_suspect(finding, CURE_AGENT_NOT_LISTENING,
+		                "its container has been running for %s: Consul or a startup script is waiting for "
+		                "something, or Consul listens on an unexpected port or address",
+		                age);
 }
 
 static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *info)
@@ -377,8 +380,7 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_AGENT_SILENT, info, "%s %s%s", server_name(info),
 	                        has_just_ended(err) ? "" : "is running but ", silence);
-	if (silent_guess(err))
-		finding_guess(finding, "%s", silent_guess(err));
+	guess_silence(err, finding);
 	if (err && is_refused(err) && !has_just_ended(err) && info->server->container)
 		explain_long_start(diagnosis, info->server->container, finding);
 	if (has_just_ended(err) && !(info->server->container && info->server->container->restarts > 1))

@@ -66,7 +66,7 @@ static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_ki
 		return NULL;
 	finding = diagnosis_add(diagnosis, kind, group_single(group), "%s: %s", group_names(group), what);
 	group_mark(group, finding, false);
-	finding_set_cause(finding, "%s", said->sign->cause);
+	finding_explain(finding, said->sign->cure, "%s", said->sign->cause);
 	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs: %s", server_name(group->infos[0]), said->words);
 	finding->log_error = log_error;
 	remedy_errors(finding);
@@ -263,7 +263,7 @@ static void check_cpu(struct diagnosis *diagnosis)
 	                     server->name, server->container->cpu_limit ? " of " : "",
 	                     server->container->cpu_limit ? server->container->cpu_limit : "",
 	                     server->diagnostics.cpu.throttled, server->diagnostics.cpu.periods);
-	(void)finding_take_as_cause(finding);
+	(void)finding_take_as_cause(finding, CURE_CPU_THROTTLED);
 	remedy_cpu(diagnosis, group.infos[0], finding);
 }
 

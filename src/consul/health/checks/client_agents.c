@@ -52,7 +52,7 @@ static void quote_logs(const struct diagnosis *diagnosis, struct log_quotes *quo
 			continue;
 		finding_add_quote(finding, diagnosis, quote);
 		if (sign && sign->is_of_any_agent && !finding->cause)
-			finding_set_cause(finding, "%s", sign->cause);
+			finding_explain(finding, sign->cure, "%s", sign->cause);
 	}
 }
 
@@ -63,7 +63,7 @@ static void name_proxy(const struct client_pod *pod, struct finding *finding)
 	if (proxy)
 		finding_add_evidence(
 		    finding, EVIDENCE_STATE,
-		    "the proxy %s intercepts the TCP traffic of %s; see `kubectl consul explain proxy-intercepts`",
+		    "the proxy %s intercepts the TCP traffic of %s; see `kubectl consul explain proxy-bypass`",
 		    proxy->name, pod->pod.name);
 }
 
@@ -191,8 +191,8 @@ static void explain_taken_name(const struct diagnosis *diagnosis, const struct m
 		remedy_describe_object(workload->namespace_name, object, finding);
 	else
 		return;
-	finding_set_cause(
-	    finding,
+	finding_explain(
+	    finding, CURE_AGENT_DOWN,
 	    "the agent in pod %s uses the failed member's name, %s, but gossip does not report that agent as alive",
 	    pod ? pod->pod.name : listed->name, member->name);
 }
@@ -209,8 +209,8 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	}
 	if (sighting == SEEN_GONE) {
 		finding->is_advisory = true;
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_AGENT_GONE,
 		    "an agent's pod or node was deleted before the agent could leave the cluster. The plugin did not "
 		    "check agents outside Kubernetes, so remove only agents that you know will not return");
 		if (names->count > CLIENTS_NAMED_MAX)
@@ -221,8 +221,9 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	}
 	if (sighting == SEEN_UNCHECKED) {
 		finding->is_advisory = true;
-		finding_guess(finding, "an agent stopped without leaving the cluster, or is unreachable; the plugin "
-		                       "did not check whether any pod has the agent's IP address");
+		finding_suspect(finding, CURE_AGENT_GONE,
+		                "an agent stopped without leaving the cluster, or is unreachable; the plugin "
+		                "did not check whether any pod has the agent's IP address");
 		finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		return;
 	}
@@ -233,13 +234,14 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	else
 		remedy_find_address(first->address, finding);
 	if (sighting != SEEN_POD)
-		finding_guess(finding,
-		              "the network blocks gossip (port 8301, TCP and UDP) between the addresses that this "
-		              "agent and the other agents advertise%s",
-		              pod ? "" : "; or the agent ran only briefly");
+		finding_suspect(finding, CURE_AGENT_UNREACHABLE,
+		                "the network blocks gossip (port 8301, TCP and UDP) between the addresses that this "
+		                "agent and the other agents advertise%s",
+		                pod ? "" : "; or the agent ran only briefly");
 	else
-		finding_guess(finding, "the agent in that pod has exited, is hung or is unreachable; or another pod "
-		                       "has reused the address");
+		finding_suspect(finding, CURE_AGENT_DOWN,
+		                "the agent in that pod has exited, is hung or is unreachable; or another pod "
+		                "has reused the address");
 }
 
 static void check_failed(struct diagnosis *diagnosis)
@@ -460,8 +462,8 @@ static void explain_stranded(const struct diagnosis *diagnosis, const struct age
 	_cleanup_free_ char *pods = shell_quote_all(&agents->outside);
 	const bool can_join = advise_join(diagnosis, agents, finding);
 
-	finding_set_cause(
-	    finding,
+	finding_explain(
+	    finding, CURE_AGENTS_STRANDED,
 	    "all servers have restarted since these agents started, and agents use retry_join only at startup; %s",
 	    can_join ? "a join reconnects the agents, and keeps their registrations"
 	             : "restart the agents so that they rejoin (applications may then need to register again)");
@@ -499,9 +501,9 @@ static void explain_wrong_address(const struct diagnosis *diagnosis, const struc
 	names = list_names(&addresses);
 	list = redact_quote(names);
 	if (diagnosis->state->set.service_name)
-		finding_guess(finding,
-		              "the agents are configured to join %s, but the Service of these servers is %s.%s.svc",
-		              list, diagnosis->state->set.service_name, diagnosis->state->namespace_name);
+		finding_suspect(finding, CURE_AGENT_JOIN_ADDRESS,
+		                "the agents are configured to join %s, but the Service of these servers is %s.%s.svc",
+		                list, diagnosis->state->set.service_name, diagnosis->state->namespace_name);
 }
 
 static struct finding *finding_for(struct diagnosis *diagnosis, const struct agents *agents)

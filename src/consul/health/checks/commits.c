@@ -41,15 +41,15 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 	condition_group(diagnosis, has_failing_storage, &failing);
 	remedy_errors(finding);
 	if (full.count > 0) {
-		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
-		                  full.count == 1 ? "is" : "are");
+		finding_explain(finding, CURE_VOLUME_FULL, "the data volume%s of %s %s full", PLURAL(full.count),
+		                group_names(&full), full.count == 1 ? "is" : "are");
 		remedy_volumes(diagnosis, &full, finding);
 	} else if (failing.count > 0) {
-		finding_set_cause(finding, "%s: %s", group_names(&failing),
-		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].sign->cause);
+		finding_explain(finding, CURE_DISK_FAILS, "%s: %s", group_names(&failing),
+		                failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].sign->cause);
 	} else {
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_DISKS_STUCK,
 		    "too few voters can store the leader's log entries, because their disks are full, broken or stuck");
 	}
 }
@@ -95,8 +95,9 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 	condition_group(diagnosis, has_met_newer_term, &deposed);
 	remedy_errors(finding);
 	if (full.count > 0) {
-		finding_set_cause(
-		    finding, "a server's data volume is full, and a leader that cannot write to its volume steps down");
+		finding_explain(
+		    finding, CURE_VOLUME_FULL,
+		    "a server's data volume is full, and a leader that cannot write to its volume steps down");
 	} else if (deposed.count > 0) {
 		finding_guess(finding,
 		              "a server rejoined as a non-voter with a newer Raft term, which made %s step down; the "
@@ -104,8 +105,9 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 		              group_names(&deposed));
 		remedy_health("--wait", finding);
 	} else {
-		finding_guess(finding, "the leader is short of CPU, or its disk or network is slow; no server restart "
-		                       "explains these elections");
+		finding_suspect(finding, CURE_SLOW_LEADER,
+		                "the leader is short of CPU, or its disk or network is slow; no server restart "
+		                "explains these elections");
 	}
 }
 

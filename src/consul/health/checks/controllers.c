@@ -55,23 +55,26 @@ static void explain_scaled_down(const struct inventory_workload *injector, struc
 	finding_set_command(finding, "kubectl scale %s --replicas=1 {namespace}", word);
 }
 
-static bool became_ready_after(const struct inventory_workload *injector, int64_t at)
+static bool became_ready_after(const struct inventory_workload *workload, int64_t at)
 {
-	ARRAY_FOR_EACH (pod, injector->pods, injector->pod_count)
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
 		if (pod->ready && pod->ready_since_at < at)
 			return false;
-	return injector->pod_count > 0;
+	return workload->pod_count > 0;
 }
 
-static void explain_pending_retry(const struct inventory_webhook *webhook, struct finding *finding)
+static void explain_pending_retry(const struct inventory_webhook *webhook, const char *repaired,
+                                  struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_quote(webhook->event.object);
 
 	replace_string(&finding->message,
 	               xasprintf("webhook \"%s\" rejected a pod of %s, and that pod is still missing", webhook->name,
 	                         webhook->rejected.items[0]));
-	finding_guess(finding, "the injector became ready after the pod was rejected, but Kubernetes can wait up to 17 "
-	                       "minutes before it tries to create the pod again");
+	finding_guess(finding,
+	              "%s became ready after the pod was rejected, but Kubernetes can wait up to 17 "
+	              "minutes before it tries to create the pod again",
+	              repaired);
 	finding->target.namespace_name = webhook->event_namespace;
 	/*
 	 * Both commands make Kubernetes try again to create the pod. A restart is suggested only for a Deployment.
@@ -85,28 +88,60 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 		                    webhook->event.last_at);
 }
 
-static void explain_failed_calls(const struct inventory_webhook *webhook, const struct inventory_workload *injector,
-                                 struct finding *finding)
+/* Returns the chart's workload that writes the webhook's caBundle and certificate, or NULL. */
+static const struct inventory_workload *find_certificate_manager(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if (workload->component == COMPONENT_CONTROLLER &&
+		    str_equal(workload->namespace_name, state->namespace_name) &&
+		    str_ends_with(workload->name, "-webhook-cert-manager"))
+			return workload;
+	return NULL;
+}
+
+static void explain_distrust(const struct diagnosis *diagnosis, const struct inventory_webhook *webhook,
+                             struct finding *finding)
+{
+	const struct inventory_workload *manager = find_certificate_manager(diagnosis->state);
+	const bool is_manager_ready = manager && manager->ready > 0;
+
+	if (is_manager_ready && webhook->has_ca_bundle && became_ready_after(manager, webhook->event.last_at)) {
+		explain_pending_retry(webhook, "the certificate manager", finding);
+		return;
+	}
+	if (webhook->has_ca_bundle)
+		finding_suspect(finding, CURE_WEBHOOK_CA,
+		                "the webhook's caBundle does not match the injector's certificate");
+	else
+		finding_explain(finding, CURE_WEBHOOK_CA,
+		                "the webhook's caBundle is empty, so the API server does not trust the injector");
+	if (is_manager_ready)
+		remedy_restart_workload(diagnosis, manager, finding);
+	else if (manager)
+		remedy_describe_object(manager->namespace_name, manager->name, finding);
+}
+
+static void explain_failed_calls(const struct diagnosis *diagnosis, const struct inventory_webhook *webhook,
+                                 const struct inventory_workload *injector, struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_quote(webhook->configuration);
 
 	if (injector->ready == 0) {
-		finding_set_cause(finding, "%s has no ready pod", injector->name);
+		finding_explain(finding, CURE_INJECTOR_DOWN, "%s has no ready pod", injector->name);
 		remedy_describe_object(injector->namespace_name, injector->name, finding);
 		return;
 	}
 	if (became_ready_after(injector, webhook->event.last_at)) {
-		explain_pending_retry(webhook, finding);
+		explain_pending_retry(webhook, "the injector", finding);
 		return;
 	}
-	if (strstr(webhook->event.message, "x509") || strstr(webhook->event.message, "tls: "))
-		finding_guess(finding, "the webhook's caBundle does not match the injector's certificate; the chart's "
-		                       "webhook-cert-manager maintains both");
-	else
-		finding_guess(finding,
-		              "the injector is ready, but a firewall or a NetworkPolicy blocks the API server's "
-		              "connections to the injector's port");
 	finding_set_lookup(finding, "kubectl describe mutatingwebhookconfiguration %s {context}", word);
+	if (strstr(webhook->event.message, "x509") || strstr(webhook->event.message, "tls: "))
+		explain_distrust(diagnosis, webhook, finding);
+	else
+		finding_suspect(finding, CURE_WEBHOOK_BLOCKED,
+		                "the injector is ready, but a firewall or a NetworkPolicy blocks the API server's "
+		                "connections to the injector's port");
 }
 
 static void check_webhook(struct diagnosis *diagnosis)
@@ -129,7 +164,7 @@ static void check_webhook(struct diagnosis *diagnosis)
 	else if (cause_id)
 		add_webhook_finding(diagnosis, webhook)->cause_id = cause_id;
 	else if (webhook->rejected.count > 0)
-		explain_failed_calls(webhook, injector, add_webhook_finding(diagnosis, webhook));
+		explain_failed_calls(diagnosis, webhook, injector, add_webhook_finding(diagnosis, webhook));
 }
 
 /* ------------------------------------------------------------------------------------------------ logs */
@@ -157,8 +192,8 @@ static void explain_rejection(const struct diagnosis *diagnosis, const struct cl
 	_cleanup_free_ char *word = shell_quote(user);
 
 	if (strstr(words, "is forbidden: ")) {
-		finding_set_cause(
-		    finding,
+		finding_explain(
+		    finding, CURE_CONTROLLER_RBAC,
 		    "Kubernetes RBAC denies the request; bind a role with that permission to the ServiceAccount %s",
 		    account);
 		finding_set_lookup(finding, "kubectl auth can-i --list --as %s {namespace}", word);

@@ -111,13 +111,14 @@ static void explain_former_claims(const struct diagnosis *diagnosis, int64_t cre
 {
 	const struct journal_runs *runs = &diagnosis->state->runs;
 
-	finding_guess(finding, "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
-	                       "without their data; the contents of the older PVCs were not checked");
+	finding_suspect(finding, CURE_CLAIMS_RENAMED,
+	                "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
+	                "without their data; the contents of the older PVCs were not checked");
 	ARRAY_FOR_EACH (run, runs->items, runs->count)
 		if (run->restore.is_finished && run->began_at >= created_at)
-			finding_set_cause(finding,
-			                  "the servers got their data from a snapshot restore; delete the older "
-			                  "PVCs when you no longer need their contents, which were not checked");
+			finding_explain(finding, CURE_CLAIMS_RESTORED,
+			                "the servers got their data from a snapshot restore; delete the older "
+			                "PVCs when you no longer need their contents, which were not checked");
 }
 
 static void check_former_claims(struct diagnosis *diagnosis)

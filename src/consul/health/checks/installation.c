@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "consul/health/remedies/pod_reasons.h"
 #include "consul/health/remedies/clients.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -128,7 +129,7 @@ static void explain_pod(const struct diagnosis *diagnosis, const struct inventor
 	_cleanup_free_ char *object = xasprintf("pod/%s", pod->name);
 
 	if (pod->problem)
-		finding_set_cause(finding, "pod %s %s", pod->name, pod->problem);
+		finding_explain(finding, cure_for_pod(pod->problem), "pod %s %s", pod->name, pod->problem);
 	if (!pod->node && pod->wanted_node && workload->component == COMPONENT_AGENT && !finding->is_advisory)
 		finding_add_evidence(finding, EVIDENCE_STATE, "node %s has no agent of this DaemonSet",
 		                     pod->wanted_node);
@@ -154,10 +155,12 @@ static void explain(const struct diagnosis *diagnosis, const struct inventory_wo
 	finding_set_workload(finding, workload->namespace_name, workload->name);
 	remedy_describe_object(workload->namespace_name, workload->name, finding);
 	if (cannot_create_pods(workload)) {
-		finding_set_cause(finding, "Kubernetes cannot create its pods: %s",
-		                  workload->failure ? workload->failure : workload->event.message);
+		const char *reason = workload->failure ? workload->failure : workload->event.message;
+
+		finding_explain(finding, cure_for_pod(reason), "Kubernetes cannot create its pods: %s", reason);
 	} else if (matches_no_node(workload, diagnosis->state->taken_at)) {
-		finding_set_cause(finding, "no node matches the DaemonSet's node selector, affinity and tolerations");
+		finding_explain(finding, CURE_NODE_LABELS,
+		                "no node matches the DaemonSet's node selector, affinity and tolerations");
 		add_node_selector(workload, finding);
 	} else if (pod) {
 		explain_pod(diagnosis, workload, pod, finding);

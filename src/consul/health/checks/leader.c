@@ -255,19 +255,20 @@ static void explain_unwanted(const struct diagnosis *diagnosis, const struct str
 
 	/* A StatefulSet in its first generation has never been scaled. */
 	if (has_inherited_claims(state) && state->set.generation == 1) {
-		finding_set_cause(finding,
-		                  "the PVCs are older than the StatefulSet, and belong to an earlier installation with "
-		                  "more servers; to keep its data, also start %s",
-		                  names);
+		finding_explain(finding, CURE_SERVERS_CAN_RETURN,
+		                "the PVCs are older than the StatefulSet, and belong to an earlier installation with "
+		                "more servers; to keep its data, also start %s",
+		                names);
 		offer_discarding(diagnosis, finding);
 	} else if (has_inherited_claims(state)) {
-		finding_guess(finding,
-		              "the PVCs are older than the StatefulSet: %s belonged to an earlier installation, or a "
-		              "scale-down followed; the PVCs still have the data",
-		              names);
+		finding_suspect(finding, CURE_SERVERS_CAN_RETURN,
+		                "the PVCs are older than the StatefulSet: %s belonged to an earlier installation, or a "
+		                "scale-down followed; the PVCs still have the data",
+		                names);
 	} else {
-		finding_set_cause(
-		    finding, "a scale-down removed %s without a graceful leave; the PVCs still have the data", names);
+		finding_explain(finding, CURE_SERVERS_CAN_RETURN,
+		                "a scale-down removed %s without a graceful leave; the PVCs still have the data",
+		                names);
 	}
 	if (remedy_starts_alone(state))
 		finding_add_evidence(finding, EVIDENCE_STATE,
@@ -285,18 +286,20 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	_cleanup_free_ char *back = list_names(&loss->back);
 
 	if (diagnosis->leader_address) {
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_VOTERS_SILENT,
 		    "%s is still the leader, so some of these voters may be alive although they do not respond",
 		    diagnosis->assessment->leader_name);
 		remedy_list_pods(finding);
 	} else if (too_old) {
-		finding_set_cause(finding, "this Consul version cannot read the servers' data; the data is intact, so "
-		                           "use the image of the Consul version that wrote the data");
+		finding_explain(finding, CURE_VERSION_TOO_OLD,
+		                "this Consul version cannot read the servers' data; the data is intact, so "
+		                "use the image of the Consul version that wrote the data");
 		remedy_newer_image(diagnosis, too_old, finding);
 	} else if (killed) {
-		finding_set_cause(
-		    finding, "the kernel kills these servers when they reach their memory limit; their data is intact");
+		finding_explain(
+		    finding, CURE_MEMORY_NEAR_LIMIT,
+		    "the kernel kills these servers when they reach their memory limit; their data is intact");
 		remedy_memory(diagnosis, killed, finding);
 	} else if (with_back >= quorum->quorum && have_all_returned(diagnosis, loss)) {
 		finding_guess(finding, "enough servers have been running for minutes without electing a leader: they "
@@ -309,14 +312,15 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		    "these servers are running again with new addresses; Raft needs a few seconds to find them");
 		remedy_health("--wait", finding);
 	} else if (loss->back.count == loss->dead.count) {
-		finding_set_cause(finding, "their pods are not running or not responding; the cluster recovers by "
-		                           "itself when they return with their PVCs");
+		finding_explain(finding, CURE_SERVERS_CAN_RETURN,
+		                "their pods are not running or not responding; the cluster recovers by "
+		                "itself when they return with their PVCs");
 		remedy_list_pods(finding);
 	} else if (with_back >= quorum->quorum) {
-		finding_set_cause(finding,
-		                  "%s may still have data; if so, that is enough for a quorum, and the cluster "
-		                  "recovers by itself when the servers with data return",
-		                  back);
+		finding_explain(finding, CURE_SERVERS_CAN_RETURN,
+		                "%s may still have data; if so, that is enough for a quorum, and the cluster "
+		                "recovers by itself when the servers with data return",
+		                back);
 		remedy_list_pods(finding);
 	} else if (explain_new_ids(diagnosis, finding)) {
 		return;
@@ -374,24 +378,26 @@ static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding 
 			other = info->member->expect;
 	}
 	if (other > 0)
-		finding_set_cause(finding,
-		                  "the cluster was never bootstrapped, because the servers have different "
-		                  "bootstrap_expect values (%" PRId64 " and %" PRId64 ")",
-		                  expect, other);
+		finding_explain(finding, CURE_BOOTSTRAP_EXPECT,
+		                "the cluster was never bootstrapped, because the servers have different "
+		                "bootstrap_expect values (%" PRId64 " and %" PRId64 ")",
+		                expect, other);
 	else if (expect > (int64_t)diagnosis->answered)
-		finding_set_cause(finding,
-		                  "the cluster was never bootstrapped: bootstrap_expect is %" PRId64
-		                  ", but only %zu server%s respond%s",
-		                  expect, diagnosis->answered, PLURAL(diagnosis->answered),
-		                  diagnosis->answered == 1 ? "s" : "");
+		finding_explain(finding, CURE_BOOTSTRAP_EXPECT,
+		                "the cluster was never bootstrapped: bootstrap_expect is %" PRId64
+		                ", but only %zu server%s respond%s",
+		                expect, diagnosis->answered, PLURAL(diagnosis->answered),
+		                diagnosis->answered == 1 ? "s" : "");
 	else if (members < (int64_t)diagnosis->answered)
-		finding_guess(finding, "never bootstrapped: the servers cannot find each other (retry_join)");
+		finding_suspect(finding, CURE_NOT_JOINED,
+		                "never bootstrapped: the servers cannot find each other (retry_join)");
 	else if (expect == 0)
-		finding_guess(finding, "never bootstrapped: the servers have no bootstrap_expect");
+		finding_suspect(finding, CURE_BOOTSTRAP_EXPECT,
+		                "never bootstrapped: the servers have no bootstrap_expect");
 	else
-		finding_guess_network(finding,
-		                      "not bootstrapped yet, or the servers cannot reach each other on port %d",
-		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
+		finding_suspect_network(finding, CURE_RAFT_PORT,
+		                        "not bootstrapped yet, or the servers cannot reach each other on port %d",
+		                        node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 	if (diagnosis->state->other_count > 0)
 		return true;
 	if (statefulset_is_ours(&diagnosis->state->set) && (expect > size || other > size))
@@ -418,8 +424,8 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no leader that the servers agree on");
 	condition_group(diagnosis, condition_is_full, &full);
 	if (full.count > 0) {
-		finding_set_cause(
-		    finding,
+		finding_explain(
+		    finding, CURE_VOLUME_FULL,
 		    "there is no free space on the data volume of %s, and a leader steps down when it cannot write",
 		    group_names(&full));
 		remedy_volumes(diagnosis, &full, finding);
@@ -427,15 +433,16 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	}
 	cause = condition_expired(diagnosis->state);
 	if (cause) {
-		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
+		finding_explain(finding, CURE_CERTIFICATE_EXPIRED,
+		                "%s has expired: the servers cannot connect to each other", cause);
 		remedy_describe_certificates(diagnosis, finding);
 		return;
 	}
 	remedy_errors(finding);
 	if (!explain_bootstrap(diagnosis, finding))
-		finding_guess_network(finding,
-		                      "an election is in progress, or the servers cannot reach each other on port %d",
-		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
+		finding_suspect_network(finding, CURE_RAFT_PORT,
+		                        "an election is in progress, or the servers cannot reach each other on port %d",
+		                        node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 }
 
 /* Returns the address of the leader that a server follows, or NULL if the server reports no leader. */
@@ -477,11 +484,12 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "%s", list);
 	stranger = diagnosis_find_stranger(diagnosis);
 	if (stranger)
-		finding_set_cause(finding, "%s clusters: %s and %s have no Raft peer in common",
-		                  has_third_cluster(diagnosis, stranger) ? "several" : "two", server_name(stranger),
-		                  diagnosis->peers_of->name);
+		finding_explain(finding, CURE_TWO_CLUSTERS, "%s clusters: %s and %s have no Raft peer in common",
+		                has_third_cluster(diagnosis, stranger) ? "several" : "two", server_name(stranger),
+		                diagnosis->peers_of->name);
 	else
-		finding_guess_network(finding, "the leader is changing right now, or the network is partitioned");
+		finding_suspect_network(finding, CURE_RAFT_PORT,
+		                        "the leader is changing right now, or the network is partitioned");
 	if (stranger)
 		remedy_explain(finding); /* The user must choose which cluster's data to keep. */
 	else

@@ -13,10 +13,10 @@
 /* Explains that the member list still has the address of the server's previous pod. */
 static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
-	finding_set_cause(finding,
-	                  "the member list still has the server's old address, %s; the server has not yet joined with "
-	                  "its new address, %s",
-	                  info->member->address, server_address(info->server));
+	finding_explain(finding, CURE_NOT_JOINED,
+	                "the member list still has the server's old address, %s; the server has not yet joined with "
+	                "its new address, %s",
+	                info->member->address, server_address(info->server));
 }
 
 static bool is_servers_address(const struct diagnosis *diagnosis, const char *address)
@@ -96,8 +96,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	if (is_former)
 		set_former_cause(finding, info);
 	else
-		finding_guess_network(
-		    finding, "%sthe network blocks gossip (port %d, TCP and UDP) between its node and the others",
+		finding_suspect_network(
+		    finding, CURE_GOSSIP_PORT,
+		    "%sthe network blocks gossip (port %d, TCP and UDP) between its node and the others",
 		    server_has_settled(diagnosis, info) ? "" : "it has just restarted; or ",
 		    node_addresses_ports_of(info->server->container).gossip);
 	remedy_health(is_former ? "--wait" : "--members", finding);
@@ -162,8 +163,9 @@ static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 	if (server_has_former_entry(info))
 		set_former_cause(finding, info);
 	else
-		finding_guess(finding, "it left because `consul leave` was run, or because it was stopped with "
-		                       "leave_on_terminate enabled; it has not rejoined");
+		finding_suspect(finding, CURE_LEFT_FOR_GOOD,
+		                "it left because `consul leave` was run, or because it was stopped with "
+		                "leave_on_terminate enabled; it has not rejoined");
 	remedy_logs(info, false, finding);
 	return true;
 }
@@ -182,16 +184,19 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_leader)
-		finding_guess(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
-		                       "bootstrap_expect 1");
+		finding_suspect(finding, CURE_TWO_CLUSTERS,
+		                "it leads a separate cluster: it started without data, with `bootstrap` or "
+		                "bootstrap_expect 1");
 	else if (diagnosis_is_stranger(diagnosis, info))
-		finding_set_cause(finding, "two clusters: this server and %s have no Raft peer in common",
-		                  diagnosis->peers_of->name);
+		finding_explain(finding, CURE_TWO_CLUSTERS,
+		                "two clusters: this server and %s have no Raft peer in common",
+		                diagnosis->peers_of->name);
 	else
-		finding_guess_network(finding, "retry_join cannot reach the other servers, or the gossip key, the "
-		                               "datacenter or the TLS settings differ");
+		finding_suspect_network(finding, CURE_NOT_JOINED,
+		                        "retry_join cannot reach the other servers, or the gossip key, the "
+		                        "datacenter or the TLS settings differ");
 	if (diagnosis_is_stranger(diagnosis, info))
-		finding_set_lookup(finding, "kubectl consul explain CON403");
+		remedy_explain(finding);
 	else
 		remedy_logs(info, false, finding);
 	return true;
@@ -431,10 +436,10 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 
 		list = list_names(&comparison.differences);
 		finding = diagnosis_add(diagnosis, FINDING_VIEWS_DISAGREE, NULL, "%s", list);
-		finding_guess_network(finding,
-		                      "the membership changed a few seconds ago; or the network blocks gossip (port "
-		                      "%d, TCP and UDP) between some pods",
-		                      node_addresses_ports_of(diagnosis->state->agent.container).gossip);
+		finding_suspect_network(finding, CURE_GOSSIP_PORT,
+		                        "the membership changed a few seconds ago; or the network blocks gossip (port "
+		                        "%d, TCP and UDP) between some pods",
+		                        node_addresses_ports_of(diagnosis->state->agent.container).gossip);
 		remedy_health("--members", finding);
 		FOR_EACH_SERVER (info, diagnosis)
 			if (info->wanted && explain_left(diagnosis, info, finding))

@@ -142,19 +142,21 @@ static void guess_barrier(const struct diagnosis *diagnosis, struct finding *fin
 		return;
 	if (denied.has_tcp) {
 		text = denied_traffic_text(&denied);
-		finding_guess(finding, "%s", text);
+		finding_suspect(finding, CURE_POLICY_BLOCKS_SERVERS, "%s", text);
 		remedy_policies(diagnosis, &denied.policies, "servers", finding);
 	} else if (selecting.count > 0) {
 		text = list_names(&selecting);
-		finding_guess(finding, "either %s %s, which select%s these pods, or a firewall blocks the traffic",
-		              selecting.count == 1 ? "NetworkPolicy" : "NetworkPolicies", text,
-		              selecting.count == 1 ? "s" : "");
+		finding_suspect(finding, CURE_TRAFFIC_BLOCKED,
+		                "either %s %s, which select%s these pods, or a firewall blocks the traffic",
+		                selecting.count == 1 ? "NetworkPolicy" : "NetworkPolicies", text,
+		                selecting.count == 1 ? "s" : "");
 		remedy_policies(diagnosis, &selecting, NULL, finding);
 	} else if (policies->items) {
-		finding_guess(finding, "a firewall on or between the nodes, or the network plugin, blocks the traffic; "
-		                       "no NetworkPolicy selects these pods");
+		finding_suspect(finding, CURE_TRAFFIC_BLOCKED,
+		                "a firewall on or between the nodes, or the network plugin, blocks the traffic; "
+		                "no NetworkPolicy selects these pods");
 	} else {
-		finding_guess(finding, "a NetworkPolicy, a firewall, or the network plugin");
+		finding_suspect(finding, CURE_TRAFFIC_BLOCKED, "a NetworkPolicy, a firewall, or the network plugin");
 	}
 }
 
@@ -279,13 +281,14 @@ static void check_names(struct diagnosis *diagnosis)
 	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s failed: %s", test->host, test->from,
 	                     test->failure);
 	if (test->is_silent) {
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_DNS_DOWN,
 		    "the cluster DNS is down, or port 53 is blocked; joining by IP address is only a temporary fix");
 		finding_set_lookup(finding, "kubectl get pods -A -l k8s-app=kube-dns -o wide {context}");
 	} else {
-		finding_guess(finding, "the DNS name contains the wrong Service, namespace or cluster domain, or the "
-		                       "pod's dnsPolicy is wrong");
+		finding_suspect(finding, CURE_JOIN_NAME,
+		                "the DNS name contains the wrong Service, namespace or cluster domain, or the "
+		                "pod's dnsPolicy is wrong");
 		finding_set_lookup(finding, "kubectl get services,endpoints {namespace}");
 	}
 }

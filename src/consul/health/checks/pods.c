@@ -1,5 +1,6 @@
 /* Findings 1xx report the problems that Kubernetes shows for the servers' pods. */
 #include "consul/agent/crash.h"
+#include "consul/health/remedies/pod_reasons.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/health/remedies/render.h"
 #include "consul/model/logs/data_too_new.h"
@@ -80,11 +81,13 @@ static void check_missing(struct diagnosis *diagnosis)
 	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "es" : "");
 	group_mark(&group, finding, true);
 	if (set->observed_generation < set->generation)
-		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
-		                           "the change yet");
+		finding_explain(finding, CURE_CONTROLLER_BEHIND,
+		                "the StatefulSet was changed a moment ago, and its controller has not seen "
+		                "the change yet");
 	else
-		finding_guess(finding, "the pod was just deleted, or Kubernetes cannot create it because of a quota, "
-		                       "admission control or Pod Security");
+		finding_suspect(finding, CURE_POD_NOT_CREATED,
+		                "the pod was just deleted, or Kubernetes cannot create it because of a quota, "
+		                "admission control or Pod Security");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -114,7 +117,8 @@ static void check_waiting(struct diagnosis *diagnosis)
 		remedy_parallel(diagnosis, finding);
 		return;
 	}
-	finding_set_cause(finding, "podManagementPolicy is OrderedReady, so Kubernetes creates one pod at a time");
+	finding_explain(finding, CURE_EARLIER_POD,
+	                "podManagementPolicy is OrderedReady, so Kubernetes creates one pod at a time");
 	if (first->server->has_pod)
 		remedy_describe_pod(first, finding);
 	else
@@ -182,26 +186,6 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 	return true;
 }
 
-static const char *unscheduled_cause(const char *message)
-{
-	if (strstr(message, "existing pods anti-affinity"))
-		return "a running pod has a required anti-affinity rule that prevents this pod from running on the "
-		       "same node";
-	if (strstr(message, "anti-affinity") || strstr(message, "topology spread"))
-		return "too few nodes: anti-affinity or topology spread allows only one server per node";
-	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
-		return "its PVC is not bound to a volume: the StorageClass does not exist, or its provisioner fails";
-	if (strstr(message, "free ports"))
-		return "other pods hold a hostPort that the pod needs";
-	if (strstr(message, "Insufficient"))
-		return "no node has enough free CPU or memory for the pod";
-	if (strstr(message, "node affinity") || strstr(message, "node selector"))
-		return "no node has the labels that the pod's nodeSelector or node affinity requires";
-	if (strstr(message, "unschedulable") || strstr(message, "taint"))
-		return "the other nodes are cordoned, or have taints that the pod does not tolerate";
-	return "no node meets the requirements of the pod";
-}
-
 /*
  * Returns the pod's PVC that is most likely to prevent scheduling, or NULL if no PVC of the pod is known. A PVC whose
  * volume is on a deleted node is preferred, followed by a PVC whose volume is on a cordoned node.
@@ -250,8 +234,8 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
 
 	if (claim && claim->node_state == KUBE_NODE_GONE) {
-		finding_set_cause(finding, "its volume is on a node that is no longer in the cluster");
-		finding_set_lookup(finding, "kubectl consul explain node-lost");
+		finding_explain(finding, CURE_VOLUME_NODE, "its volume is on a node that is no longer in the cluster");
+		remedy_explain(finding);
 		remedy_replace(diagnosis, info, finding);
 	} else if (claim && is_cordoned(claim, info)) {
 		_cleanup_free_ char *node = shell_quote(claim->node);
@@ -261,10 +245,12 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 		                  claim->node);
 		finding_set_command(finding, "kubectl uncordon %s {context}", node);
 	} else if (claim && claim->node && claim->node_state == KUBE_NODE_THERE) {
-		finding_set_cause(finding, "its volume is on node %s, which does not accept the pod", claim->node);
+		finding_explain(finding, CURE_VOLUME_NODE, "its volume is on node %s, which does not accept the pod",
+		                claim->node);
 	} else {
-		finding_guess(finding, "its volume is on a node, or in a zone, that accepts no pods because it is "
-		                       "cordoned, full or deleted");
+		finding_suspect(finding, CURE_VOLUME_NODE,
+		                "its volume is on a node, or in a zone, that accepts no pods because it is "
+		                "cordoned, full or deleted");
 		finding_set_lookup(finding, "kubectl get nodes {context}");
 	}
 }
@@ -292,10 +278,13 @@ static bool may_share_nodes(const struct diagnosis *diagnosis, const char *messa
 
 static void advise_on_scheduling(const struct diagnosis *diagnosis, const char *message, struct finding *finding)
 {
-	finding_guess(finding, "%s", unscheduled_cause(message));
+	const struct scheduling_reason *reason = scheduling_reason_of(message);
+
+	finding_suspect(finding, reason->cure, "%s", reason->text);
 	if (may_share_nodes(diagnosis, message)) {
-		finding_guess(finding, "too few nodes: anti-affinity allows only one server per node. Add nodes, or "
-		                       "remove the rule and accept that the failure of one node can stop the cluster");
+		finding_suspect(finding, CURE_TOO_FEW_NODES,
+		                "too few nodes: anti-affinity allows only one server per node. Add nodes, or "
+		                "remove the rule and accept that the failure of one node can stop the cluster");
 		remedy_share_nodes(diagnosis, finding);
 	} else if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim")) {
 		finding_set_lookup(finding, "kubectl get pvc,storageclasses {namespace}");
@@ -330,15 +319,15 @@ static bool lacks_image(const struct server_info *info)
 static void explain_image(const char *message, struct finding *finding)
 {
 	if (message && (strstr(message, "not found") || strstr(message, "manifest unknown")))
-		finding_set_cause(finding, "the registry has no such image or tag");
+		finding_explain(finding, CURE_IMAGE_NAME, "the registry has no such image or tag");
 	else if (message &&
 	         (strstr(message, "unauthorized") || strstr(message, "denied") || strstr(message, "authentication")))
-		finding_guess(finding,
-		              "the registry requires credentials that the pod does not have (imagePullSecrets), "
-		              "or has no such image");
+		finding_suspect(finding, CURE_IMAGE_CREDENTIALS,
+		                "the registry requires credentials that the pod does not have (imagePullSecrets), "
+		                "or has no such image");
 	else
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_IMAGE_PULL,
 		    "the name or tag is wrong, credentials are missing, or the node cannot reach the registry");
 }
 
@@ -412,13 +401,15 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 }
 
 /* Returns the probable cause that the exit code indicates, or NULL if the code indicates none. */
-static const char *guess_of_end(struct kube_exit last)
+static void guess_end(struct kube_exit last, struct finding *finding)
 {
 	if (last.code == 137)
-		return "it was killed (SIGKILL) for lack of memory, by a liveness probe, or by a user";
-	if (last.code == 126 || last.code == 127)
-		return "the command is not in the image, or is not executable";
-	return last.kind == KUBE_EXIT_NORMAL ? "it exited normally, after `consul leave` or a signal" : NULL;
+		finding_suspect(finding, CURE_CONTAINER_KILLED,
+		                "it was killed (SIGKILL) for lack of memory, by a liveness probe, or by a user");
+	else if (last.code == 126 || last.code == 127)
+		finding_suspect(finding, CURE_COMMAND_MISSING, "the command is not in the image, or is not executable");
+	else if (last.kind == KUBE_EXIT_NORMAL)
+		finding_suspect(finding, CURE_CONTAINER_EXITS, "it exited normally, after `consul leave` or a signal");
 }
 
 /*
@@ -429,20 +420,19 @@ static void explain_end(const struct diagnosis *diagnosis, const struct server_i
                         struct finding *finding)
 {
 	const struct server *server = info->server;
-	const char *guess = guess_of_end(kube_exit_last(server->container));
 
 	if (server_is_out_of_memory(info)) {
 		const char *limit = server->container->memory_limit;
 
 		if (limit)
-			finding_set_cause(finding, "its memory limit is too low: %s", limit);
+			finding_explain(finding, CURE_MEMORY_NEAR_LIMIT, "its memory limit is too low: %s", limit);
 		else
-			finding_guess(finding, "its node ran out of memory (the container has no memory limit)");
+			finding_suspect(finding, CURE_MEMORY_NEAR_LIMIT,
+			                "its node ran out of memory (the container has no memory limit)");
 		remedy_memory(diagnosis, info, finding);
 		return;
 	}
-	if (guess)
-		finding_guess(finding, "%s", guess);
+	guess_end(kube_exit_last(server->container), finding);
 	remedy_logs(info, previous, finding);
 }
 
@@ -574,9 +564,9 @@ static void explain_waiting(const struct diagnosis *diagnosis, const struct kube
 		state = xasprintf("; its last termination: %s", end);
 	else if (blocker->running)
 		state = xasprintf("; it has been running for %s", age);
-	finding_set_cause(finding, "Consul starts when the %s %s has %s%s",
-	                  blocker->always ? "sidecar" : "init container", blocker->name,
-	                  blocker->always ? "started up" : "succeeded", state ? state : "");
+	finding_explain(finding, CURE_INIT_CONTAINER, "Consul starts when the %s %s has %s%s",
+	                blocker->always ? "sidecar" : "init container", blocker->name,
+	                blocker->always ? "started up" : "succeeded", state ? state : "");
 }
 
 static void check_not_starting(struct diagnosis *diagnosis)
@@ -586,16 +576,17 @@ static void check_not_starting(struct diagnosis *diagnosis)
 
 	while ((finding = add_alike(diagnosis, FINDING_POD_NOT_STARTING, not_starting, &info))) {
 		if (strstr(not_starting_reason(info), "Config"))
-			finding_guess(finding, "a Secret, ConfigMap or key that the container needs does not exist");
+			finding_suspect(finding, CURE_POD_OBJECT_MISSING,
+			                "a Secret, ConfigMap or key that the container needs does not exist");
 		else if (late_container(info) != info->server->container)
 			explain_waiting(diagnosis, late_container(info), finding);
 		else
-			finding_guess(finding,
-			              "%sKubernetes cannot attach a volume, the network plugin has not assigned an "
-			              "address, or the image is still being pulled",
-			              diagnosis->state->taken_at - info->server->pod.created_at < STARTING_S
-			                  ? "the pod was just created; or "
-			                  : "");
+			finding_suspect(finding, CURE_POD_SETUP,
+			                "%sKubernetes cannot attach a volume, the network plugin has not assigned an "
+			                "address, or the image is still being pulled",
+			                diagnosis->state->taken_at - info->server->pod.created_at < STARTING_S
+			                    ? "the pod was just created; or "
+			                    : "");
 		if (!remedy_create_secrets(diagnosis, finding))
 			remedy_describe_pod(info, finding);
 	}

@@ -80,14 +80,16 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 	                  server_name(info), diagnosis->peers_of->name, list);
 
 	if (info->server->view.peer_count == 0)
-		finding_guess(finding, "it lost its data directory, or the leader's log entries do not reach it");
+		finding_suspect(finding, CURE_RAFT_PORT,
+		                "it lost its data directory, or the leader's log entries do not reach it");
 	else
-		finding_guess_network(finding, "it is lagging, or the leader cannot reach it on port %d",
-		                      node_addresses_ports_of(info->server->container).rpc);
+		finding_suspect_network(finding, CURE_RAFT_PORT,
+		                        "it is lagging, or the leader cannot reach it on port %d",
+		                        node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
 	if (diagnosis_is_stranger(diagnosis, info) || shares_only_addresses(diagnosis, info)) {
-		finding_set_cause(finding, "two clusters: these servers have no Raft peer in common");
-		finding_set_lookup(finding, "kubectl consul explain CON403");
+		finding_explain(finding, CURE_TWO_CLUSTERS, "two clusters: these servers have no Raft peer in common");
+		remedy_explain(finding);
 	}
 	info->explained = true;
 }
@@ -236,15 +238,16 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	finding =
 	    diagnosis_add(diagnosis, FINDING_NOT_IN_RAFT, info, "%s is alive, but not a Raft peer", server_name(info));
 	if (info->server->view.self_known && !info->server->view.self.is_server)
-		finding_set_cause(finding, "its agent runs as a client, without -server");
+		finding_explain(finding, CURE_RUNS_AS_CLIENT, "its agent runs as a client, without -server");
 	else if (shares_bootstrap_mode(diagnosis, info))
-		finding_set_cause(finding,
-		                  "the leader does not add this server, because several servers run in bootstrap mode");
+		finding_explain(finding, CURE_BOOTSTRAP_MODE,
+		                "the leader does not add this server, because several servers run in bootstrap mode");
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else
-		finding_guess(finding, "the leader does not add this server because its datacenter, Raft protocol "
-		                       "version or node ID conflicts with the cluster");
+		finding_suspect(finding, CURE_PEER_CONFLICT,
+		                "the leader does not add this server because its datacenter, Raft protocol "
+		                "version or node ID conflicts with the cluster");
 	if (running_for(diagnosis, info) < STABILIZATION_S)
 		remedy_health("--wait", finding);
 	else
@@ -268,8 +271,8 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *inf
 		                  running_s, running_s > 20 ? "; this period starts again after each election" : "");
 		remedy_health("--wait", finding);
 	} else {
-		finding_guess(
-		    finding,
+		finding_suspect(
+		    finding, CURE_LAG,
 		    "autopilot does not consider it stable: it is lagging, or often loses contact with the leader");
 		remedy_logs(info, false, finding);
 	}
@@ -285,9 +288,10 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_NO_LEADER_KNOWN, info, "%s knows of no leader (%s)",
 	                        server_name(info), raft_role_name(view->self.role));
-	finding_guess_network(finding, "%sit and %s cannot reach each other on port %d",
-	                      running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
-	                      diagnosis->assessment->leader_name, node_addresses_ports_of(info->server->container).rpc);
+	finding_suspect_network(finding, CURE_RAFT_PORT, "%sit and %s cannot reach each other on port %d",
+	                        running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
+	                        diagnosis->assessment->leader_name,
+	                        node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
 	return true;
 }

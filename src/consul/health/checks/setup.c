@@ -49,17 +49,17 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 	finding = diagnosis_add(diagnosis, FINDING_POD_NOT_READY, info,
 	                        "pod %s is not ready, although its Consul server responds", server_name(info));
 	if (server->pod.node_lost) {
-		finding_set_cause(finding,
-		                  "Kubernetes reports the pod's node %s as NotReady: either the node has only just "
-		                  "come back online, or its kubelet has stopped",
-		                  server->pod.node);
+		finding_explain(finding, CURE_NODE_LOST,
+		                "Kubernetes reports the pod's node %s as NotReady: either the node has only just "
+		                "come back online, or its kubelet has stopped",
+		                server->pod.node);
 		remedy_describe_node(info, finding);
 		return true;
 	}
 	if (server->container && server->container->ready && others)
-		finding_set_cause(finding, "another of its containers is not ready: %s", others);
+		finding_explain(finding, CURE_SIDECAR_CRASHING, "another of its containers is not ready: %s", others);
 	else
-		finding_guess(finding, "its readiness probe is failing, or has not succeeded yet");
+		finding_suspect(finding, CURE_PROBE_FAILS, "its readiness probe is failing, or has not succeeded yet");
 	if (other && other->was_terminated)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s", restarts);
 	if (remedy_create_tokens(diagnosis, finding))

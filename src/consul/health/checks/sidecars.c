@@ -68,15 +68,15 @@ bool finding_blame_proxy(const struct diagnosis *diagnosis, struct finding *find
 	    "the proxy %s intercepts the TCP traffic of %s, so a successful connection test proves nothing",
 	    proxy->name, group_names(&group));
 	if (proxy->running)
-		finding_put_cause(finding, CAUSE_GUESS_PROXY,
+		finding_put_cause(finding, CAUSE_GUESS_PROXY, CURE_PROXY_BYPASS,
 		                  "%s breaks the connections between the servers; exclude Consul's ports from the "
 		                  "proxy, or remove it from these pods",
 		                  proxy->name);
 	else
-		finding_put_cause(finding, CAUSE_GUESS_PROXY,
+		finding_put_cause(finding, CAUSE_GUESS_PROXY, CURE_PROXY_DOWN,
 		                  "the connections are redirected to %s, which is not running", proxy->name);
 	if (!finding_has_cure(finding))
-		finding_set_lookup(finding, "kubectl consul explain proxy-intercepts");
+		remedy_explain(finding);
 	return true;
 }
 

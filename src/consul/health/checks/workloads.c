@@ -22,8 +22,9 @@ static void check_too_few_pods(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_POD_MISSING, NULL, "%s %s has %" PRId64 " of %" PRId64 " pods",
 	                        kube_workload_kind(set->workload), set->name, pods, set->replicas);
-	finding_guess(finding, "the pods were just deleted; or Kubernetes cannot create them (quota, admission, Pod "
-	                       "Security): see the events");
+	finding_suspect(finding, CURE_POD_NOT_CREATED,
+	                "the pods were just deleted; or Kubernetes cannot create them (quota, admission, Pod "
+	                "Security): see the events");
 	remedy_describe_set(diagnosis, finding);
 }
 

@@ -288,10 +288,10 @@ static bool blame_old_rule(struct comparison *comparison)
 	group_add_old_pods(&old, diagnosis);
 	if (old.count == 0)
 		return false;
-	finding_set_cause(finding,
-	                  "the required anti-affinity was changed in the pod template, but %s still %s the old rule; "
-	                  "while a pod with that rule runs, no other server can be scheduled on its node",
-	                  group_names(&old), old.count == 1 ? "has" : "have");
+	finding_explain(finding, CURE_OLD_ANTI_AFFINITY,
+	                "the required anti-affinity was changed in the pod template, but %s still %s the old rule; "
+	                "while a pod with that rule runs, no other server can be scheduled on its node",
+	                group_names(&old), old.count == 1 ? "has" : "have");
 	remedy_renew_all_pods(diagnosis, &old, finding);
 	return true;
 }

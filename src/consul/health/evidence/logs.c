@@ -19,13 +19,13 @@ static void take_sign(const struct diagnosis *diagnosis, const struct log_patter
 	const struct cluster_state *state = diagnosis->state;
 	/* A pattern with a fix is about the server's token, which the chart's ACL job sets at partition 0. */
 	const bool has_job = state->token.source == TOKEN_FOUND && state->set.partition == 0;
-	_cleanup_free_ char *upgrade = sign->cure && has_job ? owner_advice_reapply(state) : NULL;
+	_cleanup_free_ char *upgrade = sign->command && has_job ? owner_advice_reapply(state) : NULL;
 
 	if (sign->is_guess && finding->basis == CAUSE_GUESS_PROXY)
 		return;
-	finding_put_cause(finding, sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", sign->cause);
-	if (sign->cure && statefulset_is_ours(&diagnosis->state->set))
-		remedy_plugin(diagnosis, sign->cure, finding);
+	finding_put_cause(finding, sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, sign->cure, "%s", sign->cause);
+	if (sign->command && statefulset_is_ours(&diagnosis->state->set))
+		remedy_plugin(diagnosis, sign->command, finding);
 	else if (upgrade)
 		finding_set_command(finding, "%s", upgrade);
 	else
@@ -205,7 +205,7 @@ void evidence_of_logs(struct diagnosis *diagnosis)
 	log_quotes_add_servers(&quotes, diagnosis);
 	ARRAY_FOR_EACH (quote, quotes.items, quotes.count) {
 		const struct log_group *group = quote->latest;
-		bool stands_alone = group->sign && group->sign->cure;
+		bool stands_alone = group->sign && group->sign->command;
 		struct finding *finding = stands_alone ? NULL : finding_for(diagnosis, quote);
 		bool is_own = !finding && quote->goes_on && !is_reported(diagnosis, group) &&
 		              !is_explained(diagnosis, &quotes, group->words) &&

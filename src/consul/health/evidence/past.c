@@ -95,8 +95,8 @@ static void blame_rollout(struct diagnosis *diagnosis)
 			continue;
 		is_disrupted |= !finding_has_class(finding_root(diagnosis, finding), CLASS_KEEPS_APART | CLASS_OF_EXIT);
 		if (finding->basis == CAUSE_GUESS_NETWORK)
-			finding_guess(finding,
-			              "the servers have not yet adopted the address of a pod that was just replaced");
+			finding_suspect(finding, CURE_NEW_ADDRESS,
+			                "the servers have not yet adopted the address of a pod that was just replaced");
 	}
 	if (is_disrupted && stops_abruptly && state->server_count > 1)
 		strv_add(

@@ -6,6 +6,7 @@
 
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/evidence/pod_spec.h"
+#include "consul/health/remedies/pod_reasons.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/tls/encryption.h"
@@ -126,7 +127,7 @@ static bool blame_webhook(const struct diagnosis *diagnosis, const struct server
 		return false;
 	advice = webhook_advice_for(&rejection, finding->target,
 	                            !server->other && statefulset_is_ours(&diagnosis->state->set));
-	finding_set_cause(finding, "%s", advice.text);
+	finding_explain(finding, CURE_ADMISSION_DENIED, "%s", advice.text);
 	finding_put_command(finding, !advice.is_fix, "%s", advice.command);
 	return true;
 }
@@ -147,7 +148,8 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 		strv_add(&reasons, event->reason);
 		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes reports (%s, %s ago): %s", event->reason, age,
 		                     event->message);
-		if (finding_take_as_cause(finding) && !blame_webhook(diagnosis, server, event, finding))
+		if (finding_take_as_cause(finding, cure_for_pod(event->message)) &&
+		    !blame_webhook(diagnosis, server, event, finding))
 			advise(diagnosis, info, event, finding);
 	}
 }
@@ -218,7 +220,7 @@ static void quote_consul(const struct diagnosis *diagnosis, const struct server_
 		finding_add_evidence(finding, EVIDENCE_LOG, "Consul reports: %s", words);
 		if (was_stopped_by_probe(diagnosis->state, server))
 			return;
-		(void)finding_take_as_cause(finding);
+		(void)finding_take_as_cause(finding, CURE_CONSUL_EXITS);
 		look_up(diagnosis, server, server->container, words, finding);
 	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
 		finding_add_container_quote(finding, quote);

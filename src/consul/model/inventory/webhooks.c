@@ -42,6 +42,7 @@ static struct inventory_webhook webhook_of(const cJSON *json, const struct webho
 		.name = str_visible(json_string_at(json, "name"), 0),
 		.injector_namespace = xstrdup_null(place),
 		.fails_closed = !str_equal(json_string_at(json, "failurePolicy"), "Ignore"),
+		.has_ca_bundle = !str_is_empty(json_string_at(json, "clientConfig.caBundle")),
 		.lacks_injector = str_equal(place, home) && service && input->deployments &&
 		                  !has_injector(input->deployments, place) && is_unserved(input, service),
 		.blocks_servers = input->namespace_object &&

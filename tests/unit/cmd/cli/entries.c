@@ -64,8 +64,10 @@ Test(entries, a_cure_is_a_row_and_a_part_of_its_finding)
 
 	expect_made("findings", markdown, 0, "\"x\\n\\n-- B --\\n\\ny\\n\\n    z\\n\\n-- D --\\n\\nw\" },");
 	expect_made("cures", markdown, 0,
-	            "{ CURE_B_C, \"b-c\", \"B\", FINDING_A, \"y\\n\\n    z\" },\n"
-	            "\t{ CURE_DE, \"de\", \"D\", FINDING_A, \"w\" },");
+	            "{ CURE_B_C, \"b-c\", \"B\", \"y\\n\\n    z\" },\n"
+	            "\t{ CURE_DE, \"de\", \"D\", \"w\" },");
+	expect_made("cures", "## CON001 a-b (info): A\n<!-- classes: one-cure -->\nx\n", 0,
+	            "{ CURE_A_B, \"a-b\", NULL, NULL },");
 }
 
 Test(entries, a_malformed_one_is_an_error_with_its_line)

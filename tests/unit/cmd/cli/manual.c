@@ -7,7 +7,7 @@
 #include "cmd/cmd.h"
 #include "cmd/cli/roff.h"
 #include "cmd/cli/manual.h"
-#include "consul/health/finding.h"
+#include "consul/health/cure.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "consul/model/settings/shell_parse.h"
@@ -178,8 +178,11 @@ Test(manual, no_name_means_two_things)
 	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		cr_expect_null(finding_kind_find(page->name), "%s", page->name);
 		cr_expect_null(glossary_find(page->name), "%s", page->name);
+		cr_expect_null(cure_find(page->name), "%s", page->name);
 		cr_expect_eq(manual_find(page->name), page);
 	}
+	for (const struct glossary_word *word = glossary; word->name; word++)
+		cr_expect_null(cure_find(word->name), "%s", word->name);
 }
 
 /* ------------------------------------------------------------------------------------------- links */

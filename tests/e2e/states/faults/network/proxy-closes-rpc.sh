@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON402
-says=(2 'istio-proxy intercepts .* proves nothing .* guess istio-proxy breaks' 'next kubectl consul explain proxy-intercepts')
+says=(2 'istio-proxy intercepts .* proves nothing .* guess istio-proxy breaks' 'next kubectl consul explain proxy-bypass')
 also=CON324
 
 make_state() {

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON314
-says=(2 'redirected to linkerd-proxy, which is not running' 'next kubectl consul explain proxy-intercepts'
+says=(2 'redirected to linkerd-proxy, which is not running' 'next kubectl consul explain proxy-down'
 	'consul-0 (CrashLoopBackOff|Error) alive [^.]+[.][0-9.]+ [1-9]' 'CON141 container linkerd-proxy .* error: no identity')
 also='CON141 CON324'
 
