@@ -145,7 +145,8 @@ static int decode_plugin(const cJSON *exec, const char *file, const char *user, 
 		return missing("command", user, err);
 	if (!plugin->api_version)
 		return missing("apiVersion", user, err);
-	if (read_interactive(exec, user, plugin, err) < 0 || check_version(plugin, err) < 0)
+	/* The version decides which fields are required. */
+	if (check_version(plugin, err) < 0 || read_interactive(exec, user, plugin, err) < 0)
 		return -1;
 	resolve_command(plugin, file);
 	return 0;
