@@ -13,7 +13,7 @@
 /*
  * Decodes the text and appends the bytes to `out`. The text must use the standard alphabet with padding. Line breaks
  * are ignored. Invalid text fails with ERR_INVALID and Go's message "illegal base64 data at input byte N". Fails with
- * ERR_TOO_LARGE if the result exceeds out->max. After a failure, `out` may contain partial data.
+ * ERR_TOO_LARGE if the result exceeds out->max.
  */
 int base64_decode(const char *text, struct buf *out, struct err *err) __attribute__((warn_unused_result, nonnull));
 
