@@ -55,12 +55,6 @@ int clock_parse_rfc3339(const char *text, int64_t *ret_wall_s) __attribute__((wa
  */
 const char *clock_scan_ms(const char *text, int64_t *ret_wall_ms) __attribute__((warn_unused_result));
 
-/*
- * Converts an HTTP date such as "Wed, 01 May 2024 10:00:00 GMT" (RFC 9110, section 5.6.7) to seconds since 1970.
- * Returns -1 if the text is invalid.
- */
-int clock_parse_http_date(const char *text, int64_t *ret_wall_s) __attribute__((warn_unused_result));
-
 #define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
 /* Formats seconds since 1970 as a new string, such as "2024-05-01T10:00:00Z". */

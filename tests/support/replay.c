@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <time.h>
 #include <zlib.h>
 
 #include "util/base64.h"
@@ -152,10 +153,12 @@ static void join_log(cJSON *answer, const char *order)
 /* Puts the times, the counters and the order of the logs back into the answers. */
 static void fill_part(cJSON *part, const cJSON *entries)
 {
+	struct tm utc = { 0 };
 	int64_t date;
 
-	if (clock_parse_http_date(json_string_at(part, "date"), &date) < 0)
+	if (!strptime(json_string_or(part, "date", ""), "%a, %d %b %Y %T GMT", &utc))
 		abort();
+	date = timegm(&utc);
 	JSON_FOR_EACH (entry, entries) {
 		cJSON *answer = json_member(json_member(part, "answers"), entry->string);
 		struct measured measured = { .date = date };

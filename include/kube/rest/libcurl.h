@@ -10,6 +10,7 @@
 #define KUBE_LIBCURL_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <curl/curl.h>
 
@@ -25,7 +26,7 @@
 	X(easy_send) X(easy_strerror) X(multi_init) X(multi_setopt)                   \
 	X(multi_add_handle) X(multi_remove_handle) X(multi_socket_action) X(multi_info_read)        \
 	X(multi_cleanup) X(share_init) X(share_setopt) X(share_cleanup) X(slist_append)             \
-	X(slist_free_all) X(version_info)
+	X(slist_free_all) X(version_info) X(getdate)
 
 struct libcurl {
 #define LIBCURL_MEMBER(function) __typeof__(&curl_##function) function;
@@ -40,6 +41,9 @@ extern const struct libcurl *curl;
  * Loads and initializes libcurl. Later calls do nothing. Fails with ERR_FAILED and a hint if libcurl is not installed.
  */
 int libcurl_load(struct err *err) __attribute__((warn_unused_result));
+
+/* Converts an HTTP date to seconds since 1970. Returns 0 if the text is invalid. */
+int64_t libcurl_date(const char *text);
 
 /* Appends a copy of the line to the list. */
 void libcurl_append(struct curl_slist **list, const char *line);

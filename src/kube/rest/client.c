@@ -366,8 +366,8 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *context)
 	if (warning)
 		kube_warning_parse(warning, &request->client->warnings);
 	date = header_value(bytes, length, "date:");
-	if (date && clock_parse_http_date(date, &request->call->answered_at) < 0)
-		request->call->answered_at = 0;
+	if (date)
+		request->call->answered_at = libcurl_date(date);
 	return length;
 }
 

@@ -157,6 +157,13 @@ int libcurl_load(struct err *err)
 	return 0;
 }
 
+int64_t libcurl_date(const char *text)
+{
+	const time_t date = curl->getdate(text, NULL);
+
+	return date < 0 ? 0 : date;
+}
+
 void libcurl_append(struct curl_slist **list, const char *line)
 {
 	struct curl_slist *longer = curl->slist_append(*list, line);

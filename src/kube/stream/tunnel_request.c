@@ -39,9 +39,8 @@ static void read_retry_after(struct tunnel_request *request, const char *line, s
 static int64_t date_in(const char *line, size_t length)
 {
 	_cleanup_free_ char *text = str_trim(line + strlen("Date:"), length - strlen("Date:"));
-	int64_t at;
 
-	return clock_parse_http_date(text, &at) == 0 ? at : 0;
+	return libcurl_date(text);
 }
 
 static size_t on_header(char *line, size_t size, size_t count, void *context)

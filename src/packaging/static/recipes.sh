@@ -105,7 +105,7 @@ build_curl() {
 	local off=() feature
 	for feature in ftp file ldap ldaps rtsp dict telnet tftp pop3 imap smb smtp gopher mqtt manual docs \
 		libcurl-option unix-sockets ntlm kerberos-auth negotiate-auth aws tls-srp cookies alt-svc hsts doh mime \
-		dateparse netrc progress-meter dnsshuffle get-easy-options headers-api shared debug curldebug sspi \
+		netrc progress-meter dnsshuffle get-easy-options headers-api shared debug curldebug sspi \
 		ares openssl-auto-load-config versioned-symbols socketpair ipfs form-api websockets; do
 		off+=("--disable-$feature")
 	done
