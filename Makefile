@@ -63,10 +63,10 @@ ifeq ($(shell uname -s),Darwin)
 BREW          := $(shell brew --prefix)
 # The plugin shares parsed certificates with libcurl, so it uses the OpenSSL that Homebrew's curl depends on.
 CURL_OPENSSL  := $(lastword openssl $(filter openssl@%,$(shell brew deps --direct curl)))
-KEGS          := $(foreach keg,$(CURL_OPENSSL) curl zlib,$(BREW)/opt/$(keg)/lib)
+KEGS          := $(foreach keg,$(CURL_OPENSSL) curl zlib libarchive,$(BREW)/opt/$(keg)/lib)
 PKG_CONFIG    := PKG_CONFIG_PATH=$(subst $() ,:,$(KEGS:%=%/pkgconfig)) pkg-config
 SYSTEM_CFLAGS := -I$(BREW)/include
-SYSTEM_LIBS   := -L$(BREW)/lib
+SYSTEM_LIBS   := -L$(BREW)/lib -liconv
 SYSTEM_HARDEN :=
 LINK_ALL      := -Wl,-dead_strip_dylibs $(KEGS:%=-Wl,-rpath,%)
 LINK_RELEASE  := $(LINK_ALL)
@@ -79,7 +79,7 @@ LINK_ALL      := -Wl,--as-needed
 LINK_RELEASE  := -pie -Wl,-z,relro,-z,now $(LINK_ALL)
 endif
 
-PACKAGES      := libcurl libcjson yaml-0.1 openssl zlib
+PACKAGES      := libcurl libcjson yaml-0.1 openssl zlib libarchive
 PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags $(PACKAGES) 2>/dev/null) $(SYSTEM_CFLAGS)
 LIBS          := $(shell $(PKG_CONFIG) --libs libcjson yaml-0.1 libcrypto zlib 2>/dev/null) $(SYSTEM_LIBS) -lwslay -lm
 
@@ -114,10 +114,11 @@ endif
 override CC   := $(LIBRARIES)/bin/cc
 override AR   := $(LIBRARIES)/bin/ar
 PKG_CFLAGS    := -DKUBECTL_CONSUL_STATIC -DCURL_STATICLIB -DNGHTTP2_STATICLIB
-LIBS          := -lcurl -lnghttp2 -lssl -lcrypto -lcjson -lyaml -lwslay -lz -lm
+LIBS          := -lcurl -lnghttp2 -lssl -lcrypto -lcjson -lyaml -lwslay -larchive -llzma -lzstd -lbz2 -lz -lm
 OPTIMIZE      := -O2 $(HARDENING) -g0 -ffunction-sections -fdata-sections
 ifneq ($(filter darwin-%,$(PLATFORM)),)
 OPTIMIZE      := $(filter-out $(SYSTEM_HARDEN),$(OPTIMIZE))
+LIBS          += -liconv
 LINK          := -Wl,-dead_strip -Wl,-S
 else
 # Nothing unwinds the stack, and the program has no symbols for a debugger. For arm64 gcc needs both flags.

@@ -13,6 +13,18 @@
 int encoding_to_utf8(struct buf *text, struct err *err) __attribute__((warn_unused_result, nonnull));
 
 /*
+ * Returns "UTF-16LE" or "UTF-16BE" if the text starts with such a byte order mark, or has a zero byte in each of its
+ * first two characters. Otherwise, returns NULL.
+ */
+const char *encoding_utf16_name(const char *text, size_t length);
+
+/*
+ * Appends the text, whose encoding has a name from encoding_utf16_name, to `out` in UTF-8. Stops before an invalid or
+ * incomplete character, and returns the number of bytes that were converted. Does not modify the text.
+ */
+size_t encoding_convert(const char *name, char *text, size_t length, struct buf *out) __attribute__((nonnull));
+
+/*
  * Returns the typographic quotation mark at the start of the text as a static string, or NULL if there is none. Word
  * processors substitute such marks for " and '.
  */

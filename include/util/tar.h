@@ -36,7 +36,6 @@ struct tar {
 	const struct tar_events *events;
 	void *context;
 	bool has_directories; /* If true, a directory is reported as an entry without data. Otherwise, it is an error. */
-	bool has_any_type;    /* If true, links and all other types of entries are also reported like files. */
 	enum tar_state state; /* TAR_END once the archive is complete. */
 	enum tar_kind kind;
 	bool had_zero_block;

@@ -1,6 +1,8 @@
 #include "util/encoding.h"
 
+#include <iconv.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
 #include "util/mem.h"
@@ -23,42 +25,35 @@ const char *encoding_curly_quote(const char *text, size_t length)
 
 /* ------------------------------------------------------------------------------------------- UTF-16 */
 
-/*
- * Returns true if the text is UTF-16. It is recognized by a byte order mark, or by a zero byte in each of the first two
- * characters.
- */
-static bool is_utf16(const unsigned char *bytes, size_t length, bool *ret_big)
+const char *encoding_utf16_name(const char *text, size_t length)
 {
-	*ret_big = length >= 2 && (bytes[0] == 0xfe || bytes[0] == 0);
-	if (length < 2)
-		return false;
-	if ((bytes[0] == 0xff && bytes[1] == 0xfe) || (bytes[0] == 0xfe && bytes[1] == 0xff))
-		return true;
-	return length >= 4 && !bytes[0] != !bytes[1] && !bytes[0] == !bytes[2] && !bytes[1] == !bytes[3];
+	if (length >= 2 && memcmp(text, "\xff\xfe", 2) == 0)
+		return "UTF-16LE";
+	if (length >= 2 && memcmp(text, "\xfe\xff", 2) == 0)
+		return "UTF-16BE";
+	if (length >= 4 && text[0] && !text[1] && text[2] && !text[3])
+		return "UTF-16LE";
+	if (length >= 4 && !text[0] && text[1] && !text[2] && text[3])
+		return "UTF-16BE";
+	return NULL;
 }
 
-static unsigned unit_at(const unsigned char *at, bool big)
+size_t encoding_convert(const char *name, char *text, size_t length, struct buf *out)
 {
-	return big ? (unsigned)at[0] << 8 | at[1] : (unsigned)at[1] << 8 | at[0];
-}
+	iconv_t converter = iconv_open("UTF-8", name);
+	const size_t size = 2 * length + 1;
+	_cleanup_free_ char *converted = xmalloc(size);
+	char *end = converted;
+	size_t left = length, room = size;
 
-static int convert_utf16(const struct buf *text, bool big, struct buf *out, struct err *err)
-{
-	const unsigned char *at = (const unsigned char *)text->data, *end = at + text->len;
-
-	for (; end - at >= 2; at += 2) {
-		unsigned unit = unit_at(at, big), next = end - at >= 4 ? unit_at(at + 2, big) : 0;
-
-		if (unit >= 0xd800 && unit < 0xdc00 && next >= 0xdc00 && next < 0xe000) {
-			buf_add_utf8(out, 0x10000 + ((unit - 0xd800u) << 10) + (next - 0xdc00u));
-			at += 2;
-		} else if (unit == 0 || (unit >= 0xd800 && unit < 0xe000)) {
-			break;
-		} else {
-			buf_add_utf8(out, unit);
-		}
-	}
-	return at == end ? 0 : err_set(err, ERR_INVALID, "the text is invalid UTF-16: " TEXT_IN_LINE);
+	if ((intptr_t)converter == -1)
+		return 0;
+	iconv(converter, &text, &left, &end, &room);
+	iconv_close(converter);
+	if (buf_add(out, converted, size - room) < 0)
+		left = length;
+	mem_wipe(converted, size - room);
+	return length - left;
 }
 
 /* -------------------------------------------------------------------------------------------- UTF-8 */
@@ -111,16 +106,16 @@ static void simplify(struct buf *text)
 
 int encoding_to_utf8(struct buf *text, struct err *err)
 {
-	bool big;
+	const char *utf16 = encoding_utf16_name(text->data, text->len);
 
-	if (text->len == 0)
-		return 0;
-	if (is_utf16((const unsigned char *)text->data, text->len, &big)) {
+	if (utf16) {
 		struct buf converted = { .max = BUF_TEXT_MAX, .secret = text->secret };
 
-		if (convert_utf16(text, big, &converted, err) < 0) {
+		/* UTF-32 starts like UTF-16, but would be converted to text with NUL characters. */
+		if (encoding_convert(utf16, text->data, text->len, &converted) < text->len ||
+		    strlen(buf_text(&converted)) < converted.len) {
 			buf_release(&converted);
-			return -1;
+			return err_set(err, ERR_INVALID, "the text is invalid UTF-16: " TEXT_IN_LINE);
 		}
 		converted.max = converted.len > text->max ? converted.len : text->max;
 		buf_release(text);

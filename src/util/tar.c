@@ -152,7 +152,7 @@ static int begin_file(struct tar *tar, uint64_t size, struct err *err)
 	_cleanup_free_ char *name = tar->next_name ? TAKE(tar->next_name) : read_name(tar->block);
 
 	tar->kind = TAR_FILE;
-	if (!tar->has_any_type && tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0' &&
+	if (tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0' &&
 	    !(tar->has_directories && tar->block[TYPE_AT] == '5'))
 		return err_set(err, ERR_INVALID, "the tar archive contains \"%s\", which is not a regular file", name);
 	if (tar->has_next_size)

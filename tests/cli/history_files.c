@@ -441,15 +441,15 @@ Test(history_files, explains_why_it_cannot_use_a_file)
 		{ ".", "found no log line of Consul in . " },
 		{ "empty", "found no log line of Consul in empty" },
 		{ "binary", "found no log line of Consul in binary" },
-		{ "empty.zip", "unzip empty.zip -d unzipped" },
-		{ "log.xz", "gzip -dcf log.xz | xz -d | kubectl consul history -" },
+		{ "empty.zip", "empty.zip is damaged or incomplete" },
+		{ "log.xz", "log.xz is damaged or incomplete" },
 		{ "log.yaml", "gzip -dcf log.yaml | yq -r @json | kubectl consul history -" },
 	};
 
 	append("empty", "");
 	append_bytes("binary", "\177ELF\0\1\033[2J\xff\n", 12);
-	append("empty.zip", "PK\3\4");
-	append("log.xz", "\3757zXZ");
+	append("empty.zip", "PK\3\4 cut off");
+	append_bytes("log.xz", "\3757zXZ\0 cut off", 14);
 	append("log.yaml", "---\ntextPayload: '" AT "[INFO]  agent: Synced\n  node info'\n");
 	ARRAY_FOR_EACH (item, cases, ARRAY_SIZE(cases)) {
 		_cleanup_result_ struct run_result result;
@@ -616,6 +616,42 @@ Test(history_files, reads_folders_and_archives)
 	                     "consul history logs",
 	                     "tar -cf logs.tar logs/*; kubectl consul history logs.tar",
 	                     "gzip logs/*.log; tar -czf - logs/* | kubectl consul history -"));
+}
+
+Test(history_files, reads_zip_xz_and_bzip2)
+{
+	expect_scripts(WORDS("python3 -m zipfile -c logs.zip consul-?.log; kubectl consul history logs.zip",
+	                     "python3 -m tarfile -c logs.tar.bz2 consul-?.log; kubectl consul history - <logs.tar.bz2",
+	                     "for log in consul-?.log; do\n"
+	                     "  python3 -c 'import lzma, sys; "
+	                     "sys.stdout.buffer.write(lzma.compress(sys.stdin.buffer.read()))' <$log >$log.xz\n"
+	                     "done; kubectl consul history consul-?.log.xz"));
+}
+
+/* The frame has one block without compression (RFC 8878, section 3.1.1). */
+Test(history_files, reads_zstd)
+{
+	_cleanup_free_ char *text = story_text();
+	const size_t block = strlen(text) << 3 | 1;
+	const unsigned char header[] = {
+		0x28, 0xb5, 0x2f, 0xfd, 0, 0x38, block & 0xff, block >> 8 & 0xff, block >> 16 & 0xff
+	};
+
+	append_bytes("all.zst", header, sizeof(header));
+	append("all.zst", text);
+	expect_story(history_of(WORDS("all.zst"), NULL), false, "zstd");
+}
+
+Test(history_files, reads_a_log_that_starts_with_the_zeros_of_logrotate)
+{
+	expect_scripts(WORDS("(head -c 2048 /dev/zero; cat all) | kubectl consul history -"));
+}
+
+Test(history_files, warns_of_a_wrong_gzip_checksum)
+{
+	write_story();
+	expect_warning("(gzip <all | head -c -8; printf 12345678) | kubectl consul history -", "stdin is damaged");
+	expect_warning("(tar -czf - all | head -c -8; printf 12345678) | kubectl consul history -", "stdin is damaged");
 }
 
 Test(history_files, reads_only_the_logs_of_a_report)

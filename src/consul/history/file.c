@@ -5,19 +5,15 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <unistd.h>
-#define ZLIB_CONST
-#include <zlib.h>
 
 #include "consul/history/scan.h"
+#include "util/encoding.h"
 #include "util/file.h"
 #include "util/format.h"
-#include "util/tar.h"
+#include "util/unpack.h"
 
-#define PIECE_BYTES ((size_t)128 * 1024)
 #define BLOCK_BYTES ((size_t)16 * 1024)
-#define NESTING_MAX 3 /* Enough for a compressed archive of compressed files. */
 #define ADVICE      "export Consul's whole lines with RFC 3339 times, as kubectl logs and journalctl -o short-iso do"
-#define UNZIP       "save a spreadsheet as CSV, or run:\n  unzip %s -d unzipped && kubectl consul history unzipped"
 
 /* These formats need another program. The first match counts. The filters keep the names of the pods. */
 static const struct {
@@ -25,10 +21,6 @@ static const struct {
 	/* Joined: the first line is "{", or has several entries. */
 	enum { ALWAYS, IF_JOINED, IF_JOINED_AND_PIPED, IF_NO_ENTRY } condition;
 } formats[] = {
-	{ "PK\3\4*", "a zip archive or a spreadsheet", NULL, ALWAYS },
-	{ "\3757zXZ*", "compressed with xz", "xz -d", ALWAYS },
-	{ "\x28\xb5\x2f\xfd*", "compressed with zstd", "zstd -d", ALWAYS },
-	{ "BZh*", "compressed with bzip2", "bzip2 -d", ALWAYS },
 	{ "---\n[a-z]*", "in YAML", "yq -r @json", ALWAYS },
 	{ "events:\n- *", "in YAML", "yq -r '.events[] | @json'", ALWAYS },
 	{ "[[][[{\"\n]*", "a JSON array", "jq -rc '.[]'", ALWAYS },
@@ -54,27 +46,16 @@ struct reading {
 	struct history *history;
 	int input_fd, interrupt_fd;
 	struct strv *without_log; /* The files that have no line of Consul. */
-	struct err refusal;       /* Why a file that the user named cannot be read. */
+	bool is_in_folder;        /* The user named the folder of the current file. */
 };
 
-/* A file's first chunk decides whether it is a log, or is in gzip or tar format and contains further files. */
+/* The state of one log between its chunks. */
 struct file {
-	struct reading *reading;
-	char *name;
-	int nesting;
-	bool is_member; /* The user named its folder or archive, which can contain other files than logs. */
-	enum { FILE_NEW, FILE_GZIP, FILE_TAR, FILE_LOG, FILE_SKIPPED } kind;
-	bool is_damaged, follows_return, is_in_color;
-	struct file *inner;
-	z_stream zlib; /* util/gzip_stream.h accepts only one member, but log shippers append one for each batch. */
-	int zlib_status;
-	struct tar tar;
+	bool follows_return, is_in_color;
 	struct log_scan *scan;
 };
 
-static void feed_file(struct file *file, const char *data, size_t length);
-
-/* Without its NUL bytes, the UTF-16 that PowerShell writes is ASCII. A file that logrotate truncated has them too. */
+/* Removes colors and carriage returns, and the NUL bytes in a file that logrotate has truncated. */
 static size_t clean(struct file *file, const char *data, size_t length, char *out)
 {
 	size_t kept = 0;
@@ -115,8 +96,10 @@ static void feed_text(struct file *file, const char *data, size_t length)
 }
 
 /* Fails if the first chunk shows a format that needs another program. The hint converts the file. */
-static int check_format(const char *path, const char *data, size_t length, struct err *err)
+static int check_format(const struct unpacked *unpacked, bool is_utf16, const char *data, size_t length,
+                        struct err *err)
 {
+	const char *path = unpacked->name;
 	char head[BLOCK_BYTES + 1] = "";
 	_cleanup_free_ char *first = NULL, *quoted = shell_quote(str_equal(path, "stdin") ? "FILE" : path);
 	const char *text = head;
@@ -124,7 +107,7 @@ static int check_format(const char *path, const char *data, size_t length, struc
 	bool is_joined;
 
 	clean(&(struct file){ 0 }, data, length < BLOCK_BYTES ? length : BLOCK_BYTES, head);
-	text += strspn(head, "\xef\xbb\xbf\xfe\xff\n"); /* Skips a byte order mark. */
+	text += strspn(head, "\xef\xbb\xbf\n"); /* Skips a byte order mark. */
 	first = xstrndup(text, strcspn(text, "\n"));
 	is_joined = str_equal(first, "{") || log_has_several_entries(first);
 	ARRAY_FOR_EACH (format, formats, ARRAY_SIZE(formats)) {
@@ -134,10 +117,9 @@ static int check_format(const char *path, const char *data, size_t length, struc
 		    (format->condition == IF_JOINED_AND_PIPED && !(is_joined && str_equal(path, "stdin"))))
 			continue;
 		err_set(err, ERR_INVALID, "cannot read %s, because it is %s", path, format->name);
-		if (!format->filter)
-			return err_hint(err, UNZIP, quoted);
-		return err_hint(err, "convert it first:\n  gzip -dcf %s%s | %s | kubectl consul history -", quoted,
-		                *head == '\xff' ? " | iconv -f UTF-16 -t UTF-8" : "", format->filter);
+		return err_hint(err, "convert it first:\n  %s -dcf %s%s | %s | kubectl consul history -",
+		                unpacked->compression ? unpacked->compression : "gzip", quoted,
+		                is_utf16 ? " | iconv -f UTF-16 -t UTF-8" : "", format->filter);
 	}
 	return 0;
 }
@@ -156,7 +138,7 @@ static char *agent_name(const char *path)
 	           *pod = NULL;
 	_cleanup_free_ char *stem = NULL, *folders = xstrndup(path, (size_t)(name - path));
 
-	while (!matches(end, WORDS("", ".log*", ".txt*", ".json*", ".csv*", ".gz", "[-._]prev*",
+	while (!matches(end, WORDS("", ".log*", ".txt*", ".json*", ".csv*", ".gz", ".xz", ".zst", ".bz2", "[-._]prev*",
 	                           "-[12][0-9][0-9][0-9][-0-9][0-9]*")))
 		end++;
 	stem = xstrndup(name, (size_t)(end - name));
@@ -169,141 +151,88 @@ static char *agent_name(const char *path)
 	return pod ? xstrdup(pod) : xstrndup(path, (size_t)(end - path));
 }
 
-static struct file *new_file(struct reading *reading, const char *name, int nesting, bool is_member)
+/* The other files of the plugin's own report only quote the logs. XML files are the parts of a spreadsheet. */
+static bool is_skipped_member(const char *name)
 {
-	struct file *file = xcalloc(1, sizeof(*file));
-
-	*file = (struct file){ reading, str_visible(name, 0), nesting, is_member, .kind = FILE_NEW };
-	/* The other files of the plugin's own report only quote the logs. */
-	if (is_member && matches(name, WORDS("*consul-report-*/*")) && !str_ends_with(name, ".log"))
-		file->kind = FILE_SKIPPED;
-	return file;
+	return str_ends_with(name, ".xml") ||
+	       (matches(name, WORDS("*consul-report-*/*")) && !str_ends_with(name, ".log"));
 }
 
-/* Ends and frees the file. Damage is reported for the innermost file that it has cut off. */
-static void finish_file(struct file *file)
+/* Consumes the next chunk, and sets *ret_text to it. UTF-16 is converted into `converted`. Returns 0 at the end. */
+static size_t next_text(struct unpacked *unpacked, const char *utf16, struct buf *converted, const char **ret_text)
 {
-	file->is_damaged |= (file->kind == FILE_GZIP && file->zlib_status != Z_STREAM_END) ||
-	                    (file->kind == FILE_TAR && file->tar.state != TAR_END);
-	if (file->scan ? !log_scan_finish_file(file->scan, file->is_damaged, file->is_member)
-	               : file->kind == FILE_NEW && !file->is_member)
-		strv_add(file->reading->without_log, file->name);
-	if (file->inner) {
-		file->inner->is_damaged |= file->is_damaged;
-		finish_file(file->inner);
-	} else if (file->is_damaged) {
-		strv_addf(&file->reading->history->caveats, "%s is damaged or incomplete, so its end was not read",
-		          file->name);
+	char *data;
+	size_t length = unpack_peek(unpacked, &data);
+
+	*ret_text = data;
+	if (!utf16 || length == 0) {
+		unpack_consume(unpacked, length);
+		return length;
 	}
-	inflateEnd(&file->zlib);
-	tar_release(&file->tar);
-	free(file->name);
-	free(file);
+	buf_clear(converted);
+	length = encoding_convert(utf16, data, length, converted);
+	unpack_consume(unpacked, length);
+	unpacked->is_damaged |= length == 0;
+	*ret_text = buf_text(converted);
+	return converted->len;
 }
 
-static int begin_member(void *context, const char *name, uint64_t size, struct err *err)
+/* A folder or an archive can contain other files than logs, so only a file that the user has named is refused. */
+static int read_log(void *context, struct unpacked *unpacked, struct err *err)
 {
-	struct file *archive = context;
-
-	(void)size, (void)err;
-	archive->inner = new_file(archive->reading, name, archive->nesting + 1, true);
-	return 0;
-}
-
-static int feed_member(void *context, const void *data, size_t length, struct err *err)
-{
-	(void)err;
-	feed_file(((struct file *)context)->inner, data, length);
-	return 0;
-}
-
-static int end_member(void *context, struct err *err)
-{
-	(void)err;
-	finish_file(TAKE(((struct file *)context)->inner));
-	return 0;
-}
-
-static void start_file(struct file *file, const char *data, size_t length)
-{
-	static const struct tar_events events = { begin_member, feed_member, end_member };
-	_cleanup_free_ char *agent = agent_name(file->name);
+	struct reading *reading = context;
+	const bool is_member = unpacked->is_member || reading->is_in_folder;
+	_cleanup_free_ char *agent = agent_name(unpacked->name);
+	_cleanup_buf_ struct buf converted = BUF_TEXT;
 	_cleanup_err_ struct err refusal = ERR_INIT;
+	struct file file = { 0 };
+	const char *utf16, *text;
+	char *head;
+	size_t length;
 
-	if (*data == 0x1f && file->nesting < NESTING_MAX) {
-		file->kind = FILE_GZIP;
-		file->inner = new_file(file->reading, file->name, file->nesting + 1, file->is_member);
-		if (inflateInit2(&file->zlib, MAX_WBITS + 16) != Z_OK)
-			abort(); /* Out of memory. */
-	} else if (length >= TAR_BLOCK && memcmp(data + TAR_MAGIC_AT, "ustar", 5) == 0 && file->nesting < NESTING_MAX) {
-		file->kind = FILE_TAR;
-		file->tar = (struct tar)TAR_INIT(&events, file);
-		file->tar.has_any_type = true;
-	} else if (check_format(file->name, data, length, &refusal) == 0) {
-		file->kind = FILE_LOG;
-		file->scan = log_scan_new(file->reading->history, agent);
-	} else {
-		file->kind = FILE_SKIPPED;
-		if (!file->is_member)
-			err_move(&file->reading->refusal, &refusal);
-		else if (!matches(file->name, WORDS("*.json", "*.yaml")) || memmem(data, length, "agent.", 6))
-			strv_addf(&file->reading->history->caveats, "%s; run history on that file", refusal.message);
+	if (is_member && is_skipped_member(unpacked->name))
+		return 0;
+	length = unpack_peek(unpacked, &head);
+	utf16 = encoding_utf16_name(head, length);
+	length = next_text(unpacked, utf16, &converted, &text);
+	if (check_format(unpacked, utf16 != NULL, text, length, &refusal) < 0) {
+		if (!is_member)
+			return err_move(err, &refusal);
+		if (!matches(unpacked->name, WORDS("*.json", "*.yaml")) || memmem(text, length, "agent.", 6))
+			strv_addf(&reading->history->caveats, "%s; run history on that file", refusal.message);
+		return 0;
 	}
+	if (length > 0)
+		file.scan = log_scan_new(reading->history, agent);
+	for (; length > 0; length = next_text(unpacked, utf16, &converted, &text))
+		feed_text(&file, text, length);
+	if (file.scan ? !log_scan_finish_file(file.scan, unpacked->is_damaged, is_member) : !is_member)
+		strv_add(reading->without_log, unpacked->name);
+	return 0;
 }
 
-static void feed_gzip(struct file *file, const char *data, size_t length)
+static void note_damage(void *context, const char *name)
 {
-	_cleanup_free_ char *text = xmalloc(PIECE_BYTES);
-	z_stream *zlib = &file->zlib;
+	struct reading *reading = context;
 
-	zlib->next_in = (const unsigned char *)data;
-	zlib->avail_in = (uInt)length;
-	while (!file->is_damaged && (zlib->avail_in > 0 || (zlib->avail_out == 0 && file->zlib_status == Z_OK))) {
-		if (file->zlib_status == Z_STREAM_END)
-			inflateReset(zlib);
-		zlib->next_out = (unsigned char *)text;
-		zlib->avail_out = PIECE_BYTES;
-		file->zlib_status = inflate(zlib, Z_NO_FLUSH);
-		file->is_damaged = file->zlib_status < Z_OK && file->zlib_status != Z_BUF_ERROR;
-		feed_file(file->inner, text, PIECE_BYTES - zlib->avail_out);
-	}
-}
-
-static void feed_file(struct file *file, const char *data, size_t length)
-{
-	_cleanup_err_ struct err ignored = ERR_INIT;
-
-	if (file->kind == FILE_NEW && length > 0)
-		start_file(file, data, length);
-	if (file->kind == FILE_LOG)
-		feed_text(file, data, length);
-	else if (file->kind == FILE_GZIP)
-		feed_gzip(file, data, length);
-	else if (file->kind == FILE_TAR && !file->is_damaged)
-		file->is_damaged = tar_feed(&file->tar, (const unsigned char *)data, length, &ignored) < 0;
+	strv_addf(&reading->history->caveats, "%s is damaged or incomplete, so its end was not read", name);
 }
 
 static int read_file(struct reading *reading, const char *path, bool is_member, struct err *err)
 {
+	const struct unpack_visitor visitor = { read_log, note_damage, reading };
 	const bool is_input = str_equal(path, "-");
 	const int fd = is_input ? dup(reading->input_fd) : open(path, O_RDONLY | O_CLOEXEC);
-	char piece[PIECE_BYTES];
-	struct file *file;
-	size_t length = 0;
-	int status = 0;
+	int status;
 
 	if (fd < 0) {
 		err_set(err, ERR_CONFIG, "cannot read %s: %s", path, strerror(errno));
 		return err_hint(err, "the arguments must be log files; to select a cluster, use -n and --name");
 	}
-	file = new_file(reading, is_input ? "stdin" : path, 0, is_member);
-	do {
-		status = file_read_piece(fd, reading->interrupt_fd, file->name, piece, sizeof(piece), &length, err);
-		feed_file(file, piece, status == 0 ? length : 0);
-	} while (status == 0 && length > 0 && !err_is_set(&reading->refusal));
-	finish_file(file);
+	reading->is_in_folder = is_member;
+	status = unpack_file(fd, reading->interrupt_fd, is_input ? "stdin" : path, &visitor, err);
 	close(fd);
-	return status < 0 ? -1 : err_move(err, &reading->refusal);
+	return status;
 }
 
 static int read_path(struct reading *reading, const char *path, bool is_member, struct err *err)
@@ -327,7 +256,7 @@ int history_read_files(struct history *history, const struct strv *paths, int in
                        struct err *err)
 {
 	_cleanup_strv_ struct strv without_log = STRV_INIT;
-	struct reading reading = { history, input_fd, interrupt_fd, &without_log, ERR_INIT };
+	struct reading reading = { history, input_fd, interrupt_fd, &without_log, false };
 	_cleanup_free_ char *names = NULL;
 
 	ARRAY_FOR_EACH (path, paths->items, paths->count)

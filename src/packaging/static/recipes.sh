@@ -58,6 +58,22 @@ declare_macos_random() {
 	echo 'int CCRandomGenerateBytes(void *bytes, __SIZE_TYPE__ count);' >include/CommonCrypto/CommonRandom.h
 }
 
+# macOS has iconv in a library beside libSystem. zig has its header, but not the list of its symbols.
+declare_macos_iconv() {
+	cat >"$ROOT/lib/libiconv.tbd" <<-TBD
+		--- !tapi-tbd
+		tbd-version: 4
+		targets: [ x86_64-macos, arm64-macos ]
+		install-name: '/usr/lib/libiconv.2.dylib'
+		current-version: 7
+		compatibility-version: 7
+		exports:
+		  - targets: [ x86_64-macos, arm64-macos ]
+		    symbols: [ _iconv, _iconv_close, _iconv_open ]
+		...
+	TBD
+}
+
 # TLS 1.2 and 1.3 as a client, certificates and keys, hashes. No configuration file is read, no module loaded.
 build_openssl() {
 	local target
@@ -150,4 +166,43 @@ build_aria2() {
 	archive libwslay.a -DHAVE_ARPA_INET_H -DHAVE_NETINET_IN_H -Iincludes -- wslay_*.c
 	mkdir -p "$ROOT/include/wslay"
 	cp includes/wslay/*.h "$ROOT/include/wslay"
+}
+
+# The next three libraries only decompress logs, for libarchive. The linker leaves out bzip2's compressor.
+build_bzip2() {
+	archive libbz2.a -- blocksort.c bzlib.c compress.c crctable.c decompress.c huffman.c randtable.c
+	cp bzlib.h "$ROOT/include"
+}
+
+build_libzstd() {
+	archive libzstd.a -DZSTD_DISABLE_ASM -DZSTD_LEGACY_SUPPORT=0 -DZSTD_TRACE=0 -- \
+		lib/common/{debug,entropy_common,error_private,fse_decompress,xxhash,zstd_common}.c lib/decompress/*.c
+	cp lib/zstd.h lib/zstd_errors.h "$ROOT/include"
+}
+
+build_xz-utils() {
+	cd src/liblzma || return
+	archive liblzma.a -DHAVE_{STDBOOL_H,STDINT_H,INTTYPES_H,DECODERS,DECODER_LZMA{1,2},CHECK_{CRC32,CRC64,SHA256}} -DNDEBUG \
+		-I{api,common,check,lz,lzma,rangecoder,delta,simple,../common} -- \
+		check/{check,crc32_fast,crc64_fast,sha256}.c lz/lz_decoder.c lzma/lzma{,2}_decoder.c \
+		common/{alone,block,block_header,filter,filter_flags,stream,stream_flags,vli}_decoder.c \
+		common/{block_util,common,filter_common,index_hash,stream_flags_common,vli_size}.c
+	cp -r api/lzma.h api/lzma "$ROOT/include"
+}
+
+# Only the readers that src/util/libarchive.h names. musl and macOS both have all of these features of POSIX.
+build_libarchive() {
+	cd libarchive || return
+	printf '#define HAVE_%s 1\n' {CTYPE,ERRNO,FCNTL,INTTYPES,LANGINFO,LIMITS,LOCALE,POLL,SIGNAL,SPAWN,STDARG,STDINT}_H \
+		{STDLIB,STRING,TIME,UNISTD,WCHAR,WCTYPE,SYS_STAT,SYS_TYPES,SYS_WAIT,ZLIB,BZLIB,LZMA,ZSTD}_H LIB{Z,BZ2,LZMA,ZSTD} \
+		DECL_{SIZE,SSIZE,INT32,UINT32,INT64,UINT64,INTMAX,UINTMAX}_MAX DECL_{INT32,INT64,INTMAX}_MIN {INTMAX,UINTMAX,WCHAR}_T \
+		EILSEQ FCNTL FORK GETEUID GMTIME_R LOCALTIME_R MBRTOWC MEMMOVE MKSTEMP NL_LANGINFO PIPE POLL POSIX_SPAWNP STRCHR STRDUP \
+		STRRCHR TIMEGM VFORK WCRTOMB WCSCMP WCSCPY WCSLEN WMEMCMP WMEMCPY WMEMMOVE >config.h
+	# Encrypted zip archives are not read, and zig does not have the headers of Apple's ciphers.
+	sed -i 's/^# *define ARCHIVE_\(CRYPTOR\|HMAC\)_USE_Apple_CommonCrypto.*//' archive_{cryptor,hmac}_private.h
+	archive libarchive.a -DHAVE_CONFIG_H -D__LIBARCHIVE_CONFIG_H_INCLUDED -D_GNU_SOURCE -I. -- \
+		archive_{acl,check_magic,cryptor,entry,entry_sparse,entry_xattr,hmac,ppmd8,rb,string,string_sprintf,util,virtual}.c \
+		archive_{read,read_add_passphrase}.c archive_read_support_filter_{bzip2,xz,zstd}.c \
+		archive_read_support_format_{empty,raw,tar,zip}.c
+	cp archive.h archive_entry.h "$ROOT/include"
 }

@@ -20,7 +20,7 @@ SOURCES_CACHE=$DIST_CACHE/$SOURCES_RELEASE
 readonly LOCK_SECONDS=1800
 
 # wslay's own source is not on every mirror; aria2 has the same release of it, whole.
-readonly SOURCES=(musl mimalloc zlib openssl nghttp2 curl cjson libyaml aria2)
+readonly SOURCES=(musl mimalloc zlib openssl nghttp2 curl cjson libyaml aria2 bzip2 libzstd xz-utils libarchive)
 
 # The mirror is asked for newer sources when what is there is older than this.
 readonly SOURCES_FRESH_MINUTES=1440

@@ -61,7 +61,7 @@ check_binary_darwin() { # PLATFORM FILE
 	local oldest
 	oldest=$(sed -n 's/.*macOS \([0-9]*\) or newer.*/\1.0/p' src/manual/release.md)
 	check "$1: Mach-O, position-independent" "$here/macho.py" "$2" machine "${1#*-}"
-	check "$1: linked to libSystem only" "$here/macho.py" "$2" libraries /usr/lib/libSystem.B.dylib
+	check "$1: linked only to libraries of macOS" "$here/macho.py" "$2" libraries /usr/lib/libSystem.B.dylib,/usr/lib/libiconv.2.dylib
 	check "$1: runs on macOS $oldest" "$here/macho.py" "$2" oldest "$oldest"
 	[ "$1" = darwin-arm64 ] || return 0
 	check "$1: signed ad hoc, every page as it was signed" "$here/macho.py" "$2" signature adhoc
@@ -94,7 +94,7 @@ has_contents() { # PLATFORM ARCHIVE
 	[[ $1 != linux-* ]] || system=(licences/{musl,mimalloc,libgcc})
 	shift
 	expected=$(printf '%s\n' LICENSE kubectl-consul licences/ sbom.spdx.json man/ man/kubectl-consul.1 \
-		"licences/"{zlib,openssl,nghttp2,curl,cjson,libyaml,wslay} "${system[@]}" &&
+		"licences/"{zlib,openssl,nghttp2,curl,cjson,libyaml,wslay,bzip2,libzstd,xz-utils,libarchive} "${system[@]}" &&
 		sed 's|.*|man/kubectl-consul-&.7|' < <(basename -a -s .md src/manual/*.md))
 	expected=$(sort <<<"$expected")
 	found=$(tar -tzf "$1" | sort)
@@ -128,6 +128,7 @@ functions() { # OPTION… FILE
 sbom_is_complete() { # PLATFORM DIRECTORY
 	diff <("linked_${1%-*}" "$1" | sort -u |
 		sed 's/^c$/musl/; s/^\(ssl\|crypto\)$/openssl/; s/^yaml$/libyaml/; s/^z$/zlib/; s/^gcc$/libgcc/' |
+		sed 's/^archive$/libarchive/; s/^bz2$/bzip2/; s/^zstd$/libzstd/; s/^lzma$/xz-utils/' |
 		grep -vxE 'util|kube|consul|cmd' | sort -u) \
 		<(jq -r '.packages[].name' "$2/sbom.spdx.json" | grep -vx kubectl-consul | sort)
 }

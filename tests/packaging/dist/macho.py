@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """macho.py FILE [FACT VALUE]…: whether a program for macOS is what it must be, without a Mac.
 
-FACT is one of: machine (amd64, arm64), libraries (the only one that is linked), oldest (the macOS that it asks for),
+FACT is one of: machine (amd64, arm64), libraries (all that are linked, with commas), oldest (the macOS that it asks for),
 signature (adhoc: every page and every other part has the hash that the signature gives it). Says what is not so, and
 exits 1. The formats are those of Apple's mach-o/loader.h and of Security's cscdefs.h.
 """
@@ -68,7 +68,7 @@ def check_machine(program, machine):
 def check_libraries(program, wanted):
     names = [body[struct.unpack_from("<I", body, 8)[0]:].split(b"\0")[0].decode()
              for command, body in program.commands if command in LOAD_DYLIBS]
-    need(names == [wanted], f"linked to {', '.join(names) or 'nothing'}")
+    need(sorted(names) == sorted(wanted.split(",")), f"linked to {', '.join(names) or 'nothing'}")
 
 
 def check_oldest(program, wanted):
