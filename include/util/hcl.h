@@ -14,6 +14,7 @@
 #ifndef UTIL_HCL_H
 #define UTIL_HCL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include <cjson/cJSON.h>
@@ -35,10 +36,13 @@ int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err
 	__attribute__((warn_unused_result, nonnull));
 
 /*
- * Works like hcl_parse, and also sets *ret_bare to a copy of the text without comments. The copy has the same line
- * numbers. *ret_bare is NULL if the text is JSON.
+ * Works like hcl_parse, and also sets *ret_canonical to HCL with the same meaning: without comments, with fixed white
+ * space, and sorted by key. *ret_canonical is NULL if the text is JSON.
+ *
+ * `omits` may be NULL. If it returns true for a path such as "acl.enabled", the canonical text lacks that item, and any
+ * block that contained nothing else. *ret_json is always complete.
  */
-int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
-	__attribute__((warn_unused_result, nonnull));
+int hcl_parse_canonical(const char *text, size_t length, bool (*omits)(const char *path), cJSON **ret_json,
+			char **ret_canonical, struct err *err) __attribute__((warn_unused_result, nonnull(1, 4, 5, 6)));
 
 #endif

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <string.h>
+#include <strings.h>
 
 #include "util/buf.h"
 #include "util/encoding.h"
@@ -12,7 +13,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-enum { NUMBER_LENGTH_MAX = 64, CODE_MAX = 0x10ffff, REPLACEMENT = 0xfffd };
+enum { NUMBER_LENGTH_MAX = 64, CODE_MAX = 0x10ffff, REPLACEMENT = 0xfffd, INDENT = 2 };
 
 /*
  * This is the nesting limit for text in JSON syntax. It is higher than HCL_DEPTH_MAX, because each label of an HCL
@@ -25,10 +26,32 @@ struct reader {
 	const char *end;
 	size_t line;
 	int depth;
-	struct buf *bare;   /* Receives the text without comments. */
-	const char *copied; /* The end of the text that was already copied to `bare`. */
+	const char *path; /* The keys around the current value, joined with dots. NULL at the top level. */
+	bool (*omits)(const char *path);
+	size_t omitted; /* The number of items that were left out of the canonical text. */
 	struct err *err;
 };
+
+/* The canonical text of an attribute or a block. */
+struct item {
+	char *key;
+	char *text;
+	const char *position;
+};
+
+struct items {
+	struct item *list;
+	size_t count;
+};
+
+static void items_release(struct items *items)
+{
+	ARRAY_FOR_EACH (item, items->list, items->count) {
+		free(item->key);
+		free_secret(item->text);
+	}
+	free(items->list);
+}
 
 static int fail(struct reader *reader, const char *message)
 {
@@ -82,40 +105,18 @@ static int skip_comment(struct reader *reader)
 	return 0;
 }
 
-/*
- * Updates reader->bare, the copy of the text without comments, after reading the comment that starts at `comment`.
- * Appends the text before the comment, and then only the comment's line breaks, so that line numbers stay the same.
- */
-static void leave_out(struct reader *reader, const char *comment)
-{
-	const char *end = comment;
-
-	while (end > reader->copied && (end[-1] == ' ' || end[-1] == '\t'))
-		end--;
-	buf_addf(reader->bare, "%.*s", (int)(end - reader->copied), reader->copied);
-	for (const char *at = comment; at < reader->at; at++)
-		if (*at == '\n')
-			buf_addc(reader->bare, '\n');
-	if (peek(reader) && peek(reader) != '\n')
-		buf_addc(reader->bare, ' ');
-	reader->copied = reader->at;
-}
-
 /* Skips white space and comments. */
 static int skip_space(struct reader *reader)
 {
 	for (;;) {
-		const char *start = reader->at;
 		char character = peek(reader);
 
 		if (character == '#' || looks_at(reader, "//")) {
 			skip_line(reader);
-			leave_out(reader, start);
 		} else if (looks_at(reader, "/*")) {
 			reader->at += 2;
 			if (skip_comment(reader) < 0)
 				return -1;
-			leave_out(reader, start);
 		} else if (character && strchr(" \t\r\n", character)) {
 			next(reader);
 		} else {
@@ -282,7 +283,13 @@ static int read_heredoc(struct reader *reader, struct buf *out)
 
 /* ------------------------------------------------------------------------------------------- values */
 
-static int read_value(struct reader *reader, cJSON **ret);
+/* `out` receives the canonical text of what a function has read. */
+static int read_value(struct reader *reader, struct buf *out, cJSON **ret);
+
+#define SECRET_TEXT                                                                                                    \
+	{                                                                                                              \
+		.max = BUF_TEXT_MAX, .secret = true                                                                    \
+	}
 
 static bool is_word(char character)
 {
@@ -352,18 +359,34 @@ static int read_text(struct reader *reader, cJSON **ret)
 	return status;
 }
 
-static int read_list(struct reader *reader, cJSON *list)
+/* Strings and numbers keep their spelling. A heredoc's end marker must be alone on its line. */
+static int read_scalar(struct reader *reader, struct buf *out, cJSON **ret)
 {
+	const char *start = reader->at;
+	const bool is_heredoc = looks_at(reader, "<<");
+	const int status = is_heredoc || peek(reader) == '"' ? read_text(reader, ret) : read_plain(reader, ret);
+
+	buf_addn(out, start, (size_t)(reader->at - start));
+	if (is_heredoc)
+		buf_addc(out, '\n');
+	return status;
+}
+
+static int read_list(struct reader *reader, struct buf *out, cJSON *list)
+{
+	buf_addc(out, '[');
 	for (;;) {
 		cJSON *value = NULL;
 
 		if (skip_space(reader) < 0)
 			return -1;
 		if (peek(reader) == ']') {
-			next(reader);
+			buf_addc(out, next(reader));
 			return 0;
 		}
-		if (read_value(reader, &value) < 0)
+		if (list->child)
+			buf_adds(out, ", ");
+		if (read_value(reader, out, &value) < 0)
 			return -1;
 		cJSON_AddItemToArray(list, value);
 		if (skip_space(reader) < 0)
@@ -375,25 +398,32 @@ static int read_list(struct reader *reader, cJSON *list)
 	}
 }
 
-static int read_items(struct reader *reader, char last, cJSON *object);
+static int read_items(struct reader *reader, char last, struct buf *out, cJSON *object);
 
-static int read_value(struct reader *reader, cJSON **ret)
+static int read_object(struct reader *reader, struct buf *out, cJSON *object)
+{
+	buf_adds(out, "{\n");
+	if (read_items(reader, '}', out, object) < 0)
+		return -1;
+	buf_addf(out, "%*s}", INDENT * (reader->depth - 1), "");
+	return 0;
+}
+
+static int read_value(struct reader *reader, struct buf *out, cJSON **ret)
 {
 	char first = peek(reader);
 	_cleanup_json_ cJSON *value = NULL;
 	int status;
 
-	if (first == '"' || looks_at(reader, "<<"))
-		return read_text(reader, ret);
 	if (first != '[' && first != '{')
-		return read_plain(reader, ret);
+		return read_scalar(reader, out, ret);
 	if (reader->depth == HCL_DEPTH_MAX)
 		return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d levels of nesting", reader->line,
 		               HCL_DEPTH_MAX);
 	reader->depth++;
 	next(reader);
 	value = first == '[' ? cJSON_CreateArray() : cJSON_CreateObject();
-	status = first == '[' ? read_list(reader, value) : read_items(reader, '}', value);
+	status = first == '[' ? read_list(reader, out, value) : read_object(reader, out, value);
 	reader->depth--;
 	if (status == 0)
 		*ret = TAKE(value);
@@ -451,55 +481,114 @@ static void add(cJSON *object, const char *key, cJSON *value)
 	cJSON_Delete(value);
 }
 
-/* Reads `key = value` or `key "label" … { … }`. Each label adds one level of nested objects. */
-static int read_item(struct reader *reader, cJSON *object)
+/* Reads an item's key and labels, up to its value. */
+static int read_keys(struct reader *reader, struct buf *out, struct strv *keys)
 {
-	_cleanup_strv_ struct strv keys = STRV_INIT;
-	cJSON *value = NULL;
-	bool is_block;
-
 	do {
-		if (keys.count == HCL_DEPTH_MAX)
+		const char *start = reader->at;
+
+		if (keys->count == HCL_DEPTH_MAX)
 			return err_set(reader->err, ERR_TOO_LARGE,
 			               "line %zu: found more than %d keys or block labels in a row; check for a "
 			               "missing \"=\" or \"{\"",
 			               reader->line, HCL_DEPTH_MAX);
-		if (add_key(reader, &keys) < 0 || skip_space(reader) < 0)
+		if (add_key(reader, keys) < 0)
 			return -1;
-	} while (!peek(reader) || !strchr("={", peek(reader)));
-	is_block = peek(reader) == '{';
-	if (!is_block) {
-		next(reader);
-		if (keys.count > 1)
-			return fail(reader, "only one name is allowed before \"=\"");
+		buf_addf(out, "%.*s ", (int)(reader->at - start), start);
 		if (skip_space(reader) < 0)
 			return -1;
+	} while (!peek(reader) || !strchr("={", peek(reader)));
+	if (peek(reader) == '{')
+		return 0;
+	next(reader);
+	if (keys->count > 1)
+		return fail(reader, "only one name is allowed before \"=\"");
+	buf_adds(out, "= ");
+	return skip_space(reader);
+}
+
+/* Returns the path of an item's value, as a new string. Sets *ret_is_omitted if the key or a label is to be omitted. */
+static char *path_of(const struct reader *reader, const struct strv *keys, bool *ret_is_omitted)
+{
+	char *path = xstrdup_null(reader->path);
+
+	for (size_t i = 0; reader->omits && i < keys->count; i++) {
+		replace_string(&path, path ? xasprintf("%s.%s", path, keys->items[i]) : xstrdup(keys->items[i]));
+		*ret_is_omitted |= reader->omits(path);
 	}
-	if (read_value(reader, &value) < 0)
+	return path;
+}
+
+/* Returns whether the canonical text of a value has no attribute or scalar. */
+static bool is_hollow(const char *text)
+{
+	return text[strspn(text, "{}[], \n")] == '\0';
+}
+
+/* Reads `key = value` or `key "label" … { … }`. Each label adds one level of nested objects. */
+static int read_item(struct reader *reader, struct items *items, cJSON *object)
+{
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+	_cleanup_buf_ struct buf text = SECRET_TEXT;
+	_cleanup_free_ char *path = NULL;
+	const char *outer = reader->path;
+	const size_t omitted = reader->omitted;
+	bool is_omitted = false;
+	cJSON *value = NULL;
+	size_t value_at;
+	int status;
+
+	if (read_keys(reader, &text, &keys) < 0)
+		return -1;
+	value_at = text.len;
+	reader->path = path = path_of(reader, &keys, &is_omitted);
+	status = read_value(reader, &text, &value);
+	reader->path = outer;
+	if (status < 0)
 		return -1;
 	for (size_t i = keys.count - 1; i > 0; i--)
 		value = json_object(keys.items[i], value, NULL);
 	add(object, keys.items[0], value);
+	if (is_omitted || (reader->omitted > omitted && is_hollow(buf_text(&text) + value_at))) {
+		reader->omitted++;
+		return 0;
+	}
+	*ARRAY_PUSH(items->list, items->count) = (struct item){ xstrdup(keys.items[0]), buf_detach(&text), reader->at };
 	return 0;
 }
 
-/* Reads attributes and blocks up to the character `last`. If `last` is '\0', reads to the end of the text. */
-static int read_items(struct reader *reader, char last, cJSON *object)
+/* Items with the same key stay in order, because they override or extend each other. Consul ignores the case. */
+static int compare_items(const void *left, const void *right)
 {
+	const struct item *a = left, *b = right;
+	const int order = strcasecmp(a->key, b->key);
+
+	return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+}
+
+/* Reads attributes and blocks up to the character `last`. If `last` is '\0', reads to the end of the text. */
+static int read_items(struct reader *reader, char last, struct buf *out, cJSON *object)
+{
+	_cleanup_(items_release) struct items items = { 0 };
+
 	for (;;) {
 		if (skip_space(reader) < 0)
 			return -1;
-		if (peek(reader) == last) {
-			next(reader);
-			return 0;
-		}
+		if (peek(reader) == last)
+			break;
 		if (!peek(reader))
 			return fail(reader, "unterminated block");
-		if (read_item(reader, object) < 0 || skip_space(reader) < 0)
+		if (read_item(reader, &items, object) < 0 || skip_space(reader) < 0)
 			return -1;
 		if (peek(reader) == ',')
 			next(reader);
 	}
+	next(reader);
+	if (items.count > 1)
+		qsort(items.list, items.count, sizeof(*items.list), compare_items);
+	ARRAY_FOR_EACH (item, items.list, items.count)
+		buf_addf(out, "%*s%s\n", INDENT * reader->depth, "", item->text);
+	return 0;
 }
 
 /*
@@ -523,15 +612,14 @@ static int parse_json(struct reader *reader, const char *text, cJSON **ret_json)
 	return 0;
 }
 
-int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
+int hcl_parse_canonical(const char *text, size_t length, bool (*omits)(const char *path), cJSON **ret_json,
+                        char **ret_canonical, struct err *err)
 {
-	_cleanup_buf_ struct buf bare = { .max = BUF_TEXT_MAX, .secret = true };
-	struct reader reader = {
-		.at = text, .end = text + length, .line = 1, .bare = &bare, .copied = text, .err = err
-	};
+	_cleanup_buf_ struct buf canonical = SECRET_TEXT;
+	struct reader reader = { .at = text, .end = text + length, .line = 1, .omits = omits, .err = err };
 	_cleanup_json_ cJSON *object = NULL;
 
-	*ret_bare = NULL;
+	*ret_canonical = NULL;
 	if (length > HCL_TEXT_MAX)
 		return err_set(err, ERR_TOO_LARGE, "the text has more than %zu bytes", HCL_TEXT_MAX);
 	if (memchr(text, '\0', length))
@@ -541,17 +629,16 @@ int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret
 	if (peek(&reader) == '{')
 		return parse_json(&reader, text, ret_json);
 	object = cJSON_CreateObject();
-	if (read_items(&reader, '\0', object) < 0)
+	if (read_items(&reader, '\0', &canonical, object) < 0)
 		return -1;
-	buf_addf(&bare, "%.*s", (int)(reader.end - reader.copied), reader.copied);
 	*ret_json = TAKE(object);
-	*ret_bare = buf_detach(&bare);
+	*ret_canonical = buf_detach(&canonical);
 	return 0;
 }
 
 int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
-	_cleanup_secret_ char *bare = NULL;
+	_cleanup_secret_ char *canonical = NULL;
 
-	return hcl_parse_bare(text, length, ret_json, &bare, err);
+	return hcl_parse_canonical(text, length, NULL, ret_json, &canonical, err);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "consul/model/labels.h"
 #include "kept.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -91,11 +92,7 @@ Test(deploy_inputs, wrong_settings_are_named)
 		{ "log_level: debug\n", "\"config:\" in a values file, and pass that file with --values" },
 		{ "{\n  \"log_level\": \"debug\",\n}\n", "line 2 has a comma before \"}\"" },
 		{ "{\"ports\":{\"http\":1},\"datacenter\":\"x\",\"acl\":{\"enabled\":true},\"log_level\":\"DEBUG\"}",
-		  "--set-config: cannot override settings that deploy manages: \"ports.http\" (cannot be changed), "
-		  "\"datacenter\" (use "
-		  "--datacenter) "
-		  "and "
-		  "\"acl.enabled\" (use --acls)" },
+		  "--set-config: cannot override settings that deploy manages: \"datacenter\" and \"ports.http\"" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -106,6 +103,107 @@ Test(deploy_inputs, wrong_settings_are_named)
 		cli_assert_says(&result, rows[i].says);
 	}
 	cr_assert_eq(kept_patches(&kept), 0);
+}
+
+Test(deploy_inputs, managed_settings_are_accepted_with_the_printed_options)
+{
+	static const char *const files[][2] = {
+		{ "--set-config",
+		  "server = true\nbootstrap_expect = 5\ndatacenter = \"north\"\nlog_level = \"TRACE\"" },
+		{ "--values", "config: {server: true, bootstrap_expect: 5, datacenter: north, log_level: TRACE}" },
+	};
+
+	ARRAY_FOR_EACH (file, files, ARRAY_SIZE(files)) {
+		_cleanup_free_ char *path = cli_write_bytes((*file)[1], strlen((*file)[1]));
+		_cleanup_result_ struct run_result refused = { 0 }, accepted = { 0 };
+
+		cli_run(kept.kubeconfig, RUN_ARGV("deploy", (*file)[0], path, "-oyaml"), &refused);
+		cli_run(kept.kubeconfig,
+		        RUN_ARGV("deploy", (*file)[0], path, "-oyaml", "--replicas=5", "--datacenter=north"),
+		        &accepted);
+		unlink(path);
+		cli_assert_exit(&refused, 1);
+		cli_assert_says(&refused, "add: --replicas=5 --datacenter=north");
+		cli_assert_exit(&accepted, 0);
+		cli_assert_contains(accepted.output, "TRACE");
+		/* The key appears only in the ConfigMap, where scale can change it. */
+		cr_expect_null(strstr(strstr(accepted.output, "kind: StatefulSet"), "bootstrap_expect"));
+	}
+}
+
+Test(deploy_inputs, reformatted_settings_render_the_same_objects)
+{
+	static const char *const rows[][3] = {
+		{ "--set-config", "log_level = \"INFO\"\nlimits { b = 1, a = [1,2] }",
+		  "# limits\r\nlimits {\r\n\ta = [\r\n1,\r\n2,\r\n]\r\n\tb   = 1 // "
+		  "one\r\n}\r\n\r\nlog_level=\"INFO\"\r\n" },
+		{ "--set-config", "{\"b\":{\"y\":1,\"x\":2},\"a\":1}",
+		  "{\n  \"a\": 1,\n  \"b\": {\"x\": 2, \"y\": 1}\n}" },
+		{ "--values", "config: {b: 1, a: 2}", "# note\nconfig:\n  a: 2\n  b: 1\n" },
+		{ "--values", "config: 'b = 1 a = 2'", "config: |\n  a = 2 # two\n  b = 1\n" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_result_ struct run_result first = { 0 }, second = { 0 };
+
+		run_with_file((*row)[0], (*row)[1], 0, "--output=yaml", &first);
+		run_with_file((*row)[0], (*row)[2], 0, "--output=yaml", &second);
+		cli_assert_exit(&first, 0);
+		cli_assert_exit(&second, 0);
+		cr_expect_str_eq(strstr(first.output, "kind: StatefulSet"), strstr(second.output, "kind: StatefulSet"));
+	}
+}
+
+/* Earlier releases stored HCL as the user had written it. */
+Test(deploy_inputs, reformatted_settings_keep_the_stored_text)
+{
+	static const char stored[] = "\nlog_level   = \"INFO\"\nlimits { b = 1, a = 2 }";
+	cJSON *annotations;
+
+	kept_expect(kept.kubeconfig,
+	            RUN_ARGV("deploy", "--no-acls", "--wait=false", "--skip-preflight", "--set-config", stored), NULL,
+	            0, "created");
+	annotations = json_member(kept.objects, SET_PATH);
+	for (const char *const *key = WORDS("spec", "template", "metadata", "annotations"); *key; key++)
+		annotations = json_member(annotations, *key);
+	json_set(annotations, MANIFEST_ANNOTATION_SETTINGS, json_string(stored));
+	for (const char *const *text =
+	         WORDS(stored, "limits {\n  a = 2\n  b = 1\n}\nlog_level = \"INFO\"\nserver = true");
+	     *text; text++) {
+		_cleanup_free_ char *output =
+		    kept_output(kept.kubeconfig, RUN_ARGV("deploy", "-oyaml", "--set-config", *text), NULL, 0, "");
+
+		cli_assert_contains(output, "limits { b = 1, a = 2 }");
+	}
+}
+
+Test(deploy_inputs, the_equivalent_of_a_charts_values_can_be_deployed)
+{
+	static const char chart[] =
+	    "global:\n  datacenter: north\n  tls: {enabled: true}\n  acls: {manageSystemACLs: false}\n"
+	    "  federation: {enabled: true}\n  image: hashicorp/consul:1.20.1\n"
+	    "server:\n  enabled: true\n  replicas: 5\n  storage: 20Gi\n  storageClass: null\n  image: ''\n"
+	    "  nodeSelector: |\n    disk: ssd\n  tolerations: '{{ .Values.x }}'\n"
+	    "  extraConfig: '{\"encrypt\": \"hidden\"}'\n  extraEnvironmentVars: {TOKEN: hidden}\n"
+	    "syncCatalog: {enabled: false}\n";
+	_cleanup_result_ struct run_result refused = { 0 }, accepted = { 0 };
+	const char *start, *end;
+
+	run_with_file("--values", chart, 0, "--output=yaml", &refused);
+	cli_assert_exit(&refused, 1);
+	cli_assert_says(&refused, "server.extraConfig: use config");
+	cli_assert_says(&refused, "server.tolerations: use tolerations");
+	cli_assert_says(&refused, "found no equivalent for global.federation.enabled");
+	cr_expect(!cli_says(&refused, "hidden") && !cli_says(&refused, "syncCatalog"), "%s", refused.error_output);
+	start = strstr(refused.error_output, "are:\n");
+	end = strstr(refused.error_output, "convert these");
+	cr_assert(start && end, "%s", refused.error_output);
+	start += strlen("are:\n");
+	run_with_file("--values", start, (size_t)(end - start), "--output=yaml", &accepted);
+	cli_assert_exit(&accepted, 0);
+	for (const char *const *text = WORDS("replicas: 5", "storage: 20Gi", "disk: ssd", "north", "consul:1.20.1");
+	     *text; text++)
+		cli_assert_contains(accepted.output, *text);
 }
 
 Test(deploy_inputs, settings_may_be_typed_or_piped)

@@ -10,24 +10,28 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* cJSON_Compare would take twice as long for each level of nested objects. */
-static bool prints_alike(const cJSON *a, const cJSON *b)
+/* An infinite number does not equal itself, so such a document is compared by the length of its text. */
+static bool says_the_same(const cJSON *a, const cJSON *b)
 {
 	_cleanup_free_ char *left = json_text(a), *right = json_text(b);
 
-	return strcmp(left, right) == 0;
+	return json_equal(a, a) ? json_equal(a, b) : strlen(left) == strlen(right);
 }
 
-/* Without its comments, it says the same. */
-static void check_bare(const uint8_t *data, size_t size)
+/* The canonical text has the same meaning, and is its own canonical text. */
+static void check_canonical(const uint8_t *data, size_t size)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_json_ cJSON *json = NULL, *again = NULL;
-	_cleanup_free_ char *bare = NULL;
+	_cleanup_free_ char *text = NULL, *text_again = NULL;
 
-	if (hcl_parse_bare((const char *)data, size, &json, &bare, &err) < 0)
+	if (hcl_parse_canonical((const char *)data, size, NULL, &json, &text, &err) < 0)
 		abort();
-	if (bare && (hcl_parse(bare, strlen(bare), &again, &err) < 0 || !prints_alike(json, again)))
+	if (!text || strlen(text) > HCL_TEXT_MAX)
+		return;
+	if (hcl_parse_canonical(text, strlen(text), NULL, &again, &text_again, &err) < 0)
+		abort();
+	if (!str_equal(text, text_again) || !says_the_same(json, again))
 		abort();
 }
 
@@ -44,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	if (!cJSON_IsObject(json))
 		abort();
-	check_bare(data, size);
+	check_canonical(data, size);
 	text = json_text(json);
 	if (strlen(text) > HCL_TEXT_MAX)
 		return 0;

@@ -3,9 +3,9 @@
  * key "config" of the values file. Pure.
  *
  * The argument `extra` holds these settings: a JSON object, a JSON string that contains the user's HCL, or NULL if
- * there are no settings. HCL is passed to Consul as written, because converting it to JSON changes the meaning of some
- * files. Only the comments are removed, because anyone who can read pods can read the settings, and a comment might
- * contain a secret key. The plugin parses HCL only to inspect its keys.
+ * there are no settings. HCL stays HCL, because converting it to JSON changes the meaning of some files. It is rewritten
+ * in a canonical form, so that a reformatted file gives the same pod template. That form has no comments, which might
+ * contain a secret key. consul/manifest/managed_config.h handles the keys that deploy sets itself.
  */
 #ifndef CONSUL_MANIFEST_USER_CONFIG_H
 #define CONSUL_MANIFEST_USER_CONFIG_H
@@ -23,6 +23,9 @@
  */
 int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err) __attribute__((warn_unused_result));
 
+/* Works like user_config_from_text for a pod template's settings. HCL is not rewritten, so that no server restarts. */
+int user_config_from_stored(const char *text, cJSON **ret_extra, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * These functions return the contents of the configuration file, as a new string, and the file's name. Consul
  * determines the format from the name.
@@ -39,16 +42,16 @@ cJSON *user_config_keys(const cJSON *extra) __attribute__((warn_unused_result));
  */
 cJSON *user_config_at(const cJSON *extra, const char *path) __attribute__((warn_unused_result));
 
+/* Returns the path of a member or a list element as a new string. `parent` is NULL at the top level. */
+char *user_config_path_of(const char *parent, const cJSON *item) __attribute__((warn_unused_result));
+
 /* Returns server_rejoin_age_max in seconds, or 0 if the setting is missing or is not a valid duration. */
 int64_t user_config_rejoin_age_max_s(const cJSON *extra);
 
 /* Returns true if a and b have the same keys and values, whether they are in HCL or JSON. */
 bool user_config_is_same(const cJSON *a, const cJSON *b);
 
-/*
- * Checks that the settings contain no secrets, and no keys that deploy manages. Fails with ERR_USAGE, and lists every
- * rejected key with the option to use instead.
- */
+/* Checks that the settings contain no secrets. Fails with ERR_USAGE, and lists their keys. */
 int user_config_check(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
 /*

@@ -48,6 +48,7 @@ struct values_file {
 	cJSON *values;
 	bool is_blank; /* the file contains no document, not even {} */
 	cJSON *keys; /* the keys that correspond to options, with their values as strings; NULL if there are none */
+	cJSON *managed; /* what managed_config_take has removed from "config", or NULL */
 };
 
 /* The text of one values file, which ends with a NUL, and its printable name for errors. Both are borrowed. */

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "cmd/common/owner_notes.h"
+#include "consul/manifest/managed_config.h"
 #include "consul/manifest/user_config.h"
 #include "modes.h"
 #include "util/file.h"
@@ -11,6 +12,7 @@ struct inputs {
 	struct key_pair authority;
 	char *license;
 	cJSON *extra;
+	cJSON *managed;
 };
 
 static void inputs_release(struct inputs *inputs)
@@ -18,6 +20,7 @@ static void inputs_release(struct inputs *inputs)
 	key_pair_release(&inputs->authority);
 	free_secret(inputs->license);
 	cJSON_Delete(inputs->extra);
+	cJSON_Delete(inputs->managed);
 }
 
 /*
@@ -79,6 +82,8 @@ static int read_inputs(const struct deploy_options *options, int64_t now_s, stru
 		return -1;
 	if (ret->extra && json_get(options->file.values, "config"))
 		return err_set(err, ERR_USAGE, "--set-config and \"config\" in the --values file cannot be combined");
+	if (ret->extra)
+		ret->managed = managed_config_take(&ret->extra);
 	return 0;
 }
 
@@ -100,6 +105,7 @@ static struct deploy_request request_of(const struct deploy_run *run, const stru
 		.now_s = now_s,
 		.given = options->given,
 		.extra = inputs->extra,
+		.managed = inputs->extra ? inputs->managed : options->file.managed,
 		.values = options->file.values,
 		.keys = options->file.keys,
 		.license = inputs->license,

@@ -153,7 +153,7 @@ int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON 
 
 	if (cJSON_IsString(server) && json_parse(server->valuestring, strlen(server->valuestring), ret_server, err) < 0)
 		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SERVER " of the pod template");
-	if (cJSON_IsString(extra) && user_config_from_text(extra->valuestring, ret_extra, err) < 0)
+	if (cJSON_IsString(extra) && user_config_from_stored(extra->valuestring, ret_extra, err) < 0)
 		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SETTINGS " of the pod template");
 	return 0;
 }

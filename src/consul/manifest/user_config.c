@@ -1,7 +1,6 @@
 #include "consul/manifest/user_config.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "consul/model/labels.h"
 #include "consul/model/settings/rejoin_age.h"
@@ -30,10 +29,10 @@ static bool is_yaml(const char *text)
 int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = NULL;
-	_cleanup_free_ char *bare = NULL;
+	_cleanup_free_ char *canonical = NULL;
 
-	if (hcl_parse_bare(text, strlen(text), &keys, &bare, err) == 0) {
-		*ret_extra = bare && keys->child ? json_string(bare) : TAKE(keys);
+	if (hcl_parse_canonical(text, strlen(text), NULL, &keys, &canonical, err) == 0) {
+		*ret_extra = canonical && keys->child ? json_string(canonical) : TAKE(keys);
 		return 0;
 	}
 	if (!is_yaml(text))
@@ -42,6 +41,16 @@ int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err)
 	err_set(err, ERR_CONFIG, "the file is YAML, but Consul settings must be in HCL or JSON");
 	return err_hint(err, "to use YAML, put the settings under the key \"config:\" in a values file, and pass that "
 	                     "file with --values");
+}
+
+int user_config_from_stored(const char *text, cJSON **ret_extra, struct err *err)
+{
+	_cleanup_json_ cJSON *extra = NULL;
+
+	if (user_config_from_text(text, &extra, err) < 0)
+		return -1;
+	*ret_extra = cJSON_IsString(extra) ? json_string(text) : TAKE(extra);
+	return 0;
 }
 
 char *user_config_text(const cJSON *extra)
@@ -91,6 +100,13 @@ cJSON *user_config_at(const cJSON *extra, const char *path)
 	return cJSON_Duplicate(find(keys, path), true);
 }
 
+char *user_config_path_of(const char *parent, const cJSON *item)
+{
+	if (parent && item->string)
+		return xasprintf("%s.%s", parent, item->string);
+	return xstrdup_null(item->string ? item->string : parent);
+}
+
 int64_t user_config_rejoin_age_max_s(const cJSON *extra)
 {
 	_cleanup_json_ cJSON *setting = user_config_at(extra, REJOIN_AGE_SETTING);
@@ -100,125 +116,13 @@ int64_t user_config_rejoin_age_max_s(const cJSON *extra)
 	return cJSON_IsString(setting) && clock_parse_timeout(setting->valuestring, &ms, &err) == 0 ? ms / 1000 : 0;
 }
 
-/* ----------------------------------------------------------------------------------- allowed settings */
-
-/*
- * deploy sets or relies on these keys, so users cannot set them. `instead` is the option to use, or NULL if the key
- * cannot be changed. In a path, "*" matches any block.
- */
-static const struct {
-	const char *path;
-	const char *instead;
-} reserved[] = {
-	{ "acl.default_policy", "--acl-default-policy" },
-	{ "acl.down_policy", NULL },
-	{ "acl.enabled", "--acls" },
-	{ "acl.tokens", "--acls" },
-	{ "acl_agent_master_token", "--acls" },
-	{ "acl_agent_token", "--acls" },
-	{ "acl_datacenter", "--acls" },
-	{ "acl_default_policy", "--acls" },
-	{ "acl_down_policy", "--acls" },
-	{ "acl_enforce_version_8", "--acls" },
-	{ "acl_master_token", "--acls" },
-	{ "acl_replication_token", "--acls" },
-	{ "acl_token", "--acls" },
-	{ "addresses.http", NULL },
-	{ "addresses.https", NULL },
-	{ "advertise_addr", NULL },
-	{ "advertise_addr_ipv4", NULL },
-	{ "advertise_addr_ipv6", NULL },
-	{ "auto_config", NULL },
-	{ "auto_encrypt.allow_tls", "--mesh" },
-	{ "bind_addr", NULL },
-	{ "bootstrap", NULL },
-	{ "bootstrap_expect", "--replicas" },
-	{ "ca_file", "--tls-ca-cert" },
-	{ "ca_path", "--tls-ca-cert" },
-	{ "cert_file", "--tls-ca-cert" },
-	{ "client_addr", NULL },
-	{ "connect.ca_config", NULL },
-	{ "data_dir", NULL },
-	{ "datacenter", "--datacenter" },
-	{ "disable_keyring_file", NULL },
-	{ "domain", NULL },
-	{ "enable_acl_replication", "--acls" },
-	{ "encrypt", "the command `rotate gossip-key`" },
-	{ "encrypt_verify_incoming", NULL },
-	{ "encrypt_verify_outgoing", NULL },
-	{ "http_config.allow_write_http_from", NULL },
-	{ "http_config.block_endpoints", NULL },
-	{ "key_file", "--tls-ca-key" },
-	{ "leave_on_terminate", NULL },
-	{ "node_id", NULL },
-	{ "node_name", NULL },
-	{ "non_voting_server", NULL },
-	{ "ports.dns", NULL },
-	{ "ports.grpc", "--mesh" },
-	{ "ports.grpc_tls", "--mesh" },
-	{ "ports.http", NULL },
-	{ "ports.https", NULL },
-	{ "ports.serf_lan", NULL },
-	{ "ports.serf_wan", NULL },
-	{ "ports.server", NULL },
-	{ "primary_datacenter", NULL },
-	{ "read_replica", NULL },
-	{ "retry_join", NULL },
-	{ "serf_lan", NULL },
-	{ "serf_wan", NULL },
-	{ "server", NULL },
-	{ "server_name", NULL },
-	{ "skip_leave_on_interrupt", NULL },
-	{ "start_join", NULL },
-	{ "tls.*.ca_file", "--tls-ca-cert" },
-	{ "tls.*.ca_path", "--tls-ca-cert" },
-	{ "tls.*.cert_file", "--tls-ca-cert" },
-	{ "tls.*.key_file", "--tls-ca-key" },
-	{ "tls.*.verify_incoming", "--tls or --no-tls" },
-	{ "tls.*.verify_outgoing", "--tls or --no-tls" },
-	{ "tls.*.verify_server_hostname", "--tls or --no-tls" },
-	{ "verify_incoming", "--tls or --no-tls" },
-	{ "verify_incoming_https", "--tls or --no-tls" },
-	{ "verify_incoming_rpc", "--tls or --no-tls" },
-	{ "verify_outgoing", "--tls or --no-tls" },
-	{ "verify_server_hostname", "--tls or --no-tls" },
-};
-
-/* This struct lists the rejected keys, in quotes. Each reserved key is followed by the option to use instead. */
-struct refusals {
-	struct strv reserved;
-	struct strv secrets;
-};
+/* -------------------------------------------------------------------------------------------- secrets */
 
 static bool ends_with_nocase(const char *text, const char *end)
 {
 	size_t length = strlen(text), wanted = strlen(end);
 
 	return length >= wanted && str_equal_nocase(text + length - wanted, end);
-}
-
-static bool matches(const char *path, const char *pattern)
-{
-	const char *star = strchr(pattern, '*');
-
-	if (!star)
-		return str_equal_nocase(path, pattern);
-	return strncasecmp(path, pattern, (size_t)(star - pattern)) == 0 && ends_with_nocase(path, star + 1);
-}
-
-/* If deploy manages the key at path, adds the key to refusals and returns true. */
-static bool is_reserved(const char *path, struct refusals *refusals)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++) {
-		if (!matches(path, reserved[i].path))
-			continue;
-		if (reserved[i].instead)
-			strv_addf(&refusals->reserved, "\"%s\" (use %s)", path, reserved[i].instead);
-		else
-			strv_addf(&refusals->reserved, "\"%s\" (cannot be changed)", path);
-		return true;
-	}
-	return false;
 }
 
 /*
@@ -238,60 +142,34 @@ static bool holds_secret(const char *path, const cJSON *item)
 	return ends_with_nocase(path, "retry_join_wan") && strstr(item->valuestring, "provider=");
 }
 
-/*
- * Recursively checks json, which is the setting at path, or all settings if path is NULL. Consul ignores the case of
- * keys, and treats a list that contains one object as that object.
- */
-static void check_added(const char *path, const cJSON *json, struct refusals *refusals)
+/* Adds the quoted path of each secret in json, which is the setting at path, or all settings if path is NULL. */
+static void find_secrets(const char *path, const cJSON *json, struct strv *secrets)
 {
 	if (path && holds_secret(path, json))
-		strv_addf(&refusals->secrets, "\"%s\"", path);
+		strv_addf(secrets, "\"%s\"", path);
 	JSON_FOR_EACH (item, json) {
-		_cleanup_free_ char *below = NULL;
+		_cleanup_free_ char *below = user_config_path_of(path, item);
 
-		if (path && item->string)
-			below = xasprintf("%s.%s", path, item->string);
-		else
-			below = xstrdup_null(item->string ? item->string : path);
-		if (!item->string || !is_reserved(below, refusals))
-			check_added(below, item, refusals);
+		find_secrets(below, item, secrets);
 	}
-}
-
-static int refuse_extra(const struct refusals *refusals, struct err *err)
-{
-	_cleanup_free_ char *reserved_keys = strv_join(&refusals->reserved, ", ", " and ");
-	_cleanup_free_ char *secret_keys = strv_join(&refusals->secrets, ", ", " and ");
-
-	if (refusals->reserved.count > 0)
-		err_set(err, ERR_USAGE, "cannot override settings that deploy manages: %s", reserved_keys);
-	else
-		err_set(err, ERR_USAGE,
-		        "%s contain%s a secret; secrets are not allowed in these settings, because all users who can "
-		        "read pods can read them",
-		        secret_keys, refusals->secrets.count == 1 ? "s" : "");
-	if (refusals->reserved.count > 0 && refusals->secrets.count > 0)
-		return err_hint(err,
-		                "also remove %s: these settings must not contain secrets, because all users who can "
-		                "read pods can read them",
-		                secret_keys);
-	return -1;
 }
 
 int user_config_check(const cJSON *extra, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = user_config_keys(extra);
-	struct refusals refusals = { 0 };
-	int status = 0;
+	_cleanup_strv_ struct strv secrets = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
 
 	if (!cJSON_IsObject(keys))
 		return err_set(err, ERR_USAGE, "the file must contain HCL, or one JSON object");
-	check_added(NULL, keys, &refusals);
-	if (refusals.reserved.count > 0 || refusals.secrets.count > 0)
-		status = refuse_extra(&refusals, err);
-	strv_release(&refusals.reserved);
-	strv_release(&refusals.secrets);
-	return status;
+	find_secrets(NULL, keys, &secrets);
+	if (secrets.count == 0)
+		return 0;
+	list = strv_join(&secrets, ", ", " and ");
+	return err_set(err, ERR_USAGE,
+	               "%s contain%s a secret; secrets are not allowed in these settings, because all users who can "
+	               "read pods can read them",
+	               list, secrets.count == 1 ? "s" : "");
 }
 
 /* --------------------------------------------------------------------------------------- the log store */

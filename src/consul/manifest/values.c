@@ -4,7 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "chart_values.h"
 #include "consul/manifest/host_ports.h"
+#include "consul/manifest/managed_config.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/manifest/user_config.h"
@@ -516,6 +518,15 @@ static cJSON *take_keys(cJSON *file)
 	return keys;
 }
 
+static cJSON *take_managed(cJSON *values)
+{
+	cJSON *config = json_copy_at(values, "config");
+	cJSON *managed = config ? managed_config_take(&config) : NULL;
+
+	json_set(values, "config", config);
+	return managed;
+}
+
 static int check(const cJSON *values, struct err *err)
 {
 	_cleanup_strv_ struct strv problems = STRV_INIT;
@@ -535,25 +546,11 @@ static int check(const cJSON *values, struct err *err)
 	return 0;
 }
 
-/*
- * Returns a key that is valid for HashiCorp's or Bitnami's Helm chart but not for deploy, or NULL if the values contain
- * no such key.
- */
-static const char *key_of_chart(const cJSON *values)
-{
-	static const char *const keys[] = { "global",      "server",      "client",          "connectInject",
-		                            "syncCatalog", "meshGateway", "externalServers", "replicaCount" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (json_get(values, keys[i]))
-			return keys[i];
-	return NULL;
-}
-
 void values_file_release(struct values_file *file)
 {
 	cJSON_Delete(file->values);
 	cJSON_Delete(file->keys);
+	cJSON_Delete(file->managed);
 	*file = (struct values_file){ 0 };
 }
 
@@ -579,14 +576,8 @@ static int parse_source(const struct values_source *source, cJSON **ret_values, 
 		return err_hint(err, "to apply Kubernetes objects, use -f; to list the keys that a values file "
 		                     "accepts, run: kubectl consul explain values");
 	}
-	if (key_of_chart(values)) {
-		err_set(err, ERR_CONFIG,
-		        "this file contains values for a Helm chart (key \"%s\"), but deploy uses different keys",
-		        key_of_chart(values));
-		return err_hint(
-		    err,
-		    "use this file with helm; to list the keys that deploy accepts: kubectl consul explain values");
-	}
+	if (chart_values_refuse(values, err) < 0)
+		return -1;
 	*ret_values = TAKE(values);
 	return 0;
 }
@@ -625,7 +616,7 @@ int values_parse_all(const struct values_source *sources, size_t count, const st
                      struct values_file *ret_file, struct err *err)
 {
 	_cleanup_free_ struct values_field *fields = values_all_fields(options);
-	_cleanup_json_ cJSON *values = NULL, *keys = NULL;
+	_cleanup_json_ cJSON *values = NULL, *keys = NULL, *managed = NULL;
 	const char *name = count > 1 ? "(merged)" : sources->name;
 
 	if (merge_sources(sources, count, fields, &values, err) < 0)
@@ -636,10 +627,12 @@ int values_parse_all(const struct values_source *sources, size_t count, const st
 	if (check_keys(values, fields, sources, count, err) < 0)
 		return blame(name, err);
 	keys = take_keys(values);
+	managed = take_managed(values);
 	if (check(values, err) < 0)
 		return blame(name, err);
 	ret_file->values = TAKE(values);
 	ret_file->keys = TAKE(keys);
+	ret_file->managed = TAKE(managed);
 	return 0;
 }
 

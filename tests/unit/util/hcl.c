@@ -84,21 +84,30 @@ Test(hcl, errors_name_the_line)
 	}
 }
 
-Test(hcl, only_comments_are_left_out)
+static bool is_port(const char *path)
+{
+	return str_equal(path, "ports.http");
+}
+
+Test(hcl, the_canonical_text_is_sorted_and_has_no_comments_or_omitted_items)
 {
 	static const char *const rows[][2] = {
-		{ "# encrypt = \"key\"\na = 1 // one\n", "\na = 1\n" },
-		{ "a/* x\ny */\"b\" { c = \"# /* */\" }", "a\n \"b\" { c = \"# /* */\" }" },
-		{ "a = <<END\n# text\nEND\n#", "a = <<END\n# text\nEND\n" },
+		{ "# encrypt = \"key\"\na\t=1 // one\r\n", "a = 1\n" },
+		{ "a/* x\ny */\"b\" { c = \"# /* */\" }", "a \"b\" {\n  c = \"# /* */\"\n}\n" },
+		{ "b=[<<END\n# text\nEND\n,]\na = <<END\nEND\n#", "a = <<END\nEND\n\nb = [<<END\n# text\nEND\n]\n" },
+		{ "b = 2, a = 0400, B = 1, b = [ 2,1, ]", "a = 0400\nb = 2\nB = 1\nb = [2, 1]\n" },
+		{ "ports { http = 1, dns = 2 } http = 3", "http = 3\nports {\n  dns = 2\n}\n" },
+		{ "ports { http = 1 } ports = [{ http = 1 }] ports \"http\" { a = 1 } empty {}", "empty {\n}\n" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
 		_cleanup_json_ cJSON *json = NULL;
-		_cleanup_free_ char *bare = NULL;
+		_cleanup_free_ char *text = NULL;
 
-		cr_assert_eq(hcl_parse_bare(rows[i][0], strlen(rows[i][0]), &json, &bare, &err), 0, "%s", err.message);
-		cr_expect_str_eq(bare, rows[i][1]);
+		cr_assert_eq(hcl_parse_canonical(rows[i][0], strlen(rows[i][0]), is_port, &json, &text, &err), 0, "%s",
+		             err.message);
+		cr_expect_str_eq(text, rows[i][1]);
 	}
 }
 

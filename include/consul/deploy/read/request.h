@@ -29,6 +29,7 @@ struct deploy_request {
 	/* The following members describe the wanted cluster. */
 	struct cluster_settings given;
 	const cJSON *extra;               /* Consul settings from --set-config */
+	const cJSON *managed;             /* The user's values for keys that deploy sets (managed_config_take). */
 	const cJSON *values;              /* The new values (consul/manifest/values.h), which replace the stored values. */
 	/* The entries of the values file that correspond to command-line options (`keys` in struct values_file). */
 	const cJSON *keys;

@@ -30,6 +30,16 @@ static void list_changed(const cJSON *before, const cJSON *values, struct strv *
 			strv_addf(changes, "%s: removed", item->string);
 }
 
+/* Sets "config" in the values, in the format of the stored values if it has the same meaning. */
+static void keep_stored_config(const cJSON *stored, const cJSON *config, cJSON *values)
+{
+	const cJSON *earlier = json_get(stored, "config");
+
+	if (config)
+		json_set(values, "config",
+		         cJSON_Duplicate(earlier && user_config_is_same(earlier, config) ? earlier : config, true));
+}
+
 /*
  * Applies the values file to wanted, and lists the changes. If the file has a "config" key, that key replaces all
  * Consul settings, including those from an earlier --set-config.
@@ -67,8 +77,10 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 	for (size_t i = 0; existing->set && i < changes.count; i++)
 		strv_add(&wanted->changes, changes.items[i]);
 	/* If the values differ only in order or format, the stored annotation is kept unchanged. */
-	if (!request->keys || changes.count > 0)
-		settings->values = request->values;
+	if (request->keys && changes.count == 0)
+		return;
+	settings->values = wanted->values = cJSON_Duplicate(request->values, true);
+	keep_stored_config(existing->values, json_get(request->values, "config"), wanted->values);
 }
 
 void deploy_take_values(const struct deploy_existing *existing, struct deploy_wanted *wanted)
@@ -78,14 +90,14 @@ void deploy_take_values(const struct deploy_existing *existing, struct deploy_wa
 	const cJSON *before = existing->values;
 
 	/* Equivalent settings in a different format must not restart the servers. */
-	if (existing->set && user_config_is_same(request->extra, existing->extra))
+	if (request->extra && user_config_is_same(request->extra, existing->extra))
 		settings->extra = existing->extra;
 	if (request->values) {
 		take_file(existing, wanted);
 	} else if (request->extra && json_get(before, "config")) {
 		/* --set-config replaces the Consul settings in the stored values. */
 		wanted->values = cJSON_Duplicate(before, true);
-		json_set(wanted->values, "config", cJSON_Duplicate(request->extra, true));
+		keep_stored_config(before, request->extra, wanted->values);
 		settings->values = wanted->values;
 	}
 }

@@ -9,6 +9,7 @@
 #include "consul/deploy/want/exposure.h"
 #include "consul/deploy/want/upgrade_path.h"
 #include "consul/manifest/diff.h"
+#include "consul/manifest/managed_config.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/settings/rejoin_age.h"
@@ -257,6 +258,20 @@ static int check_former(const struct deploy_existing *existing, struct deploy_wa
 	return 0;
 }
 
+/* The user's settings describe the final cluster, so they are compared with its size and its values. */
+static int check_managed(const struct deploy_existing *existing, const struct deploy_wanted *wanted, struct err *err)
+{
+	const struct deploy_request *request = &wanted->request;
+	struct manifest_settings goal = wanted->settings;
+
+	goal.replicas = wanted->definition.replicas;
+	if (request->values)
+		goal.values = request->values;
+	if (managed_config_check(request->managed, &goal, !existing->set, err) < 0)
+		return err_wrap(err, "%s", request->extra ? "--set-config" : "--values: config");
+	return 0;
+}
+
 int deploy_want(const struct deploy_request *request, const struct deploy_existing *existing, struct deploy_wanted *ret,
                 struct err *err)
 {
@@ -282,6 +297,8 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 	deploy_inherit_pause(existing, ret);
 	deploy_define(existing, ret);
 	ret->settings = deploy_resolve(&ret->request, existing);
+	if (check_managed(existing, ret, err) < 0)
+		return -1;
 	deploy_keep_pause(existing, ret);
 	return want_objects(existing, ret, err) < 0 ? -1 : deploy_check_pause(existing, ret, err);
 }

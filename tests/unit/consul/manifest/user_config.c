@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/manifest/manifest.h"
+#include "consul/manifest/managed_config.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -18,26 +18,9 @@ static cJSON *extra_of(const char *text)
 	return extra;
 }
 
-Test(extra, keys_of_deploy_and_secrets_are_refused)
+Test(extra, secrets_are_refused)
 {
 	static const char *const rows[][2] = {
-		{ "{\"encrypt\":\"x\"}", "rotate gossip-key" },
-		{ "acl { enabled = false }", "\"acl.enabled\" (use --acls)" },
-		{ "acl \"tokens\" { default = \"x\" }", "\"acl.tokens\"" },
-		{ "{\"data_dir\":\"/x\"}", "cannot be changed" },
-		{ "\"\\x64ata_dir\" = \"/x\"", "\"data_dir\"" },
-		{ "{\"Verify_Incoming_RPC\":false}", "\"Verify_Incoming_RPC\" (use --tls or" },
-		{ "TLS { https { verify_incoming = true } }", "\"TLS.https.verify_incoming\"" },
-		{ "tls { internal_rpc { ca_file = \"x\" } }", "--tls-ca-cert" },
-		{ "ports = { http = 1 }\nports = { expose_min_port = 2 }",
-		  "manages: \"ports.http\" (cannot be changed)" },
-		{ "{\"acl_replication_token\":\"x\"}", "--acls" },
-		{ "{\"telemetry\":{},\"connect\":{\"CA_Config\":{}}}", "manages: \"connect.CA_Config\"" },
-		{ "{\"connect\":[{\"ca_config\":{}}]}", "manages: \"connect.ca_config\"" },
-		{ "{\"http_config\":{\"block_endpoints\":[\"/v1/\"]}}", "\"http_config.block_endpoints\"" },
-		{ "{\"http_config\":{\"use_cache\":true,\"allow_write_HTTP_from\":[]}}", "cannot be changed" },
-		{ "{\"advertise_addr_ipv4\":\"10.0.0.1\"}", "cannot be changed" },
-		{ "{\"serf_lan\":\"10.0.0.1\"}", "cannot be changed" },
 		{ "{\"telemetry\":{\"circonus_api_token\":\"x\"}}",
 		  "telemetry.circonus_api_token\" contains a secret" },
 		{ "{\"services\":[{\"name\":\"a\",\"Token\":\"x\"}]}", "\"services.Token\" contains a secret" },
@@ -73,22 +56,33 @@ Test(extra, all_other_keys_are_taken)
 		_cleanup_json_ cJSON *extra = extra_of(rows[i]);
 		_cleanup_err_ struct err err = ERR_INIT;
 
+		cr_expect_null(managed_config_take(&extra), "%s", rows[i]);
 		cr_expect_eq(user_config_check(extra, &err), 0, "%s: %s", rows[i], err.message);
 	}
 }
 
-Test(extra, consul_gets_hcl_as_it_was_written_but_for_comments)
+Test(extra, consul_gets_hcl_with_its_spelling_of_values_and_without_comments)
 {
 	_cleanup_json_ cJSON *hcl = extra_of("# encrypt = \"key\"\nlimits { a = 0400 }\n");
 	_cleanup_json_ cJSON *json = extra_of("{\"limits\": {\"a\": 256}}"),
 	                     *wrong = extra_of("{\"limits\": {\"a\": 400}}");
 	_cleanup_free_ char *text = user_config_text(hcl);
 
-	cr_expect_str_eq(text, "\nlimits { a = 0400 }\n");
+	cr_expect_str_eq(text, "limits {\n  a = 0400\n}\n");
 	cr_expect_str_eq(user_config_file(hcl), "settings.hcl");
 	cr_expect_str_eq(user_config_file(json), "settings.json");
 	cr_expect(user_config_is_same(hcl, json));
 	cr_expect_not(user_config_is_same(hcl, wrong));
+}
+
+Test(extra, stored_hcl_keeps_its_text)
+{
+	static const char stored[] = "# note\nb = 1\r\na   = 2";
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *extra = NULL;
+
+	cr_assert_eq(user_config_from_stored(stored, &extra, &err), 0);
+	cr_expect_str_eq(cJSON_GetStringValue(extra), stored);
 }
 
 Test(extra, yaml_is_named_and_a_mistake_in_hcl_is_not_taken_for_it)

@@ -62,8 +62,8 @@ Test(values, wrong_files_name_the_key_and_the_right_one)
 		{ "volumeMounts: [{name: a, mountPath: /tmp}]",
 		  "volumeMounts: \"/tmp\" is already used by the deploy command" },
 		{ "labels: {app.kubernetes.io/name: a}", "labels: \"app.kubernetes.io/name\" is set by deploy" },
-		{ "config: {ports: {http: 1}}", "\"ports.http\" (cannot be changed)" },
-		{ "config: 'ports { http = 1 }'", "\"ports.http\" (cannot be changed)" },
+		{ "config: {telemetry: {circonus_api_token: x}}",
+		  "config: \"telemetry.circonus_api_token\" contains a secret" },
 		{ "config: 'a = yes'", "config: line 1: a value must be" },
 		{ "global: {name: consul}\nserver: {replicas: 5}", "this file contains values for a Helm chart" },
 		{ "namespace: a", "\"namespace\" cannot be set in a values file: use --namespace" },
@@ -204,8 +204,8 @@ Test(values, hcl_stays_text_unless_it_must_be_joined)
 	_cleanup_json_ cJSON *none = from_text(""), *first = values_config(NULL, text, NULL);
 	_cleanup_json_ cJSON *kept = values_config(NULL, none, first), *joined = values_config(NULL, other, first);
 
-	expect_text(first, "\"a { b = 1 }\"");
-	expect_text(kept, "\"a { b = 1 }\"");
+	expect_text(first, "\"a {\\n  b = 1\\n}\\n\"");
+	expect_text(kept, "\"a {\\n  b = 1\\n}\\n\"");
 	expect_text(joined, "{\"a\":{\"b\":1},\"d\":2}");
 }
 
