@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON403
-says=(2 'CON403' 'several clusters' 'Two nodes are in bootstrap mode' 'next kubectl consul explain leaders-disagree')
+says=(2 'CON403' 'several clusters' 'Two nodes are in bootstrap mode' 'next kubectl consul explain two-clusters')
 
 leads_itself() { [ "$(leader_of "$1")" = "$1" ]; } # POD
 all_gossip() { [ "$(members_that_are alive)" = "$(first_servers 3)" ]; }
