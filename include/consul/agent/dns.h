@@ -9,6 +9,7 @@
 
 struct dns_answer {
 	int code;           /* RCODE: 0 is NOERROR, 2 is SERVFAIL, and 3 is NXDOMAIN */
+	bool is_empty;      /* The answer section has no record. */
 	bool has_recursors; /* the flag "recursion available", which Consul sets only if it has recursors */
 };
 

@@ -47,6 +47,7 @@ struct agent_call {
 	long http_status;  /* 0 if the response is missing or incomplete. */
 	struct buf answer; /* The response body (secret). */
 	bool is_filtered;  /* Whether ACLs hide part of the list. Reported since Consul 1.11, and only if a token was sent. */
+	char *reason;      /* As in struct kube_tunnel_call. */
 	int64_t answered_at; /* When the agent responded, by its own clock, in seconds since 1970. 0 if unknown. */
 	bool is_in_doubt;    /* The request was repeated, and an earlier attempt may have taken effect. */
 	char *certificate;

@@ -150,6 +150,7 @@ struct finding {
 	struct evidence *evidence; /* Observations in addition to the message. */
 	size_t evidence_count;
 	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */
+	bool is_about_denials; /* ACLs keep denying one of the addresses, so `health` looks up their pods. */
 	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
 	char *permanent; /* One line that describes the lasting remedy if `command` is not that remedy, or NULL. */

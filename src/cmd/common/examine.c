@@ -28,14 +28,14 @@ static bool is_wrong(const struct assessment *assessment)
 /*
  * Fills `questions` with the additional data about clients that is needed to explain the findings. Returns true if
  * there is anything to read. The pods behind a finding's addresses are looked up if the finding is more than
- * informational, or in a deep check (state->diagnostics.is_deep). Failing health checks and unregistered services are
- * looked up at any severity.
+ * informational, or in a deep check (state->diagnostics.is_deep). Denied senders, failing health checks and
+ * unregistered services are looked up at any severity.
  */
 static bool find_questions(const struct cluster_state *state, const struct findings *findings,
                            struct client_questions *questions)
 {
 	ARRAY_FOR_EACH (finding, findings->items, findings->count) {
-		if (finding->kind->severity > SEVERITY_INFO || state->diagnostics.is_deep)
+		if (finding->kind->severity > SEVERITY_INFO || finding->is_about_denials || state->diagnostics.is_deep)
 			strv_add_all(&questions->addresses, &finding->addresses);
 		questions->instances |= finding_is(finding, FINDING_NOT_REGISTERED);
 		questions->checks |= finding->is_about_checks;

@@ -4,8 +4,8 @@
 #include "util/buf.h"
 
 /*
- * Over TCP, each message is preceded by its length. The fourth byte of the message contains the RA flag and RCODE (RFC
- * 1035, 4.1 and 4.2.2).
+ * Over TCP, each message is preceded by its length. The fourth byte of the message contains the RA flag and RCODE, and
+ * the seventh and eighth count the answers (RFC 1035, 4.1 and 4.2.2).
  */
 enum { LENGTH_BYTES = 2, HEADER_BYTES = 12, LABEL_MAX = 63, QUESTION_MAX = 255, FLAG_RA = 0x80, RCODE_MASK = 0xf };
 
@@ -56,6 +56,7 @@ int agent_dns_ask(struct kube_client *client, const char *namespace_name, const 
 		return -1;
 	*ret_answer = (struct dns_answer){
 		.code = answer[LENGTH_BYTES + 3] & RCODE_MASK,
+		.is_empty = answer[LENGTH_BYTES + 6] == 0 && answer[LENGTH_BYTES + 7] == 0,
 		.has_recursors = answer[LENGTH_BYTES + 3] & FLAG_RA,
 	};
 	return 0;

@@ -62,6 +62,7 @@ void agent_call_release(struct agent_call *call)
 	call->http_status = 0;
 	buf_release(&call->answer);
 	replace_string(&call->certificate, NULL);
+	replace_string(&call->reason, NULL);
 	err_release(&call->err);
 }
 
@@ -152,6 +153,7 @@ int agent_call_all(struct kube_client *client, const struct access *access, stru
 		calls[i].http_status = transfers[i].call.http_status;
 		calls[i].answer = transfers[i].call.body_out;
 		calls[i].is_filtered = transfers[i].call.is_filtered;
+		calls[i].reason = transfers[i].call.reason;
 		calls[i].answered_at = transfers[i].call.answered_at;
 		calls[i].is_in_doubt = transfers[i].call.retry.is_in_doubt;
 		calls[i].certificate = transfers[i].call.certificate;

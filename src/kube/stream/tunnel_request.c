@@ -59,6 +59,9 @@ static size_t on_header(char *line, size_t size, size_t count, void *context)
 		request->has_length = true;
 	else if (is_header(line, length, "X-Consul-Results-Filtered-By-ACLs"))
 		request->call->is_filtered = true;
+	else if (is_header(line, length, "X-Consul-Reason"))
+		replace_string(&request->call->reason,
+		               str_trim(line + strlen("X-Consul-Reason:"), length - strlen("X-Consul-Reason:")));
 	else if (is_header(line, length, "Date"))
 		request->call->answered_at = date_in(line, length);
 	else if (is_header(line, length, "Retry-After"))

@@ -7,10 +7,18 @@
 
 #include "consul/health/diagnosis.h"
 
+/* The lines of one log that have a quote's pattern. Both members are borrowed from the state. */
+struct log_source {
+	const struct recent_log *log;
+	const struct log_group *group;
+};
+
 struct log_quote {
 	const struct log_group *latest; /* The group with the most recent line. It is borrowed from the state. */
 	struct strv pods;               /* The pods whose logs have lines with this pattern. */
 	struct strv senders;            /* The client addresses in the recent lines. */
+	struct log_source *sources;
+	size_t source_count;
 	int64_t count;
 	/*
 	 * When the lines appeared in any of the logs. Lines up to log_context.settled_at are ignored, because errors
@@ -38,6 +46,9 @@ void log_quotes_add(struct log_quotes *quotes, const struct diagnosis *diagnosis
 		    const struct recent_log *log);
 void log_quotes_add_servers(struct log_quotes *quotes, const struct diagnosis *diagnosis);
 void log_quotes_release(struct log_quotes *quotes);
+
+/* Returns the part of quote->settled that is about one sender. */
+struct log_times log_quote_times_of(const struct log_quote *quote, const char *address);
 
 /*
  * Returns whether the finding already has an earlier quote that ends with the same text. This happens because each

@@ -59,6 +59,7 @@ struct log_times {
 struct log_sender {
 	char *address;
 	int64_t last_at;
+	struct log_times all, settled; /* The lines about this address, as in struct log_group. */
 };
 
 /*
@@ -113,6 +114,7 @@ struct recent_log {
 	size_t stay_count;
 	struct machine_lines *machines;
 	size_t machine_count;
+	int64_t begins_at; /* The time from which the log was read, or 0 if that is unknown. */
 	bool known;
 	struct err err;
 };
@@ -142,6 +144,9 @@ struct member_stay *recent_log_stay(const struct recent_log *log, const char *na
 
 /* Counts one line. The lines must be added in the order of their times. */
 void log_times_add(struct log_times *times, int64_t at);
+
+/* Adds the lines of another log. The pauses between the lines of different logs are unknown, so their mean is used. */
+void log_times_merge(struct log_times *sum, const struct log_times *times);
 
 /*
  * Returns true if the log lines are still recurring. This is the case if they came in several bursts or in very large

@@ -37,4 +37,12 @@ int connection_tests_run_machines(struct kube_client *client, const struct acces
 				  struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Opens TCP connections from a server's container. `wanted` gives `to`, `host` and `port` of each test, and the hosts
+ * must be IP addresses. Sets `tests` or `tests_err` in ret_results. Fails only when interrupted.
+ */
+int connection_tests_run_from(struct kube_client *client, const struct server *from, const struct connection_test *wanted,
+			      size_t count, int64_t deadline_ms, struct investigation *ret_results, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

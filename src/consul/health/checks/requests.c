@@ -4,6 +4,7 @@
 #include "consul/health/evidence/log_quotes.h"
 
 #include "consul/health/evidence/evidence.h"
+#include "consul/health/evidence/onset.h"
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_lines.h"
@@ -27,6 +28,7 @@ struct failure {
 	struct strv endpoints, senders;
 	double per_minute;
 	int64_t last_at;
+	struct onset onset;
 };
 
 static void failure_release(struct failure *failure)
@@ -73,6 +75,31 @@ static bool denies_several(const struct log_quotes *quotes)
 	return clients.count > 1;
 }
 
+static bool keeps_denying(const struct diagnosis *diagnosis, const struct log_quote *quote, const char *address)
+{
+	const struct log_times times = log_quote_times_of(quote, address);
+
+	return quote->latest->request.failure == REQUEST_DENIED && !parse_address_is_loopback(address) &&
+	       log_times_go_on(&times, diagnosis->state->taken_at);
+}
+
+/* Returns whether Consul keeps denying a running pod, or an address whose pod could not be looked up. */
+static bool denies_workload(const struct diagnosis *diagnosis, const struct log_quote *quote)
+{
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
+
+	ARRAY_FOR_EACH (address, quote->senders.items, quote->senders.count) {
+		const struct client_pod *pod = client_pods_at(pods, *address);
+
+		if (!keeps_denying(diagnosis, quote, *address))
+			continue;
+		if (pod ? !pod->has_node_address && pod->pod.created_at <= log_quote_times_of(quote, *address).last_at
+		        : err_is_set(&pods->err) && !strv_contains(&pods->searched, *address))
+			return true;
+	}
+	return false;
+}
+
 /* Returns the controller or gateway that sent some of the requests, or NULL. */
 static const struct inventory_workload *component_among(const struct diagnosis *diagnosis, const struct strv *senders)
 {
@@ -108,7 +135,8 @@ static bool stops_work(const struct diagnosis *diagnosis, const struct log_quote
 		return false;
 	if (failure == REQUEST_MAY_NOT_WRITE)
 		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);
-	return failure != REQUEST_DENIED || denies_several(quotes) || component_among(diagnosis, &quote->senders);
+	return failure != REQUEST_DENIED || denies_workload(diagnosis, quote) || denies_several(quotes) ||
+	       component_among(diagnosis, &quote->senders);
 }
 
 /* ------------------------------------------------------------------------------------------- warnings */
@@ -131,6 +159,37 @@ static void add_part(struct failure *failure, const struct log_quote *quote)
 	failure->per_minute += (double)(quote->settled.count - 1) * 60 / (double)(span_s > 0 ? span_s : 1);
 	if (quote->settled.last_at > failure->last_at)
 		failure->last_at = quote->settled.last_at;
+}
+
+/* Earlier errors of other senders, such as a person's mistakes, say nothing about the senders that fail now. */
+static void add_onset(struct failure *failure, const struct log_quote *quote)
+{
+	struct onset *onset = &failure->onset;
+
+	ARRAY_FOR_EACH (source, quote->sources, quote->source_count) {
+		if (source->log->begins_at > onset->read_from)
+			onset->read_from = source->log->begins_at;
+		ARRAY_FOR_EACH (sender, source->group->senders, source->group->sender_count)
+			if (strv_contains(&quote->senders, sender->address) &&
+			    (quote->senders.count == 1 || !parse_address_is_loopback(sender->address)))
+				log_times_merge(&onset->times, &sender->all);
+	}
+}
+
+static void name_onset(const struct diagnosis *diagnosis, struct failure *failure, struct finding *finding)
+{
+	const struct client_pod *sender =
+	    failure->senders.count == 1 ? client_pods_at(&diagnosis->state->inventory.inspected, failure->senders.items[0]) : NULL;
+	_cleanup_free_ char *since = NULL, *change = NULL;
+
+	if (failure->onset.times.count == 0)
+		return;
+	if (sender && !sender->has_node_address)
+		failure->onset.pod = &sender->pod;
+	since = onset_text(&failure->onset, diagnosis->state->taken_at);
+	change = onset_change_text(&failure->onset, diagnosis->state);
+	finding_add_evidence(finding, change ? EVIDENCE_CHANGE : EVIDENCE_STATE, "the requests have failed %s%s%s", since,
+	                     change ? "; " : "", change ? change : "");
 }
 
 static bool has_refused(const struct server *server, const char *address)
@@ -245,8 +304,10 @@ static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const s
 		if (!is_part(diagnosis, quotes, quote, &failure))
 			continue;
 		add_part(&failure, quote);
+		add_onset(&failure, quote);
 		finding_add_quote(finding, diagnosis, quote);
 	}
+	name_onset(diagnosis, &failure, finding);
 	senders = finding_name_senders(finding, diagnosis, &failure.senders, failure.last_at);
 	endpoints = list_names(&failure.endpoints);
 	rate = failure.per_minute < 1.5 ? xstrdup("once") : xasprintf("%.0f times", failure.per_minute);
@@ -279,6 +340,8 @@ static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes
 			finding_add_quote(finding, diagnosis, quote);
 		add_part(&all, quote);
 		finding->is_about_checks |= log_words_are_of_check(quote->latest->words);
+		ARRAY_FOR_EACH (address, quote->senders.items, quote->senders.count)
+			finding->is_about_denials |= keeps_denying(diagnosis, quote, *address);
 	}
 	if (!finding)
 		return;

@@ -42,20 +42,6 @@ static int compare_quotes(const void *a, const void *b)
 	return strcmp(left->pattern, right->pattern);
 }
 
-static void add_times(struct log_times *sum, const struct log_times *times)
-{
-	if (times->count == 0)
-		return;
-	if (sum->count == 0 || times->first_at < sum->first_at)
-		sum->first_at = times->first_at;
-	if (times->last_at > sum->last_at)
-		sum->last_at = times->last_at;
-	sum->count += times->count;
-	sum->bursts += times->bursts;
-	/* The gaps between lines in different logs are unknown, so the mean gap is used instead. */
-	sum->last_gap_s = (sum->last_at - sum->first_at) / sum->bursts;
-}
-
 void log_quotes_add(struct log_quotes *quotes, const struct diagnosis *diagnosis, const char *pod,
                     const struct recent_log *log)
 {
@@ -67,9 +53,10 @@ void log_quotes_add(struct log_quotes *quotes, const struct diagnosis *diagnosis
 		if (!quote)
 			continue;
 		strv_add(&quote->pods, pod);
+		*ARRAY_PUSH(quote->sources, quote->source_count) = (struct log_source){ log, group };
 		log_group_add_senders(group, now_s, &quote->senders);
 		quote->count += group->all.count;
-		add_times(&quote->settled, &group->settled);
+		log_times_merge(&quote->settled, &group->settled);
 		quote->goes_on |= log_group_goes_on(group, now_s) ||
 		                  (group->request.failure != REQUEST_NONE && log_times_go_on(&quote->settled, now_s));
 		if (group->all.last_at > quote->latest->all.last_at)
@@ -90,8 +77,20 @@ void log_quotes_release(struct log_quotes *quotes)
 	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
 		strv_release(&quote->pods);
 		strv_release(&quote->senders);
+		free(quote->sources);
 	}
 	free(quotes->items);
+}
+
+struct log_times log_quote_times_of(const struct log_quote *quote, const char *address)
+{
+	struct log_times times = { 0 };
+
+	ARRAY_FOR_EACH (source, quote->sources, quote->source_count)
+		ARRAY_FOR_EACH (sender, source->group->senders, source->group->sender_count)
+			if (str_equal(sender->address, address))
+				log_times_merge(&times, &sender->settled);
+	return times;
 }
 
 bool log_quotes_repeat(const struct log_quotes *quotes, const struct log_quote *quote, const struct finding *finding)

@@ -120,6 +120,19 @@ void log_times_add(struct log_times *times, int64_t at)
 	}
 }
 
+void log_times_merge(struct log_times *sum, const struct log_times *times)
+{
+	if (times->count == 0)
+		return;
+	if (sum->count == 0 || times->first_at < sum->first_at)
+		sum->first_at = times->first_at;
+	if (times->last_at > sum->last_at)
+		sum->last_at = times->last_at;
+	sum->count += times->count;
+	sum->bursts += times->bursts;
+	sum->last_gap_s = (sum->last_at - sum->first_at) / sum->bursts;
+}
+
 /*
  * Returns the key by which the line is grouped, as a new string. Health checks that fail in the same way form one
  * group, regardless of their names.
@@ -140,7 +153,7 @@ static char *pattern_of(const char *words)
  * Records the source address of the group's last line. If the list is full, the least recently seen address is
  * replaced.
  */
-static void count_sender(struct log_group *group, int64_t at)
+static void count_sender(struct log_group *group, int64_t at, int64_t settled_at)
 {
 	char *address = log_words_sender(group->words);
 	struct log_sender *same = NULL, *oldest = group->senders;
@@ -151,10 +164,15 @@ static void count_sender(struct log_group *group, int64_t at)
 		same = str_equal(sender->address, address) ? sender : same;
 		oldest = sender->last_at < oldest->last_at ? sender : oldest;
 	}
-	if (!same)
+	if (!same) {
 		same = group->sender_count < SENDERS_MAX ? ARRAY_PUSH(group->senders, group->sender_count) : oldest;
+		same->all = same->settled = (struct log_times){ 0 };
+	}
 	replace_string(&same->address, address);
 	same->last_at = at;
+	log_times_add(&same->all, at);
+	if (at > settled_at)
+		log_times_add(&same->settled, at);
 }
 
 static void group_release(struct log_group *group)
@@ -310,7 +328,7 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 	group->sign = meaning == LOG_FAULT ? sign : NULL;
 	group->has_returned |= group->has_ended;
 	group->has_ended = false;
-	count_sender(group, at);
+	count_sender(group, at, settled_at);
 	log_times_add(&group->all, at);
 	if (at > settled_at)
 		log_times_add(&group->settled, at);

@@ -225,6 +225,34 @@ int connection_tests_run(struct kube_client *client, const struct access *access
 	return status;
 }
 
+/* Adds the server's connections to itself as a control, runs the trial, and releases it. */
+static int run_trial(struct kube_client *client, const struct server *from, struct trial *trial, int64_t deadline_ms,
+                     struct investigation *results, struct err *err)
+{
+	_cleanup_pod_command_ struct pod_command command = { 0 };
+	int status;
+
+	add_connections(trial, from, from);
+	command = command_for(from, trial);
+	status = pod_run_all(client, &command, 1, deadline_ms, err);
+	take(trial, &command, results);
+	free(trial->tests);
+	return status;
+}
+
+int connection_tests_run_from(struct kube_client *client, const struct server *from,
+                              const struct connection_test *wanted, size_t count, int64_t deadline_ms,
+                              struct investigation *ret_results, struct err *err)
+{
+	struct trial trial = { 0 };
+
+	ARRAY_FOR_EACH (test, wanted, count)
+		*ARRAY_PUSH(trial.tests, trial.count) = (struct connection_test){
+			.from = xstrdup(from->name), .to = xstrdup(test->to), .host = xstrdup(test->host), .port = test->port
+		};
+	return run_trial(client, from, &trial, deadline_ms, ret_results, err);
+}
+
 /* ------------------------------------------------------------------------------------------- machines */
 
 static void add_machine_test(struct trial *trial, const struct server *from, const struct machine *machine)
@@ -255,7 +283,6 @@ int connection_tests_run_machines(struct kube_client *client, const struct acces
 	const struct server *leader = cluster_state_claimed_leader(state);
 	struct machines *machines = &state->inventory.machines;
 	_cleanup_(investigation_release) struct investigation results = { 0 };
-	_cleanup_pod_command_ struct pod_command command = { 0 };
 	struct trial trial = { 0 };
 	int status;
 
@@ -264,11 +291,7 @@ int connection_tests_run_machines(struct kube_client *client, const struct acces
 	ARRAY_FOR_EACH (machine, machines->items, machines->count)
 		if (trial.count < MACHINES_MAX && strv_contains(names, machine->name))
 			add_machine_test(&trial, leader, machine);
-	add_connections(&trial, leader, leader);
-	command = command_for(leader, &trial);
-	status = pod_run_all(client, &command, 1, deadline_ms, err);
-	take(&trial, &command, &results);
-	free(trial.tests);
+	status = run_trial(client, leader, &trial, deadline_ms, &results, err);
 	ARRAY_FOR_EACH (test, results.tests, results.test_count)
 		ARRAY_FOR_EACH (machine, machines->items, machines->count)
 			if (str_equal(test->to, machine->name))

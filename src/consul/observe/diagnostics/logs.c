@@ -3,6 +3,7 @@
 #include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "kube/objects/exits.h"
+#include "util/clock.h"
 #include "util/json.h"
 
 #define LOG_LINES 500
@@ -32,6 +33,20 @@ static char *log_path(const struct kube_pod *pod, const struct kube_container *c
 	else
 		query.since_time = running_at;
 	return kube_log_path(pod->namespace_name, pod->name, &query);
+}
+
+/* Returns the time from which `text`, the response for log_path, has every line of the container. */
+static int64_t log_begins_at(const char *text, const struct kube_container *container, int64_t now_s)
+{
+	const int64_t running_at = container->started_at + START_S;
+	size_t lines = 0;
+	int64_t first_ms;
+
+	for (const char *at = text; (at = strchr(at, '\n')); at++)
+		lines++;
+	if (lines >= LOG_LINES && clock_scan_ms(text, &first_ms))
+		return first_ms / 1000;
+	return running_at > now_s - DIAGNOSTICS_LOG_S ? running_at : now_s - DIAGNOSTICS_LOG_S;
 }
 
 /* Returns the call for the server's log, or NULL if the log was not requested. */
@@ -116,8 +131,10 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
 
 		context.primary_datacenter = state->servers[i].view.self.primary_datacenter;
-		if (call && err_move(&log->err, &call->err) == 0)
-			recent_log_read(text ? text : "", &context, log);
+		if (!call || err_move(&log->err, &call->err) < 0)
+			continue;
+		recent_log_read(text ? text : "", &context, log);
+		log->begins_at = log_begins_at(text ? text : "", state->servers[i].container, state->taken_at);
 	}
 }
 
@@ -215,6 +232,7 @@ void client_logs_take(const struct kube_batch *batch, struct cluster_state *stat
 			container_quote_read(text, &pod->quote);
 		} else if (pod->agent) {
 			recent_log_read(text, &context, &pod->log);
+			pod->log.begins_at = log_begins_at(text, pod->agent, state->taken_at);
 		} else {
 			controller_log_read(text, state->taken_at, &pod->controller);
 		}

@@ -510,6 +510,63 @@ Test(evidence, acls_that_refuse_several_clients_are_a_warning)
 	sample_check(&state, "HEALTHY requests-fail");
 }
 
+/* The pod at 10.9.9.9 is denied every five seconds during this period. */
+static void deny(int64_t first_ago_s, int64_t last_ago_s)
+{
+	struct recent_log *log = &state.servers[0].diagnostics.log;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	for (int64_t ago_s = first_ago_s; ago_s >= last_ago_s; ago_s -= 5) {
+		_cleanup_free_ char *time = clock_format_rfc3339(SAMPLE_NOW - ago_s);
+
+		buf_addf(&text, "%s %s\n", time, REQUEST("/v1/kv/a", "10.9.9.9", "ACL not found"));
+	}
+	recent_log_release(log);
+	recent_log_read(buf_text(&text), &(struct log_context){ 0 }, log);
+	log->begins_at = SAMPLE_NOW - 300;
+}
+
+Test(evidence, one_running_pod_that_acls_keep_denying_is_a_fault)
+{
+	struct client_pod *pod;
+
+	deny(60, 0);
+	cr_expect(find("client-errors")->is_about_denials);
+	pod = add_client("10.9.9.9", "kv");
+	sample_check(&state, "HEALTHY requests-fail");
+	cr_expect(finding_is_client_fault(find("requests-fail")));
+	pod->has_node_address = true;
+	sample_check(&state, "HEALTHY client-errors");
+}
+
+Test(evidence, a_pod_that_was_denied_briefly_is_no_fault)
+{
+	add_client("10.9.9.9", "kv");
+	deny(10, 0);
+	sample_check(&state, "HEALTHY");
+	deny(90, 30);
+	sample_check(&state, "HEALTHY");
+	deny(10, 0);
+	say(1, REQUEST("/v1/kv/a", "127.0.0.1", "ACL not found"));
+	sample_check(&state, "HEALTHY client-errors");
+}
+
+Test(evidence, failing_requests_get_their_first_time_and_the_change_before_it)
+{
+	add_client("10.9.9.9", "kv");
+	for (int64_t ago_s = 10; ago_s <= 130; ago_s += 60)
+		*ARRAY_PUSH(state.runs.items, state.runs.count) =
+		    (struct journal_run){ .user = xstrdup("ann"),
+			                  .command = xasprintf("client app %d", (int)(140 - ago_s)),
+			                  .began_at = SAMPLE_NOW - 140 + ago_s };
+	deny(60, 0);
+	cr_expect(has_seen(find("requests-fail"), "have failed since "));
+	cr_expect(has_seen(find("requests-fail"), "(60s ago); 10s before that, ann ran `client app 70`"));
+	deny(295, 0);
+	cr_expect(has_seen(find("requests-fail"), "have failed at least since "));
+	cr_expect_not(has_seen(find("requests-fail"), "ann"));
+}
+
 Test(evidence, a_sender_that_tries_many_paths_is_a_note)
 {
 	say(0, REQUEST("/v1/agent/self", "10.9.9.9", "method PUT not allowed"));
