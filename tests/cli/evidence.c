@@ -172,8 +172,9 @@ Test(evidence, the_sender_of_failing_requests_is_searched_only_if_it_may_be_a_wo
 	cr_expect_lt(line_of("CON605 requests from pod/shop in namespace web"), 24);
 	run_with_pods(FAILS("ACL not found"), 200, RUN_ARGV("health"));
 	cli_assert_says(&result, "fault CON605 requests from pod/shop in namespace web");
-	run_with_pods("[ERROR] agent.http: Request error: method=PUT url=/v1/kv/a from=127.0.0.1:1 error=\"ACL not found\"",
-	              200, RUN_ARGV("health"));
+	run_with_pods(
+	    "[ERROR] agent.http: Request error: method=PUT url=/v1/kv/a from=127.0.0.1:1 error=\"ACL not found\"", 200,
+	    RUN_ARGV("health"));
 	cr_expect_null(strstr(result.output, "CON605"));
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 0);
 }

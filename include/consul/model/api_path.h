@@ -4,7 +4,8 @@
 
 #include <stdbool.h>
 
-#define API_KV_PATH "/v1/kv/"
+#define API_KV_PATH      "/v1/kv/"
+#define API_METRICS_PATH "/v1/agent/metrics"
 
 /* Returns whether the text contains a path of Consul's API. Other programs, such as Vault, use some of them too. */
 bool api_path_is_in(const char *text);
@@ -21,5 +22,8 @@ char *api_path_name(const char *text) __attribute__((warn_unused_result));
  * of a key. Otherwise, returns NULL.
  */
 char *api_path_of_list(const char *url) __attribute__((warn_unused_result));
+
+/* If `url` is about one key in the local datacenter, returns a new path that reads the key. Otherwise, returns NULL. */
+char *api_path_of_key(const char *url) __attribute__((warn_unused_result));
 
 #endif

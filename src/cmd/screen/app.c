@@ -44,23 +44,31 @@ static void add_row(const char *name, const struct app_step *step, const struct 
 	add_wrapped(out, term, prefix, step->detail, DETAIL_INDENT);
 }
 
-/* Adds a step's cause and the suggested commands. */
-static void add_advice(enum app_step_id id, const struct app_step *step, const struct term *term, struct buf *out)
+static void add_command(const char *label, const char *text, const struct term *term, struct buf *out)
 {
+	_cleanup_free_ char *command = term_visible(term, text);
+
+	buf_addf(out, "    %s   ", label);
+	term_add_command(out, command, strlen(LABEL_INDENT), term->width, LABEL_INDENT);
+	buf_addc(out, '\n');
+}
+
+/* Adds a step's cause, the suggested commands and the cure. */
+static void add_advice(const char *name, const struct app_step *step, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *help = step->cure ? cure_command(step->cure) : NULL;
+
 	if (!step->cause && step->next.count == 0)
 		return;
 	buf_addc(out, '\n');
 	term_add_styled(out, term, result_styles[step->result], app_result_name(step->result));
-	buf_addf(out, ": %s\n", app_step_name(id));
+	buf_addf(out, ": %s\n", name);
 	if (step->cause)
 		add_wrapped(out, term, "    cause  ", step->cause, LABEL_INDENT);
-	for (size_t i = 0; i < step->next.count; i++) {
-		_cleanup_free_ char *command = term_visible(term, step->next.items[i]);
-
-		buf_addf(out, "    %s   ", i == 0 ? "next" : "then");
-		term_add_command(out, command, strlen(LABEL_INDENT), term->width, LABEL_INDENT);
-		buf_addc(out, '\n');
-	}
+	for (size_t i = 0; i < step->next.count; i++)
+		add_command(i == 0 ? "next" : "then", step->next.items[i], term, out);
+	if (help && !strv_contains(&step->next, help))
+		add_command("help", help, term, out);
 }
 
 static bool is_log_in_causes(const struct app_report *report)
@@ -109,15 +117,18 @@ void app_screen(const struct app_report *report, bool is_wide, bool has_headers,
 		if (is_wide || report->steps[id].result != APP_NOT_USED)
 			add_row(app_step_name(id), &report->steps[id], term, out);
 	if (report->steps[APP_POD].is_independent)
-		add_advice(APP_POD, &report->steps[APP_POD], term, out);
+		add_advice(app_step_name(APP_POD), &report->steps[APP_POD], term, out);
 	for (enum app_step_id id = APP_SERVERS; id < APP_STEPS; id++)
-		add_advice(id, &report->steps[id], term, out);
+		add_advice(app_step_name(id), &report->steps[id], term, out);
 	/*
 	 * A pod that keeps crashing is often only a symptom of another failed step. If that is possible here, the
 	 * advice about the pod comes after the advice about the other steps.
 	 */
 	if (!report->steps[APP_POD].is_independent)
-		add_advice(APP_POD, &report->steps[APP_POD], term, out);
+		add_advice(app_step_name(APP_POD), &report->steps[APP_POD], term, out);
+	add_advice("requests", &report->requests, term, out);
+	ARRAY_FOR_EACH (finding, report->findings, report->finding_count)
+		add_advice(finding->detail, finding, term, out);
 	add_log(report, app, term, out);
 	if (report->hint)
 		add_wrapped(out, term, "\n", report->hint, "");

@@ -29,6 +29,22 @@ char *api_path_name(const char *text)
 	return buf_detach(&name);
 }
 
+static bool is_repeatable(const char *url)
+{
+	return strlen(url) <= URL_BYTES_MAX && !str_has_control(url) &&
+	       !str_has_any_nocase(url, WORDS("/..", "%2e", " ", "#"));
+}
+
+char *api_path_of_key(const char *url)
+{
+	const size_t length = strcspn(url, "?");
+
+	if (!str_starts_with(url, API_KV_PATH) || !is_repeatable(url) ||
+	    str_has_any(url + length, WORDS("recurse", "keys", "dc=", "ns=", "partition=")))
+		return NULL;
+	return xasprintf("%.*s?stale", (int)length, url);
+}
+
 char *api_path_of_list(const char *url)
 {
 	const size_t length = strcspn(url, "?");
@@ -37,8 +53,7 @@ char *api_path_of_list(const char *url)
 	_cleanup_strv_ struct strv parameters = STRV_INIT;
 	_cleanup_buf_ struct buf path = BUF_TEXT;
 
-	if (strlen(url) > URL_BYTES_MAX || str_has_control(url) ||
-	    str_has_any_nocase(url, WORDS("/..", "%2e", " ", "#")))
+	if (!is_repeatable(url))
 		return NULL;
 	buf_addf(&path, "%.*s?stale%s", (int)length, url, is_of_keys ? "&keys" : "");
 	if (url[length])

@@ -6,6 +6,7 @@
 #define CONSUL_HEALTH_APP_REPORT_H
 
 #include "consul/health/assess.h"
+#include "consul/health/cure.h"
 #include "consul/model/app/app.h"
 
 enum app_step_id { APP_POD, APP_SERVERS, APP_ADDRESS, APP_NETWORK, APP_TLS, APP_TOKEN, APP_SERVICE, APP_DNS, APP_STEPS };
@@ -26,6 +27,8 @@ struct app_step {
 	char *detail;     /* A summary of a few words. */
 	char *cause;      /* An explanation in complete sentences, or NULL. */
 	struct strv next; /* The suggested commands, in the order in which to run them. */
+	/* The paragraph about the cause, or NULL. A step that fails or warns has a command, if only the one for its cure. */
+	const struct cure *cure;
 	/*
 	 * Used only for the "pod" step. True if the pod has its own problem, such as insufficient memory, and does not
 	 * fail because another step failed.
@@ -51,6 +54,9 @@ struct app_report {
 	const struct app *shown;  /* The pod with the worst verdict, which the steps and the log describe. */
 	bool is_brief; /* The workload is not a client of Consul, so the steps say nothing useful. */
 	struct app_step steps[APP_STEPS];
+	/* The findings of `health` about the workload that no step quotes. The detail of each is the finding's code. */
+	struct app_step *findings;
+	size_t finding_count;
 	const char *log_container;
 	struct strv log; /* The last few distinct log lines about Consul. They are safe to print. */
 };

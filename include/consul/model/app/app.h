@@ -36,6 +36,23 @@ struct app_probe {
 	bool has_other_scheme;      /* the port responds to HTTPS but the application uses HTTP, or the reverse */
 	char *chain;                /* the certificates that the port presents, as PEM */
 	struct strv listeners;      /* the TCP addresses of the agent's APIs; empty if they are unknown */
+	cJSON *ports;               /* the result of listeners_read, or NULL */
+};
+
+/* These are the addresses between the application and the agent's listener, in the order in which they are tested. */
+enum app_hop_id { HOP_POD, HOP_HOST_PORT, HOP_SERVICE, HOP_NODE_PORT, APP_HOPS };
+
+struct app_hop {
+	char *address; /* "10.1.0.3:8500", or NULL if the hop was not tested. */
+	char *failure; /* Safe to print, or NULL if the connection succeeded. */
+	bool timed_out;
+};
+
+/* The hops are tested from a server's pod, because the plugin starts nothing in the application's pods. */
+struct app_hops {
+	const struct server *from; /* Borrowed from the state. NULL if no test was attempted. */
+	struct app_hop of[APP_HOPS];
+	struct err err;
 };
 
 /* This struct holds the data about a namespace that is needed to evaluate NetworkPolicies. */
@@ -69,6 +86,7 @@ struct app_dns {
 	bool has_answer;
 	int code;        /* the DNS response code for `name`, or for the service "consul" if `name` is NULL */
 	int consul_code; /* the RCODE for the service "consul", which always exists */
+	bool is_empty;   /* The response for `name` has no record. */
 	bool has_recursors;
 	struct err err;
 };
@@ -77,6 +95,7 @@ struct app_dns {
 struct app_lists {
 	size_t repeated;
 	char *filtered;  /* The path of a list from which ACLs removed items, or NULL. */
+	bool is_marked;  /* Consul has marked that list with the header X-Consul-Results-Filtered-By-ACLs. */
 	bool has_results; /* Some list was not empty. */
 	bool is_emptied; /* ACLs removed all items of that list. */
 };
@@ -111,6 +130,7 @@ struct app {
 	struct err services_err; /* Why some Services could not be listed. */
 	struct app_route route;
 	struct app_probe probe;
+	struct app_hops hops;
 	/*
 	 * The root CAs of the service mesh. They are read only if the application connects to a client agent whose
 	 * certificate it might reject. These CAs can explain the rejection.
@@ -172,6 +192,9 @@ bool app_may_send_token(const struct app *app, const struct cluster_state *state
 
 /* Returns the container that keeps the pod from being ready because it has stopped or has not completed, or NULL. */
 const struct kube_container *app_failing_container(const struct app *app);
+
+/* Returns whether the application has logged a failed connection to Consul that is not known to have ended. */
+bool app_logs_connection_error(const struct app *app, int64_t now_s);
 
 /* Returns the leader, or else any server that has responded, or NULL. */
 const struct server *app_server_to_ask(const struct cluster_state *state);

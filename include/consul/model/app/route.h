@@ -72,6 +72,9 @@ void route_choose(struct app_route *route, const cJSON *from, const struct clust
  */
 bool route_serves_node(const struct app_route *route, const char *node);
 
+/* Returns the port in the route's pod to which another port of the route's host leads, or that port itself. */
+int64_t route_target_of(const struct app_route *route, int64_t port);
+
 /* Returns the server that runs in the route's pod, or NULL. */
 const struct server *route_server(const struct app_route *route, const struct cluster_state *state);
 

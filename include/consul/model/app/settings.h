@@ -16,11 +16,13 @@ struct app_settings {
 	const cJSON *container;
 	struct fact is_complete; /* Unknown if the program may have other settings than the following ones. */
 	bool mentions_consul;    /* A command, variable or ConfigMap of the pod has the word "consul". */
+	bool reads_metrics;      /* One of those has the path of the agent's metrics. */
 	bool is_guess;           /* The plugin does not know the name of the address setting. */
 
 	struct kube_value address; /* Unset if the pod spec contains no address. */
 	char *host;               /* NULL if unknown. Defaults to 127.0.0.1 if the pod runs an agent. */
 	int64_t port;             /* 0 if the address is unknown or invalid */
+	int64_t grpc_port;        /* The port in CONSUL_GRPC_ADDR, which a proxy uses in addition, or 0. */
 	bool uses_tls;
 	/* The client connects to Consul over gRPC, as mesh pods and the controllers of HashiCorp's chart do. */
 	bool uses_grpc;

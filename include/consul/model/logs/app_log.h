@@ -5,6 +5,7 @@
 #ifndef CONSUL_MODEL_LOGS_APP_LOG_H
 #define CONSUL_MODEL_LOGS_APP_LOG_H
 
+#include "consul/model/logs/log_groups.h"
 #include "consul/model/redact.h"
 #include "util/fact.h"
 
@@ -36,9 +37,18 @@ struct app_line {
 	char *accessor, *resource, *access, *segment;
 };
 
+/* The errors of one container that name neither Consul nor another host, such as "curl: not found". */
+struct app_other_errors {
+	struct log_times times;
+	char *words, *logger; /* The last line, safe to print, and its container. */
+	bool is_known;        /* That line has a wording that many programs use, such as "Permission denied". */
+};
+
 struct app_log {
 	struct app_line *lines; /* Oldest first. */
 	size_t count;
+	struct app_other_errors others;
+	int64_t read_from; /* All logs were read from this time on. 0 if that is unknown. */
 };
 
 struct app_log_source {
@@ -46,7 +56,7 @@ struct app_log_source {
 	const char *sender;   /* For the log of an agent, the application's IP address. Otherwise NULL. */
 	const char *accessor; /* If not NULL, lines are selected by this token instead, which other pods may share. */
 	const char *host;     /* The host in the application's Consul address, or NULL. */
-	int64_t port;
+	int64_t port, grpc_port;
 	const char *own_address;
 	const struct strv *addresses; /* The IP addresses that lead to Consul, or NULL. */
 	bool is_watched;      /* The lines are about requests that failed while the plugin was watching. */
@@ -61,6 +71,7 @@ void app_log_release(struct app_log *log);
 struct app_error {
 	const struct app_line *line; /* The newest line of the kind, or NULL. */
 	struct fact is_current;      /* Yes if the error keeps recurring, and no if the log shows that it has ended. */
+	struct log_times streak;     /* The lines since the last long pause. */
 	bool is_last_word;           /* The application has logged only errors since. */
 	bool has_gone_on;            /* Any line follows the first such error, however soon. */
 	bool was_retried;
@@ -70,6 +81,12 @@ struct app_error {
 };
 
 struct app_error app_log_error(const struct app_log *log, enum app_line_kind kind, int64_t now_s);
+
+/* Returns the other errors if they have repeated and have not stopped, and otherwise NULL. */
+const struct app_other_errors *app_log_other_errors(const struct app_log *log, int64_t now_s);
+
+/* Returns the pause between the last two events in the application's own log, or 0. */
+int64_t app_log_last_pause(const struct app_log *log);
 
 /* Returns whether a line of an agent reports a failed request. The read of a missing object is no failure. */
 bool app_log_is_failed_request(const char *text);
@@ -82,5 +99,8 @@ bool text_mentions_consul(const char *text);
 
 /* Returns yes for an address or the wording of Consul, and unknown for a line that only has the word "consul". */
 struct fact app_line_is_about_consul(const struct app_log_source *source, const char *text);
+
+/* Returns whether the line has the address of something other than Consul. */
+bool app_line_names_other_host(const struct app_log_source *source, const char *text);
 
 #endif

@@ -1,6 +1,7 @@
 /* The "address" step checks whether the application's Consul address leads to an agent that has a leader. */
 #include <inttypes.h>
 
+#include "consul/model/app/listeners.h"
 #include "consul/model/parse.h"
 #include "judge.h"
 
@@ -94,19 +95,25 @@ static bool listens_only_on_pod_address(const struct app *app)
 }
 
 /*
- * Recommends the servers' HTTPS port if they have one that the application could use. Otherwise, adds the command that
- * edits the address.
+ * Recommends the agent's port for the HTTP API if the application could use it. Otherwise, adds the command that edits
+ * the address, unless the application needs a listener that is disabled.
  */
 static void next_working_port(const struct judge *judge)
 {
 	const struct app *app = judge->app;
 	const struct server *server = route_server(&app->route, judge->state);
 	const int64_t port = server ? server->view.self.https_port : 0;
+	const struct listener listener = listener_at(app->probe.ports, app->route.target_port);
+	const bool is_direct = app->route.port == app->route.target_port;
+	bool uses_tls;
+	const int64_t api_port = listeners_api_port(app->probe.ports, &uses_tls);
 
 	if (port > 0 && port != app->route.target_port && !app->settings.uses_grpc) {
 		step_cause(judge, "The servers offer HTTPS on port %" PRId64 ".", port);
 		next_address(judge, true, app->route.host, port);
-	} else {
+	} else if (api_port > 0 && api_port != app->route.target_port && is_direct && !app->settings.uses_grpc) {
+		next_address(judge, uses_tls, app->route.host, api_port);
+	} else if (listener.state != LISTENER_DISABLED) {
 		next_edit(judge, &app->settings.address);
 	}
 }
@@ -129,6 +136,7 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 		step_cause(judge, "That pod is not ready.");
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 	} else {
+		explain_listener(judge, app->route.target_port);
 		next_working_port(judge);
 	}
 }
@@ -160,6 +168,7 @@ static void judge_response(const struct judge *judge, const char *pod)
 		         pod, response->status);
 		step_cause(judge, "That port does not appear to be Consul's HTTP API. The API returns the leader's "
 		                  "address to any client, even without a token.");
+		explain_listener(judge, app->route.target_port);
 		next_working_port(judge);
 	} else if (response->err.kind == ERR_FORBIDDEN) {
 		step_set(judge, APP_NOT_CHECKED, "cannot connect to %s: permission denied for pods/portforward", pod);
@@ -177,6 +186,7 @@ static void judge_agent(const struct judge *judge)
 	const char *pod = json_string_at(app->route.pod, "metadata.name");
 	const char *text = app->settings.address.text;
 	const bool uses_tls = app->settings.uses_tls;
+	const struct listener listener = listener_at(app->probe.ports, app->route.target_port);
 
 	if (app->route.kind != ROUTE_OWN_POD && listening_of(app) == LISTENS_ON_LOOPBACK) {
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s is not open to other pods", app->route.target_port,
@@ -187,6 +197,10 @@ static void judge_agent(const struct judge *judge)
 		next_working_port(judge);
 	} else if (err_with_cause(&app->probe.leader.err, ERR_CAUSE_PORT_CLOSED)) {
 		judge_closed_port(judge, pod);
+	} else if (listener.state == LISTENER_OPEN && !listener.is_http_api && !app->settings.uses_grpc) {
+		step_set(judge, APP_FAILED, "port %" PRId64 " of %s is not the HTTP API", app->route.target_port, pod);
+		explain_listener(judge, app->route.target_port);
+		next_working_port(judge);
 	} else if (app->probe.has_other_scheme) {
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s %s TLS", app->route.target_port, pod,
 		         uses_tls ? "does not use" : "requires");
@@ -222,6 +236,8 @@ void judge_address(const struct judge *judge)
 		           "The current address leads to Consul, but the application may still use the previous one.");
 		next_restart(judge);
 	}
+	judge_logged_port(judge);
+	judge_hops(judge, APP_ADDRESS);
 	if (app->has_address_from_log && judge->step->result != APP_OK)
 		step_cause(judge, "The pod's spec does not reveal the address, so %s was taken from the log.",
 		           app->settings.host);

@@ -17,6 +17,7 @@ static void advise_policy(const struct judge *judge)
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy read -name %s", word);
 	else
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy list");
+	step_cure(judge, CURE_APP_DENIED);
 }
 
 /* Permission options state the whole access, so a command must repeat what the token has. Returns those options. */
@@ -73,17 +74,23 @@ static void advise_prefix(const struct judge *judge, const cJSON *secret, bool w
 	strv_addf(&judge->step->next, "%s%s", command, options);
 }
 
+static bool is_usable_name(const char *segment)
+{
+	return segment && !strchr("-/", *segment) && !str_ends_with(segment, "*") && !strstr(segment, "${");
+}
+
 void advise_permission(const struct judge *judge, const char *resource, const char *access, const char *segment)
 {
 	const cJSON *secret = app_client_secret(judge->app, &judge->app->settings.token);
-	const bool is_usable =
-	    secret && segment && !strchr("-/", *segment) && !str_ends_with(segment, "*") && !strstr(segment, "${");
+	const bool is_usable = secret && is_usable_name(segment);
 	const bool writes = str_equal(access, "write");
 
 	if (secret && writes && grants_is_attached(judge->app->token.json, GRANTS_READ_ONLY_POLICY)) {
 		step_cause(judge,
 		           "The token was created with --read-only. If the application must write, run `client app` "
 		           "with all of its permission options, but without --read-only.");
+		step_next(judge, judge->servers, "kubectl consul client list -o wide {set}");
+		step_cure(judge, CURE_APP_DENIED);
 	} else if (is_usable && writes && str_equal(resource, "service")) {
 		advise_service(judge, segment);
 	} else if (is_usable && str_equal(resource, "key")) {
@@ -115,5 +122,65 @@ bool judge_denial(const struct judge *judge)
 	         line->segment ? line->segment : "");
 	judge->step->is_observed = true;
 	advise_permission(judge, line->resource, line->access, fact_is_no(app->has_permission) ? line->segment : NULL);
+	return true;
+}
+
+/* Permission options replace the access of an existing client, so they are suggested only for a new one. */
+static bool may_be_client(const struct judge *judge, const char *name)
+{
+	const cJSON *record = judge->state->diagnostics.tokens.record;
+	_cleanup_free_ char *text = record ? json_text(record) : NULL;
+
+	return text && strstr(text, name);
+}
+
+/* Consul's CLI and Go library take the token from the variable next to CONSUL_HTTP_ADDR. */
+static void advise_own_token(const struct judge *judge, const struct app_line *line)
+{
+	const struct app *app = judge->app;
+	const bool writes = str_equal(line->access, "write");
+	_cleanup_free_ char *name = xstrndup(app->reference.name, strcspn(app->reference.name, "."));
+	_cleanup_free_ char *secret = client_secret_app_name(judge->state->set.name, name), *key = NULL;
+
+	if (!str_equal(line->resource, "key") || !is_usable_name(line->segment) || strchr(line->segment, '<') ||
+	    may_be_client(judge, name)) {
+		next_client_app(judge, &app->settings.token);
+		return;
+	}
+	key = shell_quote(line->segment);
+	step_cause(judge,
+	           "The following commands give the application its own token for the keys that start with %s. If it "
+	           "needs more keys, shorten the prefix.",
+	           line->segment);
+	step_next(judge, judge->servers, "kubectl consul client app %s --to-namespace %s %s %s {set}", name,
+	          app->reference.namespace_name, writes ? "--write-prefix" : "--read-prefix", key);
+	if (app->reference.kind->can_restart && app->settings.address.is_variable &&
+	    str_equal(app->settings.address.name, "CONSUL_HTTP_ADDR") &&
+	    cJSON_GetArraySize(json_at(app->workload, "spec.template.spec.containers")) == 1)
+		step_next(judge, judge->own, "kubectl set env %s --from=secret/%s --keys=CONSUL_HTTP_TOKEN {namespace}",
+		          judge->workload, secret);
+	else
+		next_edit(judge, NULL);
+}
+
+bool judge_anonymous_denial(const struct judge *judge)
+{
+	const struct app_line *line = logged_error(judge, APP_LINE_TOKEN).line;
+	_cleanup_strv_ struct strv policies = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (!line || !line->resource ||
+	    (!str_equal(line->accessor, APP_ANONYMOUS_ACCESSOR) && !strstr(line->words, "anonymous token")))
+		return false;
+	step_set(judge, APP_WARNING,
+	         "the pod sends no token, and the anonymous token lacks the permission '%s:%s' on \"%s\"",
+	         line->resource, line->access, line->segment ? line->segment : "");
+	JSON_FOR_EACH (link, json_get(judge->app->token.json, "Policies"))
+		strv_add(&policies, json_string_or(link, "Name", ""));
+	list = list_names(&policies);
+	if (policies.count > 0)
+		step_cause(judge, "The anonymous token has the polic%s %s.", policies.count == 1 ? "y" : "ies", list);
+	advise_own_token(judge, line);
+	step_cure(judge, CURE_APP_ANONYMOUS);
 	return true;
 }

@@ -82,6 +82,13 @@ static void judge_failed_name(const struct judge *judge)
 	}
 }
 
+static void judge_empty_answer(const struct judge *judge)
+{
+	step_set(judge, APP_WARNING, "Consul's response for %s has no record", judge->app->dns.name);
+	step_next(judge, judge->servers, "kubectl consul exec {set} -- catalog services -tags");
+	step_cure(judge, CURE_APP_LOOKUP_EMPTY);
+}
+
 static void judge_answer(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -94,6 +101,8 @@ static void judge_answer(const struct judge *judge)
 		judge_no_recursors(judge);
 	else if (dns->code != RCODE_NOERROR && (dns->name || dns->path == DNS_NAMESERVER))
 		judge_failed_name(judge);
+	else if (dns->name && dns->is_empty && str_has_any(dns->name, WORDS(".service.", ".query.")))
+		judge_empty_answer(judge);
 	else if (dns->name)
 		step_set(judge, APP_OK, "Consul resolves %s", dns->name);
 	else

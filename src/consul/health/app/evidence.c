@@ -1,8 +1,8 @@
 /*
  * Each step first judges the application's settings: "failed" if they cannot work, and "warning" if they might not.
- * This file then compares that result with the watched requests, with what the application and Consul have logged,
- * and with the findings of `health`.
+ * This file then compares that result with the watched requests, and with what the application and Consul have logged.
  */
+#include "consul/health/evidence/onset.h"
 #include "consul/model/logs/log_patterns.h"
 #include "judge.h"
 #include "util/clock.h"
@@ -16,15 +16,20 @@
 static const struct {
 	enum app_line_kind kind;
 	const char *detail;
+	enum cure_id cure; /* Applies if the step has found no cause. */
 } errors[APP_STEPS] = {
-	[APP_POD] = { APP_LINE_ERROR, "the log shows an error about Consul" },
-	[APP_SERVERS] = { APP_LINE_SERVER, "Consul responds to the pod with a server error" },
-	[APP_ADDRESS] = { APP_LINE_ADDRESS, "the log shows that the pod cannot connect to Consul" },
-	[APP_NETWORK] = { APP_LINE_TIMEOUT, "the log shows that the connection to Consul times out" },
-	[APP_TLS] = { APP_LINE_TLS, "the log shows a TLS error" },
-	[APP_TOKEN] = { APP_LINE_TOKEN, "Consul denies requests from this pod" },
-	[APP_SERVICE] = { APP_LINE_REGISTRATION, "the agent does not know the pod's service or check" },
-	[APP_DNS] = { APP_LINE_LOOKUP, "the log shows that a name does not resolve" },
+	[APP_POD] = { APP_LINE_ERROR, "the log shows an error about Consul", CURE_APP_LOGS_ERROR },
+	[APP_SERVERS] = { APP_LINE_SERVER, "Consul responds to the pod with a server error",
+	                  CURE_APP_REQUEST_REJECTED },
+	[APP_ADDRESS] = { APP_LINE_ADDRESS, "the log shows that the pod cannot connect to Consul",
+	                  CURE_APP_CANNOT_CONNECT },
+	[APP_NETWORK] = { APP_LINE_TIMEOUT, "the log shows that the connection to Consul times out",
+	                  CURE_APP_CANNOT_CONNECT },
+	[APP_TLS] = { APP_LINE_TLS, "the log shows a TLS error", CURE_APP_TLS_ERROR },
+	[APP_TOKEN] = { APP_LINE_TOKEN, "Consul denies requests from this pod", CURE_APP_DENIED },
+	[APP_SERVICE] = { APP_LINE_REGISTRATION, "the agent does not know the pod's service or check",
+	                  CURE_APP_REGISTRATION_LOST },
+	[APP_DNS] = { APP_LINE_LOOKUP, "the log shows that a name does not resolve", CURE_APP_LOOKUP_FAILS },
 };
 
 /* Returns whether the watched requests, or an open connection, have got past the point at which the error occurred. */
@@ -131,8 +136,7 @@ static void weigh_silence(const struct judge *judge, enum app_step_id id)
 	} else if (step->result == APP_WARNING && (id == APP_TLS || id == APP_TOKEN) && has_succeeded(judge) &&
 	           !judge->app->lists.filtered) {
 		step->result = APP_NOT_CHECKED;
-		replace_string(&step->cause, NULL);
-		strv_release(&step->next);
+		step_drop_advice(judge);
 	}
 }
 
@@ -191,12 +195,40 @@ static void weigh_missing_key(const struct judge *judge)
 		return;
 	step_set(judge, APP_WARNING, "the log keeps reporting that a key or another object does not exist");
 	step_cause(judge, "Container %s logs: %s", line->logger, line->words);
+	step_cure(judge, CURE_APP_KEY_MISSING);
 	judge->step->has_error = true;
 }
 
-void weigh_logs(const struct judge *judge, enum app_step_id id)
+void step_date(const struct judge *judge, const struct log_times *times)
 {
-	const struct app_error error = error_of_step(judge, id);
+	const struct onset onset = { *times, judge->app->log.read_from, &judge->app->status };
+	_cleanup_free_ char *since = NULL, *change = NULL;
+
+	if (times->bursts < 2 || has_finding_of_requests(judge))
+		return;
+	since = onset_text(&onset, judge->state->taken_at);
+	change = onset_change_text(&onset, judge->state);
+	step_cause(judge, "The errors have occurred %s%s%s.", since, change ? "; " : "", change ? change : "");
+}
+
+static void advise_on_error(const struct judge *judge, enum app_step_id id, const struct app_line *line)
+{
+	struct app_step *step = judge->step;
+
+	if (id == APP_ADDRESS && step->result == APP_FAILED && !judge->app->settings.host)
+		next_working_address(judge);
+	if (step->next.count > 0 || step->cure)
+		return;
+	if (id == APP_SERVERS)
+		step_next(judge, judge->servers, "kubectl consul health --deep {set}");
+	if (id == APP_POD && line->is_of_agent)
+		step_cure(judge, CURE_APP_REQUEST_REJECTED);
+	else
+		step_cure(judge, errors[id].cure);
+}
+
+static void weigh_error(const struct judge *judge, enum app_step_id id, const struct app_error error)
+{
 	const bool is_explained = id > APP_SERVERS && judge->step->result == APP_WARNING;
 	const bool follows_address =
 	    (id == APP_NETWORK || id == APP_DNS) && judge->report->steps[APP_ADDRESS].result == APP_FAILED;
@@ -204,11 +236,7 @@ void weigh_logs(const struct judge *judge, enum app_step_id id)
 	enum app_result result;
 	bool is_past;
 
-	if (id == APP_POD)
-		weigh_missing_key(judge);
-	if (!error.line)
-		weigh_silence(judge, id);
-	if (!error.line || judge->step->result == APP_FAILED || (follows_address && !is_explained))
+	if (judge->step->result == APP_FAILED || (follows_address && !is_explained))
 		return;
 	/* The address step reports a client agent that has no leader. */
 	if (id == APP_SERVERS && judge->app->probe.leader.status == 500 &&
@@ -230,76 +258,27 @@ void weigh_logs(const struct judge *judge, enum app_step_id id)
 		         is_explained ? judge->step->detail : errors[error.line->is_vague ? APP_POD : id].detail);
 	judge->step->has_error = true;
 	age = clock_format_age(judge->state->taken_at > error.line->at ? judge->state->taken_at - error.line->at : 0);
+	step_date(judge, &error.streak);
 	if (error.line->is_of_agent && error.line->is_vague)
 		step_cause(judge, "The following request had the pod's token, but may have come from another pod.");
 	if (!is_explained || error.line->is_of_agent)
 		step_cause(judge, "%s %s logged %s ago: %s", error.line->is_of_agent ? "Consul in" : "Container",
 		           error.line->logger, age, error.line->words);
-	if (id == APP_ADDRESS && result == APP_FAILED && !judge->app->settings.host)
-		next_working_address(judge);
-	if (id == APP_SERVERS && judge->step->next.count == 0)
-		step_next(judge, judge->servers, "kubectl consul health --deep {set}");
+	advise_on_error(judge, id, error.line);
 }
 
-/* -------------------------------------------------------------------------------------------- findings */
-
-static enum app_step_id step_of(const struct finding *finding)
+void weigh_logs(const struct judge *judge, enum app_step_id id)
 {
-	if (finding_is(finding, FINDING_LOGIN_TOKEN_LOST) || finding_is(finding, FINDING_SECRET_TOKEN_LOST))
-		return APP_TOKEN;
-	if (finding_is(finding, FINDING_CA_COPY_OUTDATED) || finding_is(finding, FINDING_PODS_HAVE_OLD_CA))
-		return APP_TLS;
-	return APP_POD;
-}
+	const struct app_error error = error_of_step(judge, id);
 
-static void add_finding(const struct judge *judge, const struct finding *finding)
-{
-	const struct finding *root = findings_root(&judge->assessment->findings, finding);
-
-	step_cause(judge, "`health` reports %s: %s.", root->kind->code, root->message);
-	if (root->cause)
-		step_cause(judge, "The %scause: %s.", root->basis == CAUSE_SEEN ? "" : "probable ", root->cause);
-	ARRAY_FOR_EACH (evidence, root->evidence, root->evidence_count)
-		if (evidence->source == EVIDENCE_STATE)
-			step_cause(judge, "Seen: %s.", evidence->text);
-	/* A lookup could lead back to this command. */
-	if (!root->command || (root->is_lookup && (judge->step->has_error || root->addresses.count > 0)))
-		return;
-	strv_release(&judge->step->next);
-	strv_add(&judge->step->next, root->command);
-}
-
-/* A finding is about a whole workload, so it proves a fault only if --from names that workload. */
-void weigh_findings(struct judge judge)
-{
-	const struct app *app = judge.app;
-	_cleanup_free_ char *workload =
-	    app->has_pod ? pod_workload_name(app->pod, &app->status) : xstrdup(judge.workload);
-	struct app_step *servers = &judge.report->steps[APP_SERVERS];
-	bool has_failed = false;
-
-	ARRAY_FOR_EACH (step, judge.report->steps, APP_STEPS)
-		has_failed |= step->result == APP_FAILED;
-	ARRAY_FOR_EACH (finding, judge.assessment->findings.items, judge.assessment->findings.count) {
-		struct app_step *own = &judge.report->steps[step_of(finding)];
-		const bool is_certain = str_equal(workload, judge.workload) &&
-		                        (finding->workload || finding_is(finding, FINDING_LOGIN_TOKEN_LOST));
-
-		if (!finding_is_client_fault(finding) ||
-		    !finding_has_client(finding, app->reference.namespace_name, workload))
-			continue;
-		/* The steps have already weighed the failed requests against the successful ones. */
-		if (finding_is(finding, FINDING_REQUESTS_FAIL) && !servers->has_error &&
-		    (app->traffic.succeeded > 0 || has_succeeded(&judge)))
-			continue;
-		if (servers->has_error && finding_is(finding, FINDING_REQUESTS_FAIL)) {
-			judge.step = servers;
-			add_finding(&judge, finding);
-		} else if (!has_failed || (is_certain && step_of(finding) != APP_POD && own->result != APP_FAILED)) {
-			judge.step = own;
-			step_set(&judge, is_certain ? APP_FAILED : APP_WARNING, "%s", finding->kind->title);
-			add_finding(&judge, finding);
-			has_failed = is_certain;
-		}
-	}
+	if (id == APP_POD)
+		weigh_missing_key(judge);
+	if (error.line && judge->step->result == APP_FAILED)
+		step_date(judge, &error.streak);
+	if (error.line)
+		weigh_error(judge, id, error);
+	else
+		weigh_silence(judge, id);
+	if (id == APP_POD)
+		weigh_other_errors(judge);
 }

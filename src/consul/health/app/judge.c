@@ -21,6 +21,18 @@ void step_next(const struct judge *judge, struct command_target target, const ch
 	strv_take(&judge->step->next, PRINTED_ARGUMENTS(target, format));
 }
 
+void step_cure(const struct judge *judge, enum cure_id id)
+{
+	judge->step->cure = cure_of(id);
+}
+
+void step_drop_advice(const struct judge *judge)
+{
+	replace_string(&judge->step->cause, NULL);
+	strv_release(&judge->step->next);
+	judge->step->cure = NULL;
+}
+
 enum app_result result_without_address(const struct judge *judge)
 {
 	return judge->report->steps[APP_ADDRESS].result == APP_NOT_USED ? APP_NOT_USED : APP_NOT_CHECKED;
@@ -63,7 +75,9 @@ void next_restart(const struct judge *judge)
 		step_next(judge, judge->own, "kubectl rollout restart %s {namespace}", judge->workload);
 	else if (pod && app->status.owner_name && !str_equal(app->status.owner_kind, "Job"))
 		step_next(judge, judge->own, "kubectl delete pod %s {namespace}", pod);
-	else if (pod && !app->status.owner_name)
+	else
+		step_cure(judge, CURE_APP_RECREATE_POD);
+	if (pod && !app->status.owner_name && !app->reference.kind->can_restart)
 		step_cause(judge, "The pod has no controller, so you must recreate it yourself.");
 	next_delete_kept_pod(judge);
 }

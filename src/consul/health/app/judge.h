@@ -14,6 +14,7 @@
 
 struct judge {
 	const struct app *app;
+	const struct app *first; /* The workload's first pod, which has the watch and the other pods. */
 	const struct cluster_state *state;
 	const struct assessment *assessment;
 	struct app_report *report; /* The report so far, with the results of the earlier steps. */
@@ -37,6 +38,15 @@ void step_set(const struct judge *judge, enum app_result result, const char *for
 void step_cause(const struct judge *judge, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_next(const struct judge *judge, struct command_target target, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+
+/* Sets the step's cure. step_drop_advice removes the cause, the commands and the cure. */
+void step_cure(const struct judge *judge, enum cure_id id);
+void step_drop_advice(const struct judge *judge);
+
+void app_step_release(struct app_step *step);
+
+/* Adds to the cause since when these errors have occurred, and what changed before. Defined in evidence.c. */
+void step_date(const struct judge *judge, const struct log_times *times);
 
 enum app_result result_without_address(const struct judge *judge);
 
@@ -110,9 +120,32 @@ judge_function judge_requests;
 bool judge_filtered_reads(const struct judge *judge);
 bool weigh_requests(const struct judge *judge, enum app_step_id id);
 
-/* These functions in evidence.c correct one step with the logs, and the report with the findings of `health`. */
+/* Corrects one step with the logs. Defined in evidence.c. */
 void weigh_logs(const struct judge *judge, enum app_step_id id);
+
+/* Corrects the report with the findings of `health`, and adds those that no step quotes. Defined in findings.c. */
 void weigh_findings(struct judge judge);
+
+/* Returns whether `health` reports that the workload's requests fail. Defined in findings.c. */
+bool has_finding_of_requests(const struct judge *judge);
+
+/*
+ * These functions in content.c look for faults that Consul does not log. weigh_other_errors corrects the step "pod" of
+ * one pod, and weigh_content corrects the report with what concerns the whole workload.
+ */
+judge_function weigh_other_errors;
+void weigh_content(struct judge judge);
+
+/*
+ * These functions in hops.c explain a route that should work. judge_hops reports the first hop that refuses
+ * connections in the step "address", and the first that times out in "network". explain_listener says what a port is.
+ */
+void judge_hops(const struct judge *judge, enum app_step_id id);
+judge_function judge_logged_port;
+void explain_listener(const struct judge *judge, int64_t port);
+
+/* Explains a denied request that had no token. Sets the step's result if it returns true. Defined in denials.c. */
+bool judge_anonymous_denial(const struct judge *judge);
 
 /* Sets the report's verdict, summary and hint. Defined in verdict.c. */
 void judge_verdict(const struct judge *judge, const struct app_watch *watch);

@@ -145,4 +145,5 @@ void judge_network(const struct judge *judge)
 		judge_allowed(judge, &app->dns.route, &app->dns.destination);
 	else
 		judge_allowed(judge, &app->route, &app->destination);
+	judge_hops(judge, APP_NETWORK);
 }

@@ -134,6 +134,7 @@ static void judge_unready_pod(const struct judge *judge)
 	if (app_pod_is_starting(pod, judge->state->taken_at) ||
 	    (container && !kube_container_has_run(container) && !container->waiting_message && !app->event.message)) {
 		step_set(judge, APP_WARNING, "%s is still starting", pod->name);
+		step_next(judge, judge->own, "kubectl describe pod %s {namespace}", name);
 		return;
 	}
 	if (container) {
@@ -151,6 +152,13 @@ static void judge_unready_pod(const struct judge *judge)
 	step_next(judge, judge->own, "kubectl describe pod %s {namespace}", name);
 }
 
+static void judge_missing_sidecar(const struct judge *judge)
+{
+	step_set(judge, APP_WARNING, "%s asks for a sidecar, but the injector has not added one",
+	         judge->app->status.name);
+	step_cure(judge, CURE_APP_NOT_INJECTED);
+}
+
 void judge_pod(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -166,7 +174,7 @@ void judge_pod(const struct judge *judge)
 	else if (!pod->ready)
 		judge_unready_pod(judge);
 	else if (!app_is_in_mesh(app) && str_equal(json_string_at(app->pod, APP_INJECT_ANNOTATION), "true"))
-		step_set(judge, APP_WARNING, "%s asks for a sidecar, but the injector has not added one", pod->name);
+		judge_missing_sidecar(judge);
 	else
 		step_set(judge, APP_OK, "%s is ready", pod->name);
 }

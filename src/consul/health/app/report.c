@@ -145,12 +145,28 @@ static void add_pod_counts(const struct app *app, struct app_report *report)
 		               xasprintf("%s (%zu pod%s%s)", report->summary, examined, PLURAL(examined), rest));
 }
 
+static void offer_cure(struct app_step *step)
+{
+	if (step->cure && step->next.count == 0)
+		strv_take(&step->next, cure_command(step->cure));
+}
+
+static void offer_cures(struct app_report *report)
+{
+	offer_cure(&report->requests);
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
+		offer_cure(step);
+	ARRAY_FOR_EACH (finding, report->findings, report->finding_count)
+		offer_cure(finding);
+}
+
 void app_judge(const struct app *app, const struct cluster_state *state, const struct assessment *assessment,
                struct app_report *ret_report)
 {
 	_cleanup_free_ char *name = xasprintf("%s/%s", app->reference.kind->word, app->reference.name);
 	_cleanup_free_ char *workload = shell_quote(name);
 	struct judge judge = { .app = app,
+		               .first = app,
 		               .state = state,
 		               .assessment = assessment,
 		               .report = ret_report,
@@ -166,29 +182,54 @@ void app_judge(const struct app *app, const struct cluster_state *state, const s
 	shown = judge;
 	shown.app = ret_report->shown;
 	run_steps(shown);
+	weigh_content(shown);
 	weigh_findings(shown);
 	judge_verdict(&shown, &app->watch);
-	/* A finding does not say which pods it affects. */
+	/* Findings and the content of results do not say which pods they affect. */
 	if (severity_of(ret_report) != severity)
 		strv_release(&ret_report->affected);
 	add_pod_counts(app, ret_report);
 	judge_requests(&shown);
+	offer_cures(ret_report);
 	ret_report->log_container = shown.app->log_container;
 	choose_log_lines(&shown.app->log, state->taken_at, ret_report);
 }
 
+void app_step_release(struct app_step *step)
+{
+	free(step->detail);
+	free(step->cause);
+	strv_release(&step->next);
+}
+
 void app_report_release(struct app_report *report)
 {
-	ARRAY_FOR_EACH (step, report->steps, APP_STEPS) {
-		free(step->detail);
-		free(step->cause);
-		strv_release(&step->next);
-	}
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
+		app_step_release(step);
+	ARRAY_FOR_EACH (finding, report->findings, report->finding_count)
+		app_step_release(finding);
+	free(report->findings);
+	app_step_release(&report->requests);
 	free(report->summary);
-	free(report->requests.detail);
 	strv_release(&report->affected);
 	strv_release(&report->log);
 	*report = (struct app_report){ 0 };
+}
+
+static cJSON *cure_json(const struct app_step *step)
+{
+	return json_string(step->cure ? step->cure->name : NULL);
+}
+
+static cJSON *findings_json(const struct app_report *report)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (finding, report->findings, report->finding_count)
+		cJSON_AddItemToArray(list, json_object("code", json_string(finding->detail), "cause",
+		                                       json_string(finding->cause), "next",
+		                                       json_strings(&finding->next), "cure", cure_json(finding), NULL));
+	return list;
 }
 
 /* The layout of this function mirrors the JSON that it builds. */
@@ -205,6 +246,7 @@ cJSON *app_report_json(const struct app_report *report, const struct app *app, c
 						       "detail", json_string(report->steps[i].detail),
 						       "cause", json_string(report->steps[i].cause),
 						       "next", json_strings(&report->steps[i].next),
+						       "cure", cure_json(&report->steps[i]),
 						       NULL));
 	return json_object("apiVersion", json_string(OUTPUT_API_VERSION),
 			   "kind", json_string("ApplicationHealth"),
@@ -225,11 +267,13 @@ cJSON *app_report_json(const struct app_report *report, const struct app *app, c
 			   "hint", json_string(report->hint),
 			   "requests", json_object("result", json_string(app_result_name(report->requests.result)),
 						   "detail", json_string(report->requests.detail),
+						   "cure", cure_json(&report->requests),
 						   "successful", is_watched ? json_int(total.succeeded) : NULL,
 						   "failed", is_watched ? json_int(total.failed) : NULL,
 						   "connections", total.connections > 0 ? json_int(total.connections) : NULL,
 						   NULL),
 			   "steps", list,
+			   "findings", findings_json(report),
 			   "log", json_object("container", json_string(report->log_container),
 					      "lines", json_strings(&report->log),
 					      "error", json_error(&report->shown->log_err),

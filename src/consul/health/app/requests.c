@@ -12,9 +12,17 @@ static bool has_logged_failure(const struct app_report *report)
 	return false;
 }
 
+static bool has_advice(const struct app_report *report)
+{
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
+		if (step->result >= APP_WARNING)
+			return true;
+	return false;
+}
+
 void judge_requests(const struct judge *judge)
 {
-	const struct app_watch *watch = &judge->app->watch;
+	const struct app_watch *watch = &judge->first->watch;
 	const struct app_traffic total = app_watch_total(watch);
 	const int64_t count = total.succeeded + total.failed, seconds = (watch->duration_ms + 500) / 1000;
 	const bool has_missing_key = logged_missing_key(judge);
@@ -41,6 +49,8 @@ void judge_requests(const struct judge *judge)
 		strv_add(&parts, "Consul does not log the results of transactions");
 	if (has_missing_key && count > 0)
 		strv_add(&parts, "Consul does not log that a key is missing");
+	if (watch->content.no_key)
+		strv_add(&parts, "the keys that it reads do not exist");
 	strv_add_all(&parts, &watch->gaps);
 	if (!total.agent)
 		strv_add(&parts, "the other steps rely on the spec and the logs");
@@ -49,6 +59,8 @@ void judge_requests(const struct judge *judge)
 		judge->step->result = judge->report->verdict == APP_VERDICT_FAILED ? APP_FAILED : APP_WARNING;
 	else if (total.agent && (count > 0 || !has_logged_failure(judge->report)))
 		judge->step->result = APP_OK;
+	if (total.failed > 0 && !has_advice(judge->report))
+		step_cure(judge, CURE_APP_REQUEST_REJECTED);
 }
 
 bool judge_filtered_reads(const struct judge *judge)
@@ -73,6 +85,8 @@ bool judge_filtered_reads(const struct judge *judge)
 	           is_observed ? "The plugin repeated this request of the pod with the pod's token."
 	                       : "The pod's spec names this prefix, but the plugin saw no request for it.",
 	           app->permissions);
+	if (lists->is_marked)
+		step_cause(judge, "Consul's response has the header X-Consul-Results-Filtered-By-ACLs.");
 	judge->step->is_observed = true;
 	/* A token with few permissions is meant to see only a part of all keys, services or nodes. */
 	if ((!lists->is_emptied && str_is_empty(name)) || str_starts_with(path, "/v1/health/state/")) {
@@ -125,8 +139,7 @@ bool weigh_requests(const struct judge *judge, enum app_step_id id)
 		step_cause(judge, "This step works now, but may fail after a restart: %s.%s%s", step->detail,
 		           cause ? " " : "", cause ? cause : "");
 	} else {
-		replace_string(&step->cause, NULL);
-		strv_release(&step->next);
+		step_drop_advice(judge);
 	}
 	if (id == APP_TOKEN)
 		step_set(judge, APP_OK, "ACLs allow the pod's requests");

@@ -123,6 +123,7 @@ static void judge_no_port(const struct judge *judge, const struct app_route *rou
 	list = list_names(&ports);
 	step_set(judge, APP_FAILED, "service/%s has no port %" PRId64 "/%s", route->service_name, route->port,
 	         route->protocol);
+	explain_listener(judge, route->port);
 	if (ports.count > 0)
 		step_cause(judge, "The Service has the port%s %s.", PLURAL(ports.count), list);
 	if (api_port && route == &judge->app->route && !judge->app->settings.uses_grpc) {
@@ -154,6 +155,7 @@ static void judge_no_host_port(const struct judge *judge, const struct app_route
 	}
 	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,
 	         judge->app->status.node);
+	explain_listener(judge, route->port);
 	if (agents && agents->is_ours && route == &judge->app->route) {
 		step_cause(
 		    judge,

@@ -36,6 +36,8 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	 */
 	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
 
+	if (judge_anonymous_denial(judge))
+		return;
 	if (denial && access_is_unknown_token(denial->words)) {
 		step_set(judge, APP_WARNING, "Consul does not recognize the pod's token, which the spec does not show");
 		next_client_app(judge, &app->settings.token);

@@ -179,7 +179,9 @@ static void add_onset(struct failure *failure, const struct log_quote *quote)
 static void name_onset(const struct diagnosis *diagnosis, struct failure *failure, struct finding *finding)
 {
 	const struct client_pod *sender =
-	    failure->senders.count == 1 ? client_pods_at(&diagnosis->state->inventory.inspected, failure->senders.items[0]) : NULL;
+	    failure->senders.count == 1
+	        ? client_pods_at(&diagnosis->state->inventory.inspected, failure->senders.items[0])
+	        : NULL;
 	_cleanup_free_ char *since = NULL, *change = NULL;
 
 	if (failure->onset.times.count == 0)
@@ -188,8 +190,8 @@ static void name_onset(const struct diagnosis *diagnosis, struct failure *failur
 		failure->onset.pod = &sender->pod;
 	since = onset_text(&failure->onset, diagnosis->state->taken_at);
 	change = onset_change_text(&failure->onset, diagnosis->state);
-	finding_add_evidence(finding, change ? EVIDENCE_CHANGE : EVIDENCE_STATE, "the requests have failed %s%s%s", since,
-	                     change ? "; " : "", change ? change : "");
+	finding_add_evidence(finding, change ? EVIDENCE_CHANGE : EVIDENCE_STATE, "the requests have failed %s%s%s",
+	                     since, change ? "; " : "", change ? change : "");
 }
 
 static bool has_refused(const struct server *server, const char *address)

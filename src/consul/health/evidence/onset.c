@@ -5,6 +5,7 @@
 
 enum {
 	CHANGE_S = 3600,
+	START_S = 30,
 	SKEW_S = 5,    /* The times of runs come from the user's clock. */
 	EFFECT_S = 20, /* A change within this time after a Helm revision is a part of that revision. */
 };
@@ -21,7 +22,8 @@ char *onset_text(const struct onset *onset, int64_t now_s)
 	const struct log_times *times = &onset->times;
 	const int64_t pause_s = times->bursts > 1 ? (times->last_at - times->first_at) / (times->bursts - 1) : 0;
 	const bool has_whole_pod = onset->pod && onset->pod->created_at >= onset->read_from;
-	const bool is_first = onset->read_from > 0 && (has_whole_pod || times->first_at - onset->read_from > 2 * pause_s + SKEW_S);
+	const bool is_first =
+	    onset->read_from > 0 && (has_whole_pod || times->first_at - onset->read_from > 2 * pause_s + SKEW_S);
 	_cleanup_free_ char *time = clock_format_time_and_age(times->first_at, now_s);
 
 	return xasprintf("%ssince %s", is_first ? "" : "at least ", time);
@@ -70,7 +72,8 @@ char *onset_change_text(const struct onset *onset, const struct cluster_state *s
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->container)
 			consider(&latest, server->container->started_at, 0, xasprintf("%s started", server->name));
-	if (onset->pod)
+	/* A pod that has worked for a while was not broken by its own start. */
+	if (onset->pod && latest.error_at - onset->pod->created_at <= START_S)
 		consider(&latest, onset->pod->created_at, 0, xasprintf("pod %s was created", onset->pod->name));
 	text = latest.text;
 	if (!text)

@@ -162,6 +162,12 @@ bool app_is_server(const struct app *app, const struct cluster_state *state)
 	return app->has_pod && route_server(&(struct app_route){ .pod = app->pod }, state);
 }
 
+bool app_logs_connection_error(const struct app *app, int64_t now_s)
+{
+	return !fact_is_no(app_log_error(&app->log, APP_LINE_ADDRESS, now_s).is_current) ||
+	       !fact_is_no(app_log_error(&app->log, APP_LINE_TIMEOUT, now_s).is_current);
+}
+
 void app_response_release(struct app_response *response)
 {
 	json_free_secret(response->json);
@@ -203,6 +209,12 @@ static void pod_release(struct app *app)
 	app_response_release(&app->probe.leader);
 	free(app->probe.chain);
 	strv_release(&app->probe.listeners);
+	cJSON_Delete(app->probe.ports);
+	ARRAY_FOR_EACH (hop, app->hops.of, APP_HOPS) {
+		free(hop->address);
+		free(hop->failure);
+	}
+	err_release(&app->hops.err);
 	namespace_release(&app->source);
 	namespace_release(&app->destination);
 	app_response_release(&app->token);

@@ -274,6 +274,17 @@ bool route_serves_node(const struct app_route *route, const char *node)
 	return false;
 }
 
+int64_t route_target_of(const struct app_route *route, int64_t port)
+{
+	struct app_route other = *route;
+	int64_t target;
+
+	other.port = port;
+	other.service_port = port_of(&other, route->service, "port");
+	target = target_port_in(&other, route->pod);
+	return target > 0 ? target : port;
+}
+
 const struct server *route_server(const struct app_route *route, const struct cluster_state *state)
 {
 	if (!str_equal(json_string_at(route->pod, "metadata.namespace"), state->namespace_name))

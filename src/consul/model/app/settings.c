@@ -387,6 +387,15 @@ static void read_service(const struct reader *reader, struct app_settings *setti
 	                      command_has(reader->scope, WORDS("/v1/agent/service/register"));
 }
 
+static int64_t read_grpc_port(const struct kube_scope *scope)
+{
+	_cleanup_value_ struct kube_value address = process_setting(scope, "CONSUL_GRPC_ADDR");
+	const char *colon = address.text ? strrchr(address.text, ':') : NULL;
+	int64_t port;
+
+	return colon && str_to_int64(colon + 1, &port) == 0 ? port : 0;
+}
+
 void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct app_settings *ret_settings)
 {
 	_cleanup_spec_ struct kube_spec spec = kube_spec_of(pod, NULL, objects);
@@ -411,6 +420,7 @@ void app_settings_read(const cJSON *pod, struct kube_contents *objects, struct a
 	ret_settings->uses_grpc = reader.library->uses_grpc;
 	ret_settings->auth_method = credentials_auth_method(&spec);
 	read_address(&reader, ret_settings);
+	ret_settings->grpc_port = read_grpc_port(reader.scope);
 	app_guess_address_in_commands(&spec, ret_settings);
 	read_tls(&reader, ret_settings);
 	read_token(&reader, ret_settings);

@@ -5,7 +5,7 @@
 #include "consul/model/parse.h"
 #include "util/json.h"
 
-enum { UNFINISHED_MAX = 1000 };
+enum { UNFINISHED_MAX = 1000, SESSIONS_MAX = 1000 };
 
 struct app_traffic *app_watch_find(const struct app_watch *watch, const char *address)
 {
@@ -17,6 +17,23 @@ struct app_traffic *app_watch_find(const struct app_watch *watch, const char *ad
 				return traffic;
 	}
 	return NULL;
+}
+
+static void take_key(struct app_traffic *traffic, bool is_read, const char *url)
+{
+	const char *acquired = strstr(url, "acquire="), *renewed = strstr(url, "/session/renew/");
+	const char *session = acquired ? acquired + strlen("acquire=") : NULL;
+	struct strv *paths = acquired ? &traffic->locks : &traffic->keys;
+	_cleanup_free_ char *path = is_read || acquired ? api_path_of_key(url) : NULL, *id = NULL;
+
+	if (path && paths->count < APP_LISTS_MAX)
+		strv_add_once(paths, path);
+	if (renewed)
+		session = renewed + strlen("/session/renew/");
+	if (!session || traffic->sessions.count >= SESSIONS_MAX)
+		return;
+	id = xstrndup(session, strcspn(session, "?&"));
+	strv_add_once(&traffic->sessions, id);
 }
 
 /* Consul logs the end of every request without its status, after a separate line if the request had an error. */
@@ -37,6 +54,9 @@ static void take_end(struct app_traffic *traffic, const char *from, const char *
 	traffic->has_transactions |= is_transaction;
 	traffic->is_authorized |= is_read ? !list && str_starts_with(url, API_KV_PATH) : !is_transaction;
 	traffic->has_registration |= str_has_any(url, WORDS("/v1/agent/service/register", "/v1/agent/check/"));
+	traffic->has_write |= !is_read;
+	traffic->scrapes |= str_starts_with(url, API_METRICS_PATH) && strstr(url, "format=prometheus");
+	take_key(traffic, is_read, url);
 	if (list && traffic->lists.count < APP_LISTS_MAX)
 		strv_add_once(&traffic->lists, list);
 }
@@ -78,9 +98,38 @@ struct app_traffic app_watch_total(const struct app_watch *watch)
 		total.failed += traffic->failed;
 		total.connections += traffic->connections;
 		total.has_transactions |= traffic->has_transactions;
+		total.has_write |= traffic->has_write;
+		total.scrapes |= traffic->scrapes;
 		total.agent = total.agent ? total.agent : traffic->agent;
 	}
 	return total;
+}
+
+bool app_watch_has_session(const struct app_watch *watch, const char *session)
+{
+	ARRAY_FOR_EACH (traffic, watch->pods, watch->count)
+		if (strv_contains(&traffic->sessions, session))
+			return true;
+	return false;
+}
+
+size_t app_watch_count_contenders(const struct app_watch *watch, const char *path)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (traffic, watch->pods, watch->count)
+		count += path ? strv_contains(&traffic->locks, path) : traffic->locks.count > 0;
+	return count;
+}
+
+void app_lock_release(struct app_lock *lock)
+{
+	free(lock->path);
+	free(lock->key);
+	free(lock->session);
+	free(lock->name);
+	free(lock->node);
+	*lock = (struct app_lock){ 0 };
 }
 
 void app_watch_release(struct app_watch *watch)
@@ -90,8 +139,16 @@ void app_watch_release(struct app_watch *watch)
 		free(traffic->error);
 		free(traffic->rejecter);
 		strv_release(&traffic->lists);
+		strv_release(&traffic->keys);
+		strv_release(&traffic->locks);
+		strv_release(&traffic->sessions);
 		strv_release(&traffic->unfinished);
 	}
 	free(watch->pods);
+	free(watch->content.no_instance);
+	free(watch->content.no_key);
+	free(watch->content.no_metrics);
+	free(watch->content.reason);
+	app_lock_release(&watch->content.lock);
 	strv_release(&watch->gaps);
 }

@@ -1,12 +1,13 @@
 #include "consul/model/logs/app_log.h"
 
 #include "consul/model/logs/container_log.h"
-#include "consul/model/logs/log_groups.h"
 #include "consul/model/logs/log_lines.h"
 #include "util/clock.h"
 
 /* Lines within this time after an error, such as a stack trace, do not show that the application has continued. */
 #define SAME_EVENT_S ((int64_t)2)
+/* An error after a longer pause than this begins a new streak. */
+#define STREAK_PAUSE_S ((int64_t)150)
 
 /* The first matching row decides. Older versions of Consul also use status 500 for mistakes of the client. */
 static const struct {
@@ -167,6 +168,34 @@ static void insert(struct app_log *log, struct app_line line)
 	log->lines[index] = line;
 }
 
+static void add_to_streak(struct log_times *streak, int64_t at)
+{
+	if (at - streak->last_at > STREAK_PAUSE_S)
+		*streak = (struct log_times){ 0 };
+	log_times_add(streak, at);
+}
+
+/* The errors of a second container are counted only if those of the first have not repeated, or are older. */
+static void add_other_error(struct app_other_errors *others, const struct app_log_source *source,
+                            struct redactor *redactor, const char *text, int64_t at)
+{
+	_cleanup_secret_ char *hidden = NULL;
+	enum app_line_kind kind;
+
+	if (app_line_names_other_host(source, text))
+		return;
+	if (!str_equal(others->logger, source->logger)) {
+		if (others->times.bursts > 1 && at - others->times.last_at <= STREAK_PAUSE_S)
+			return;
+		others->times = (struct log_times){ 0 };
+		replace_string(&others->logger, xstrdup(source->logger));
+	}
+	hidden = redact_in_text(redactor, text);
+	replace_string(&others->words, redact_quote(hidden));
+	others->is_known = find_kind(text, &kind);
+	add_to_streak(&others->times, at);
+}
+
 void app_log_add(struct app_log *log, const struct app_log_source *source, struct redactor *redactor, const char *text)
 {
 	while (*text) {
@@ -182,10 +211,14 @@ void app_log_add(struct app_log *log, const struct app_log_source *source, struc
 			words = classify_of_agent(source, rest, &line);
 		else if (classify_own(source, rest, &line))
 			words = xstrdup(rest);
-		if (words)
+		if (words) {
 			set_words(redactor, words, &line);
-		else if (line.is_of_agent || container_line_is_error(rest))
+		} else if (line.is_of_agent) {
 			continue;
+		} else if (container_line_is_error(rest)) {
+			add_other_error(&log->others, source, redactor, rest, line.at);
+			continue;
+		}
 		line.logger = xstrdup(source->logger);
 		insert(log, line);
 	}
@@ -206,6 +239,7 @@ struct app_error app_log_error(const struct app_log *log, enum app_line_kind kin
 			has_returned |= has_continued;
 			has_continued = has_succeeded = false;
 			log_times_add(&times, line->at);
+			add_to_streak(&error.streak, line->at);
 		} else if (error.line && (error.line->is_of_agent || str_equal(line->logger, error.line->logger))) {
 			const bool is_harmless = line->kind == APP_LINE_PLAIN || line->kind == APP_LINE_MISSING;
 
@@ -228,6 +262,23 @@ struct app_error app_log_error(const struct app_log *log, enum app_line_kind kin
 	return error;
 }
 
+const struct app_other_errors *app_log_other_errors(const struct app_log *log, int64_t now_s)
+{
+	const struct log_times *times = &log->others.times;
+
+	return times->bursts > 1 && !log_times_are_over(times, now_s) ? &log->others : NULL;
+}
+
+int64_t app_log_last_pause(const struct app_log *log)
+{
+	struct log_times times = { 0 };
+
+	ARRAY_FOR_EACH (line, log->lines, log->count)
+		if (!line->is_of_agent)
+			log_times_add(&times, line->at);
+	return log->others.times.last_at > times.last_at ? log->others.times.last_gap_s : times.last_gap_s;
+}
+
 void app_log_release(struct app_log *log)
 {
 	ARRAY_FOR_EACH (line, log->lines, log->count) {
@@ -239,5 +290,7 @@ void app_log_release(struct app_log *log)
 		free(line->segment);
 	}
 	free(log->lines);
+	free(log->others.words);
+	free(log->others.logger);
 	*log = (struct app_log){ 0 };
 }

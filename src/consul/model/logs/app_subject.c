@@ -53,7 +53,7 @@ static struct fact leads_to_consul(const struct app_log_source *source, const ch
 	if (is_local && port == 0)
 		return fact_unknown(NULL);
 	if ((is_known || (is_local && port == PORT_HTTP && (!source->host || text_mentions_consul(text)))) &&
-	    (port == 0 || port == source->port || port_is_consuls(port)))
+	    (port == 0 || port == source->port || port == source->grpc_port || port_is_consuls(port)))
 		return fact_of(true);
 	if (text_mentions_consul(label) &&
 	    ((port == 0 && !strstr(text, "://")) || port_is_consuls(port) || api_path_is_in(text)) &&
@@ -67,9 +67,9 @@ static struct fact leads_to_consul(const struct app_log_source *source, const ch
 	return fact_of(false);
 }
 
-struct fact app_line_is_about_consul(const struct app_log_source *source, const char *text)
+static struct fact find_subject(const struct app_log_source *source, const char *text, bool *has_other_host)
 {
-	bool has_other_host = false, has_word = false;
+	bool has_word = false;
 
 	/* An address with an unexpanded variable is not one word. */
 	if (source->host && strchr(source->host, '$') && strstr(text, source->host))
@@ -89,11 +89,11 @@ struct fact app_line_is_about_consul(const struct app_log_source *source, const 
 			continue;
 		}
 		is_consul = leads_to_consul(source, host, port, text);
+		*has_other_host |= fact_is_no(is_consul);
 		if (fact_is_yes(is_consul) || (is_url && fact_is_no(is_consul)))
 			return is_consul;
-		has_other_host |= fact_is_no(is_consul);
 	}
-	if (has_other_host)
+	if (*has_other_host)
 		return fact_of(false);
 	if (str_has_any(text, WORDS("/v1/agent/", "/v1/catalog/service", "/v1/health/service/", "ACL not found",
 	                            "ACL auth method", "ACL support disabled", "' lacks permission '",
@@ -102,4 +102,18 @@ struct fact app_line_is_about_consul(const struct app_log_source *source, const 
 	                            "Success! Data written", "egistered service: ", "No key exists at")))
 		return fact_of(true);
 	return has_word ? fact_unknown(NULL) : fact_of(false);
+}
+
+struct fact app_line_is_about_consul(const struct app_log_source *source, const char *text)
+{
+	bool has_other_host = false;
+
+	return find_subject(source, text, &has_other_host);
+}
+
+bool app_line_names_other_host(const struct app_log_source *source, const char *text)
+{
+	bool has_other_host = false;
+
+	return fact_is_no(find_subject(source, text, &has_other_host)) && has_other_host;
 }

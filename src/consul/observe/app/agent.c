@@ -3,6 +3,8 @@
  * the application's service.
  */
 #include "consul/agent/http.h"
+#include "consul/model/app/listeners.h"
+#include "consul/model/ports.h"
 #include "consul/model/redact.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/client_copy.h"
@@ -42,6 +44,7 @@ static int take_response(long status, const struct buf *body, struct err *failur
 struct pod_request {
 	const char *path;
 	bool https;
+	uint16_t port; /* 0 for the port that the application connects to. */
 	const char *token;
 	char **ret_chain; /* If not NULL, receives the certificates from a separate TLS handshake. */
 };
@@ -53,7 +56,7 @@ static int ask_pod(const struct app_observer *observer, const struct pod_request
 	const struct kube_tunnel_options options = {
 		.namespace_name = json_string_at(route->pod, "metadata.namespace"),
 		.pod = json_string_at(route->pod, "metadata.name"),
-		.port = (uint16_t)route->target_port,
+		.port = request->port > 0 ? request->port : (uint16_t)route->target_port,
 		.https = request->https,
 		.token = request->token,
 	};
@@ -108,10 +111,36 @@ static int read_listeners(const struct app_observer *observer, struct err *err)
 		return 0;
 	if (ask_pod(observer, &request, &self, err) < 0)
 		return -1;
+	app->probe.ports = listeners_read(json_get(self.json, "DebugConfig"));
 	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
 		JSON_FOR_EACH (item, json_get(json_get(self.json, "DebugConfig"), *list))
 			if (cJSON_IsString(item) && str_starts_with(item->valuestring, "tcp://"))
 				strv_add(&app->probe.listeners, item->valuestring + strlen("tcp://"));
+	return 0;
+}
+
+/* Reads the agent's ports if they could explain a failure. A client agent is asked at the usual ports of its API. */
+static int read_ports(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	struct pod_request request = agent_request(observer, "/v1/agent/self");
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.server = route_server(&app->route, observer->state), .path = request.path);
+	const bool may_work = app->probe.leader.json || (app->settings.uses_grpc && app->probe.chain);
+
+	if (!pod_agent_container(app->route.pod) || app->probe.leader.err.kind == ERR_FORBIDDEN ||
+	    (may_work && !app_logs_connection_error(app, observer->state->taken_at)))
+		return 0;
+	for (request.port = PORT_HTTP; request.port <= (call.server ? PORT_HTTP : PORT_HTTPS) && !app->probe.ports;
+	     request.port++) {
+		_cleanup_(app_response_release) struct app_response self = { 0 };
+
+		request.https = request.port == PORT_HTTPS;
+		if ((call.server ? app_call_server(observer, &call, &self, err)
+		                 : ask_pod(observer, &request, &self, err)) < 0)
+			return -1;
+		app->probe.ports = listeners_read(json_get(self.json, "DebugConfig"));
+	}
 	return 0;
 }
 
@@ -150,7 +179,7 @@ int app_probe_agent(const struct app_observer *observer, struct err *err)
 		return 0;
 	if (ask_pod(observer, &request, &app->probe.leader, err) < 0 || try_other_scheme(observer, err) < 0)
 		return -1;
-	return read_listeners(observer, err);
+	return read_listeners(observer, err) < 0 ? -1 : read_ports(observer, err);
 }
 
 /* ----------------------------------------------------------------------------------------- the servers */

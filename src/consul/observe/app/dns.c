@@ -108,6 +108,7 @@ static int ask_agent(const struct app_observer *observer, const char *domain, st
 	dns->consul_code = answers[0].code;
 	dns->has_recursors = answers[0].has_recursors;
 	dns->code = answers[1].code;
+	dns->is_empty = answers[1].is_empty;
 	return 0;
 }
 

@@ -56,9 +56,9 @@ static int observe_access(const struct app_observer *first, struct app *app, str
 	app_take_traffic(app, &first->app->watch);
 	if (app_may_use_other_cluster(app, first->state))
 		return 0;
-	if (app_read_mesh_roots(&observer, err) < 0 || app_read_token(&observer, err) < 0 ||
-	    app_read_lists(&observer, err) < 0 || app_read_instances(&observer, err) < 0 ||
-	    app_recheck_pod(&observer, err) < 0)
+	if (app_test_hops(&observer, err) < 0 || app_read_mesh_roots(&observer, err) < 0 ||
+	    app_read_token(&observer, err) < 0 || app_read_lists(&observer, err) < 0 ||
+	    app_read_instances(&observer, err) < 0 || app_recheck_pod(&observer, err) < 0)
 		return -1;
 	/* A pod that shares its node's address can be recognized only by its token. */
 	if (app_has_node_address(app) && app_read_agent_logs(&observer, err) < 0)

@@ -81,6 +81,13 @@ int app_ask_server(const struct app_observer *observer, const char *path, const 
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_lists(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 
+/* Tests each address on the way to the agent, unless the pod is known to reach it. Defined in hops.c. */
+int app_test_hops(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+
+/* Fills app->watch.content from the requests that have been watched so far. Defined in content.c. */
+int app_read_content(const struct app_observer *observer, const struct sampler *sampler, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Determines whether and how the pod's DNS queries reach Consul. Defined in dns.c. */
 int app_read_dns(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 

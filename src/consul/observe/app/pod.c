@@ -138,6 +138,21 @@ static struct strv consul_addresses(const struct app_observer *observer)
 	return addresses;
 }
 
+/* A log is incomplete if it has as many lines as were requested. Otherwise, it covers the application's container. */
+static void note_log_start(struct app *app, const char *text, size_t lines_max)
+{
+	const struct kube_container *own = app_container_status(app);
+	int64_t from = own && own->restarts > 0 ? own->started_at : app->status.created_at, first_ms;
+	size_t lines = 0;
+
+	for (const char *at = text; (at = strchr(at, '\n')); at++)
+		lines++;
+	if (lines >= lines_max && clock_scan_ms(text, &first_ms))
+		from = first_ms / 1000;
+	if (from > app->log.read_from)
+		app->log.read_from = from;
+}
+
 /* Adds a log to app->log if source is given, and otherwise takes the container's last words from it. */
 static int read_log(const struct app_observer *observer, char *path, const struct app_log_source *source,
                     struct err *err)
@@ -158,6 +173,7 @@ static int read_log(const struct app_observer *observer, char *path, const struc
 	learn_secrets(app, &redactor);
 	if (source) {
 		app_log_add(&app->log, source, &redactor, call->json->valuestring);
+		note_log_start(app, call->json->valuestring, source->sender ? AGENT_TAIL_LINES : LOG_TAIL_LINES);
 		return 0;
 	}
 	hidden = redact_in_text(&redactor, call->json->valuestring);
@@ -175,6 +191,7 @@ static int read_container(const struct app_observer *observer, const struct kube
 	const struct app_log_source source = { .logger = container->name,
 		                               .host = app->settings.host,
 		                               .port = app->settings.port,
+		                               .grpc_port = app->settings.grpc_port,
 		                               .own_address = app->status.ip,
 		                               .addresses = &addresses,
 		                               .has_nameservers = json_at(app->pod, "spec.dnsConfig.nameservers") };

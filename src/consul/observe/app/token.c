@@ -137,6 +137,7 @@ static int repeat_read(const struct app_observer *observer, const char *path, co
 	if ((is_list(&users) ? json_first(users.json) != NULL : call.is_filtered) && !lists->is_emptied) {
 		replace_string(&lists->filtered, xstrdup(path));
 		lists->is_emptied = is_empty;
+		lists->is_marked = call.is_filtered;
 	}
 	return 0;
 }

@@ -7,6 +7,8 @@
 /* These times cover a full cycle of an application that sends requests every second, or every five seconds. */
 #define SHORTEST_MS ((int64_t)1300)
 #define LONGEST_MS  ((int64_t)6000)
+/* This time applies if the application is known to have a slower cycle, or if its pods compete for a lock. */
+#define PATIENT_MS ((int64_t)17000)
 
 /* Returns the entry of the application's pod in which the agent runs, or NULL. */
 static struct app_traffic *host_of(const struct app *app, const struct sampled *agent)
@@ -134,6 +136,10 @@ static int read_connections(const struct app_observer *observer, const struct sa
 /* With ACLs, an open connection is not enough, because only a request shows what the token must be allowed to do. */
 static bool has_seen_enough(const struct app_observer *observer)
 {
+	const size_t contenders = app_watch_count_contenders(&observer->app->watch, NULL);
+
+	if (contenders > 0 && contenders < observer->app->watch.count)
+		return false;
 	ARRAY_FOR_EACH (traffic, observer->app->watch.pods, observer->app->watch.count)
 		if (app_has_acls(observer->state) ? traffic->succeeded + traffic->failed == 0 : !traffic->agent)
 			return false;
@@ -157,6 +163,29 @@ static int wait_for_requests(const struct app_observer *observer, const struct s
 	return 0;
 }
 
+static int64_t longest_watch_ms(const struct app *app)
+{
+	const int64_t cycle_ms = 1000 * app_log_last_pause(&app->log) + LONGEST_MS / 3;
+
+	if (cycle_ms > LONGEST_MS && cycle_ms <= PATIENT_MS)
+		return cycle_ms;
+	return app_watch_count_contenders(&app->watch, NULL) > 0 ? PATIENT_MS : LONGEST_MS;
+}
+
+/* The watch continues for a moment, because a pod may have acquired the lock just before the plugin read it. */
+static int read_content(const struct app_observer *observer, const struct sampler *sampler, struct err *err)
+{
+	struct app_watch *watch = &observer->app->watch;
+
+	if (app_read_content(observer, sampler, err) < 0)
+		return -1;
+	if (watch->content.lock.path && loop_sleep(kube_client_loop(observer->cluster->client), SHORTEST_MS, err) < 0)
+		return -1;
+	if (watch->content.lock.path && app_watch_has_session(watch, watch->content.lock.session))
+		app_lock_release(&watch->content.lock);
+	return 0;
+}
+
 int app_finish_watch(const struct app_observer *observer, struct sampler *sampler, struct err *err)
 {
 	_cleanup_free_ char *failures = NULL;
@@ -165,6 +194,11 @@ int app_finish_watch(const struct app_observer *observer, struct sampler *sample
 		return -1;
 	if (!has_seen_enough(observer) &&
 	    (read_connections(observer, sampler, err) < 0 || wait_for_requests(observer, sampler, LONGEST_MS, err) < 0))
+		return -1;
+	if (!has_seen_enough(observer) &&
+	    wait_for_requests(observer, sampler, longest_watch_ms(observer->app), err) < 0)
+		return -1;
+	if (read_content(observer, sampler, err) < 0)
 		return -1;
 	sampler_stop(sampler);
 	ARRAY_FOR_EACH (agent, sampler->agents, sampler->count)

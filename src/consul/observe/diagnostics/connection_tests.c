@@ -247,9 +247,10 @@ int connection_tests_run_from(struct kube_client *client, const struct server *f
 	struct trial trial = { 0 };
 
 	ARRAY_FOR_EACH (test, wanted, count)
-		*ARRAY_PUSH(trial.tests, trial.count) = (struct connection_test){
-			.from = xstrdup(from->name), .to = xstrdup(test->to), .host = xstrdup(test->host), .port = test->port
-		};
+		*ARRAY_PUSH(trial.tests, trial.count) = (struct connection_test){ .from = xstrdup(from->name),
+			                                                          .to = xstrdup(test->to),
+			                                                          .host = xstrdup(test->host),
+			                                                          .port = test->port };
 	return run_trial(client, from, &trial, deadline_ms, ret_results, err);
 }
 

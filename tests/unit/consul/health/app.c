@@ -9,6 +9,7 @@
 #include "consul/model/app/guess.h"
 #include "consul/model/app/binding_rule.h"
 #include "consul/model/app/dns_names.h"
+#include "consul/model/app/listeners.h"
 #include "support/pki.h"
 #include "unit/parsed.h"
 #include "util/buf.h"
@@ -137,6 +138,24 @@ static void scene_free(struct scene *scene)
 DEFINE_POINTER_CLEANUP(struct scene *, scene_free)
 #define SCENE(...) _cleanup_(scene_free_pointer) struct scene *scene = scene_new((struct story){ __VA_ARGS__ })
 
+static void expect_way_forward(const char *name, const struct app_step *step)
+{
+	cr_expect(step->result < APP_WARNING || step->next.count > 0, "dead end in %s: %s", name, step->detail);
+}
+
+/* Every report in this file passes through this check. */
+static void expect_no_dead_end(const struct app_report *report)
+{
+	bool has_other_advice = false;
+
+	for (enum app_step_id id = APP_POD; id < APP_STEPS; id++) {
+		expect_way_forward(app_step_name(id), &report->steps[id]);
+		has_other_advice |= report->steps[id].next.count > 0;
+	}
+	if (!has_other_advice)
+		expect_way_forward("requests", &report->requests);
+}
+
 /* text must be in the step's detail, cause or commands. */
 static void expect_step(struct scene *scene, enum app_step_id id, enum app_result result, const char *text)
 {
@@ -145,6 +164,7 @@ static void expect_step(struct scene *scene, enum app_step_id id, enum app_resul
 
 	app_report_release(&scene->report);
 	app_judge(&scene->app, &scene->state, &scene->assessment, &scene->report);
+	expect_no_dead_end(&scene->report);
 	next = strv_join(&step->next, "\n", "\n");
 	all = xasprintf("%s\n%s\n%s", step->detail, step->cause ? step->cause : "", next);
 	cr_expect(step->result == result && strstr(all, text), "wanted %s with \"%s\", got %s: %s",
@@ -1201,4 +1221,247 @@ Test(app, takes_prefixes_but_no_passwords_from_the_spec)
 	_cleanup_free_ char *prefixes = strv_join(&scene->app.settings.prefixes, " ", " ");
 
 	cr_expect_str_eq(prefixes, "flags shop/prices");
+}
+
+/* ------------------------------------------------------------------------------------------- dead ends */
+
+/* No step finds a cause for these errors, so each step depends on the cure for its kind of error. */
+Test(app, every_kind_of_logged_error_has_a_next_step)
+{
+	static const struct {
+		enum app_step_id id;
+		const char *error;
+	} rows[] = {
+		{ APP_POD, "value too large" },        { APP_SERVERS, "No cluster leader" },
+		{ APP_ADDRESS, "connection refused" }, { APP_NETWORK, "i/o timeout" },
+		{ APP_TLS, "x509: expired" },          { APP_TOKEN, "Permission denied" },
+		{ APP_SERVICE, "Unknown check" },      { APP_DNS, "no such host" },
+	};
+
+	cr_assert_eq(ARRAY_SIZE(rows), APP_STEPS);
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+		_cleanup_free_ char *line = xasprintf("Get \"http://consul.consul.svc:8500/v1/kv/a\": %s", row->error);
+
+		repeat_line(scene, line);
+		expect_step(scene, row->id, APP_FAILED, "kubectl ");
+	}
+}
+
+Test(app, a_pod_that_starts_or_lacks_its_sidecar_has_a_next_step)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	json_set(json_member(scene->app.pod, "metadata"), "annotations",
+	         parsed_yaml("{consul.hashicorp.com/connect-inject: 'true'}"));
+	expect_step(scene, APP_POD, APP_WARNING, "asks for a sidecar");
+	stop_container(scene, "state: {waiting: {reason: ContainerCreating}}");
+	expect_step(scene, APP_POD, APP_WARNING, "still starting");
+}
+
+/* ------------------------------------------------------------------------------------------------ hops */
+
+static void set_hop(struct scene *scene, enum app_hop_id id, const char *address, const char *failure)
+{
+	static char name[] = "consul-1";
+	static const struct server other = { .name = name };
+	struct app_hop *hop = &scene->app.hops.of[id];
+
+	scene->app.hops.from = &other;
+	replace_string(&hop->address, xstrdup(address));
+	replace_string(&hop->failure, xstrdup_null(failure));
+	hop->timed_out = str_equal(failure, "timed out");
+}
+
+#define TO_NODE ENV(HOST_IP ", " ADDRESS("$(HOST_IP):18500"))
+
+static void log_refusal(struct scene *scene, int64_t ago_s, int port)
+{
+	const struct app_settings *settings = &scene->app.settings;
+	const struct app_log_source source = { .logger = "app", .host = settings->host, .port = settings->port };
+	_cleanup_(redactor_release) struct redactor redactor = { 0 };
+	_cleanup_free_ char *time = clock_format_rfc3339(scene->state.taken_at - ago_s);
+	_cleanup_free_ char *text =
+	    xasprintf("%s dial tcp %s:%d: connect: connection refused", time, settings->host, port);
+
+	app_log_add(&scene->app.log, &source, &redactor, text);
+}
+
+Test(app, names_the_host_port_if_only_the_pod_address_connects)
+{
+	SCENE(.spec = TO_NODE, .agent = AGENT("n1", READY));
+
+	set_hop(scene, HOP_POD, "10.1.0.3:8500", NULL);
+	set_hop(scene, HOP_HOST_PORT, "192.168.0.1:18500", NULL);
+	expect_step(scene, APP_ADDRESS, APP_OK, "leads to agent");
+	cr_expect_null(scene->report.steps[APP_ADDRESS].cause);
+	set_hop(scene, HOP_HOST_PORT, "192.168.0.1:18500", "refused");
+	expect_step(scene, APP_ADDRESS, APP_WARNING, "through the host port 192.168.0.1:18500");
+	log_refusal(scene, 15, 18500);
+	log_refusal(scene, 7, 18500);
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "kubectl consul explain host-port-unmapped");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "the pod's address 10.1.0.3:8500: connected");
+}
+
+Test(app, names_the_first_hop_that_fails)
+{
+	SCENE(.spec = ENV(TO_AGENTS), .agent = AGENT("n1", READY));
+
+	set_hop(scene, HOP_POD, "10.1.0.3:8500", "timed out");
+	set_hop(scene, HOP_SERVICE, "10.96.0.6:8500", "timed out");
+	expect_step(scene, APP_NETWORK, APP_OK, "");
+	repeat_line(scene, "Get \"http://agent.consul.svc:8500/v1/kv/a\": i/o timeout");
+	expect_step(scene, APP_NETWORK, APP_FAILED, "explain pod-address-unreachable");
+	set_hop(scene, HOP_POD, "10.1.0.3:8500", NULL);
+	expect_step(scene, APP_NETWORK, APP_FAILED, "explain service-address-unreachable");
+	set_hop(scene, HOP_SERVICE, "10.96.0.6:8500", NULL);
+	expect_step(scene, APP_NETWORK, APP_FAILED, "explain app-cannot-connect");
+	expect_step(scene, APP_NETWORK, APP_FAILED, "10.96.0.6:8500: connected");
+}
+
+Test(app, translates_a_port_into_a_listener_and_its_setting)
+{
+	static const struct {
+		const char *config;
+		int64_t port;
+		const char *text;
+	} rows[] = {
+		{ "{GRPCPort: -1}", 8502, "for gRPC (ports.grpc), which is disabled on this agent." },
+		{ "{GRPCPort: 9502}", 8502, "(ports.grpc), but this agent uses port 9502." },
+		{ "{HTTPPort: -1, HTTPSPort: 8500}", 8500, "this agent's port for HTTPS (ports.https)." },
+		{ "{}", 8600, "Consul's usual port for DNS (ports.dns)." },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_json_ cJSON *config = parsed_yaml(row->config), *ports = listeners_read(config);
+		_cleanup_free_ char *text = listener_text(ports, row->port);
+
+		cr_expect(str_ends_with(text, row->text), "%s", text);
+		cr_expect_null(listener_at(ports, 80).name);
+	}
+}
+
+Test(app, names_a_disabled_listener_that_the_log_mentions_although_the_api_works)
+{
+	SCENE(.spec = TO_NODE, .agent = AGENT("n1", READY));
+
+	scene->app.probe.ports = parsed_yaml("{HTTPPort: 8500, GRPCPort: -1}");
+	watch_request(scene, OWN, "GET /v1/agent/service/a", NULL);
+	for (int64_t ago_s = 30; ago_s >= 0; ago_s -= 10)
+		log_refusal(scene, ago_s, 8502);
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "(ports.grpc), which is disabled");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "explain listener-disabled");
+}
+
+Test(app, suggests_the_api_port_instead_of_another_listener)
+{
+	SCENE(.spec = ENV(ADDRESS("10.1.0.2:8301")));
+
+	app_response_release(&scene->app.probe.leader);
+	scene->app.probe.ports = parsed_yaml("{HTTPPort: 8500, HTTPSPort: -1, SerfPortLAN: 8301}");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "LAN gossip (ports.serf_lan)");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "CONSUL_HTTP_ADDR=10.1.0.2:8500");
+}
+
+/* --------------------------------------------------------------------------------------------- content */
+
+Test(app, is_not_ok_while_the_log_repeats_an_unknown_error)
+{
+	static const struct {
+		const char *line;
+		bool has_requests;
+		enum app_verdict verdict;
+	} rows[] = {
+		{ "sh: curl: not found", false, APP_VERDICT_UNKNOWN },
+		{ "sh: jq: not found", true, APP_VERDICT_UNKNOWN },
+		{ "ERROR cannot acquire the lock", true, APP_VERDICT_UNKNOWN },
+		{ "ERROR cannot write the invoice", true, APP_VERDICT_OK },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+
+		watch_request(scene, row->has_requests ? OWN : "10.1.0.90:4000", "GET /v1/kv/a", NULL);
+		log_line(scene, 15, row->line);
+		expect_step(scene, APP_POD, APP_OK, "is ready");
+		log_line(scene, 7, row->line);
+		expect_step(scene, APP_POD, row->verdict == APP_VERDICT_OK ? APP_OK : APP_WARNING, row->line);
+		cr_expect_eq(scene->report.verdict, row->verdict, "%s", row->line);
+		cr_expect_eq(app_log_last_pause(&scene->app.log), 8);
+	}
+}
+
+Test(app, fails_only_if_every_pod_tries_a_lock_whose_session_never_expires)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	struct app_watch *watch = &scene->app.watch;
+
+	watch_request(scene, OWN, "PUT /v1/kv/shop/leader?acquire=own&flags=1", NULL);
+	cr_expect(app_watch_has_session(watch, "own"));
+	watch->content.lock = (struct app_lock){ .path = xstrdup("/v1/kv/shop/leader?stale"),
+		                                 .key = xstrdup("shop/leader"),
+		                                 .session = xstrdup("old"),
+		                                 .name = xstrdup(""),
+		                                 .node = xstrdup("consul-0") };
+	expect_step(scene, APP_POD, APP_FAILED, "no pod gets the lock shop/leader");
+	watch->content.lock.expires = true;
+	expect_step(scene, APP_POD, APP_WARNING, "Session old on node consul-0");
+	watch->content.lock.expires = false;
+	ARRAY_PUSH(watch->pods, watch->count)->pod = scene->app.pod;
+	expect_step(scene, APP_POD, APP_OK, "is ready");
+}
+
+Test(app, a_response_without_content_is_no_proof)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	struct app_content *content = &scene->app.watch.content;
+
+	watch_request(scene, OWN, "GET /v1/agent/metrics?format=prometheus", NULL);
+	content->no_key = xstrdup("/v1/kv/flags/?stale&keys");
+	content->is_prefix = true;
+	expect_step(scene, APP_POD, APP_OK, "is ready");
+	content->is_prefix = false;
+	expect_step(scene, APP_POD, APP_WARNING, "the key flags/, which does not exist");
+	content->no_instance = xstrdup("/v1/health/service/db?stale&passing");
+	expect_step(scene, APP_SERVICE, APP_WARNING, "lookup of db returns no instance");
+	content->no_metrics = xstrdup("consul-0");
+	content->reason = xstrdup("Prometheus is not enabled");
+	expect_step(scene, APP_POD, APP_FAILED, "this reason: Prometheus is not enabled");
+	scene->app.dns = (struct app_dns){ .name = xstrdup("db.service.consul"), .has_answer = true, .is_empty = true };
+	expect_step(scene, APP_DNS, APP_WARNING, "has no record");
+}
+
+/* -------------------------------------------------------------------------------------------- findings */
+
+Test(app, names_the_anonymous_token_and_gives_the_application_its_own)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	scene->server.view.self.acls_enabled = 1;
+	respond(&scene->app.token, 200, TOKEN("09:00:00"));
+	repeat_line(scene,
+	            "Unexpected response code: 403 (Permission denied: token with AccessorID '" APP_ANONYMOUS_ACCESSOR
+	            "' lacks permission 'key:read' on \"shop/key\")");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "the anonymous token lacks the permission 'key:read'");
+	expect_step(scene, APP_TOKEN, APP_FAILED,
+	            "client app shop --to-namespace shop --read-prefix shop/key -n consul");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "The errors have occurred at least since");
+}
+
+Test(app, shows_the_findings_of_the_workload_beside_a_failed_step)
+{
+	SCENE(.spec = ENV(ADDRESS("missing:8500")));
+	struct findings *findings = &scene->assessment.findings;
+	struct finding *finding = ARRAY_PUSH(findings->items, findings->count);
+
+	*finding = (struct finding){ .kind = finding_kind_of(FINDING_CLIENT_AT_LIMIT),
+		                     .message = xstrdup("full"),
+		                     .cause = xstrdup("a leak"),
+		                     .command = xstrdup("kubectl fix") };
+	finding_add_client(finding, "shop", "pod/shop-1");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "there is no service/missing");
+	cr_assert_eq(scene->report.finding_count, 1);
+	cr_expect_str_eq(scene->report.findings[0].cause, "`health` reports CON609: full. The cause: a leak.");
+	cr_expect(strv_contains(&scene->report.findings[0].next, "kubectl fix"));
+	findings_release(findings);
 }
