@@ -24,8 +24,8 @@ static void quote_other_errors(const struct judge *judge)
 
 	if (!errors)
 		return;
-	step_date(judge, &errors->times);
 	step_cause(judge, "Container %s keeps logging: %s", errors->logger, errors->words);
+	step_date(judge, &errors->times);
 }
 
 static void warn_of_other_errors(const struct judge *judge, const char *detail)

@@ -204,11 +204,11 @@ void step_date(const struct judge *judge, const struct log_times *times)
 	const struct onset onset = { *times, judge->app->log.read_from, &judge->app->status };
 	_cleanup_free_ char *since = NULL, *change = NULL;
 
-	if (times->bursts < 2 || has_finding_of_requests(judge))
+	if (times->bursts < 2)
 		return;
 	since = onset_text(&onset, judge->state->taken_at);
 	change = onset_change_text(&onset, judge->state);
-	step_cause(judge, "The errors have occurred %s%s%s.", since, change ? "; " : "", change ? change : "");
+	step_cause(judge, "(The errors have occurred %s%s%s.)", since, change ? "; " : "", change ? change : "");
 }
 
 static void advise_on_error(const struct judge *judge, enum app_step_id id, const struct app_line *line)
@@ -258,12 +258,12 @@ static void weigh_error(const struct judge *judge, enum app_step_id id, const st
 		         is_explained ? judge->step->detail : errors[error.line->is_vague ? APP_POD : id].detail);
 	judge->step->has_error = true;
 	age = clock_format_age(judge->state->taken_at > error.line->at ? judge->state->taken_at - error.line->at : 0);
-	step_date(judge, &error.streak);
 	if (error.line->is_of_agent && error.line->is_vague)
 		step_cause(judge, "The following request had the pod's token, but may have come from another pod.");
 	if (!is_explained || error.line->is_of_agent)
 		step_cause(judge, "%s %s logged %s ago: %s", error.line->is_of_agent ? "Consul in" : "Container",
 		           error.line->logger, age, error.line->words);
+	step_date(judge, &error.streak);
 	advise_on_error(judge, id, error.line);
 }
 

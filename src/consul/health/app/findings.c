@@ -16,17 +16,6 @@ static char *workload_of(const struct judge *judge)
 	return judge->app->has_pod ? pod_workload_name(judge->app->pod, &judge->app->status) : xstrdup(judge->workload);
 }
 
-bool has_finding_of_requests(const struct judge *judge)
-{
-	_cleanup_free_ char *workload = workload_of(judge);
-
-	ARRAY_FOR_EACH (finding, judge->assessment->findings.items, judge->assessment->findings.count)
-		if (finding_is(finding, FINDING_REQUESTS_FAIL) &&
-		    finding_has_client(finding, judge->app->reference.namespace_name, workload))
-			return true;
-	return false;
-}
-
 static void quote(const struct judge *judge, const struct finding *finding)
 {
 	step_cause(judge, "`health` reports %s: %s.", finding->kind->code, finding->message);

@@ -126,9 +126,6 @@ void weigh_logs(const struct judge *judge, enum app_step_id id);
 /* Corrects the report with the findings of `health`, and adds those that no step quotes. Defined in findings.c. */
 void weigh_findings(struct judge judge);
 
-/* Returns whether `health` reports that the workload's requests fail. Defined in findings.c. */
-bool has_finding_of_requests(const struct judge *judge);
-
 /*
  * These functions in content.c look for faults that Consul does not log. weigh_other_errors corrects the step "pod" of
  * one pod, and weigh_content corrects the report with what concerns the whole workload.

@@ -293,6 +293,14 @@ static void blame_agent(const struct diagnosis *diagnosis, const struct log_quot
 	}
 }
 
+static void explain_error(const struct failed_request *request, struct finding *finding)
+{
+	const struct log_pattern *sign = log_pattern_find(LOG_ROLE_REQUEST_ERROR, request->error);
+
+	finding_set_cause(finding, "%s", request->cause);
+	finding_set_cure(finding, sign ? sign->cure : CURE_NONE);
+}
+
 static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct log_quote *first)
 {
 	const struct failed_request *request = &first->latest->request;
@@ -318,7 +326,7 @@ static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const s
 	if (is_not_registered)
 		explain_not_registered(diagnosis, &failure, finding);
 	else if (request->cause)
-		finding_set_cause(finding, "%s", request->cause);
+		explain_error(request, finding);
 	if (request->failure == REQUEST_AGENT_FAULT)
 		blame_agent(diagnosis, first, finding);
 	else
