@@ -184,3 +184,31 @@ Test(evidence, a_sender_that_may_not_be_searched_keeps_its_address)
 	run_with_pods(FAILS("something new"), 403, RUN_ARGV("health", "-o", "wide"));
 	cr_expect_lt(line_of("CON605 requests from 10.9.9.9 fail"), line_of("CON209"));
 }
+
+#define REFUSAL(error) "[ERROR] agent: startup error: error=\"" error "\""
+
+Test(evidence, reports_a_startup_refusal_while_the_container_still_runs)
+{
+	static const struct {
+		const char *line, *expected;
+		int restarts;
+	} rows[] = {
+		{ REFUSAL("refusing to rejoin cluster because of server_rejoin_age_max"), "CON121 consul-2", 0 },
+		{ REFUSAL("error reading server metadata: unexpected end of JSON input"), "CON123 consul-2", 1 },
+		{ REFUSAL("a future reason"), "cause Consul reports: a future reason", 0 },
+	};
+
+	ARRAY_FOR_EACH (row, &rows[0], ARRAY_SIZE(rows)) {
+		const struct cluster_server servers[] = { { 0 },
+			                                  { 0 },
+			                                  { .agent = AGENT_DOWN,
+			                                    .member = 'f',
+			                                    .says = row->line,
+			                                    .restarts = row->restarts,
+			                                    .restarted_s = 70 } };
+
+		run(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health"));
+		cli_assert_says(&result, row->expected);
+		cr_expect(!cli_says(&result, "CON201") && !cli_says(&result, "CON110"), "%s", result.output);
+	}
+}

@@ -38,6 +38,7 @@ struct server {
 	struct agent_settings agent; /* The agent's configuration according to the pod spec. */
 	struct agent_view view; /* What the server reports. Empty if it was not queried. */
 	enum startup_error startup_error; /* Why the container exited, if its log was read (data_dir.h). */
+	enum startup_progress progress; /* With PROGRESS_REFUSES, startup_error is about the current run. */
 	char *exit_message;     /* The error from the log, or NULL if there is none or the log was not read. */
 	bool other_key;         /* The server's gossip keys do not match the cluster's keys (join_failure.h). */
 	struct server_diagnostics diagnostics;

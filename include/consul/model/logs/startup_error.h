@@ -17,6 +17,13 @@ enum startup_error {
 	STARTUP_OTHER,      /* Consul logged some other error before it exited. */
 };
 
+/* What the log of a running container shows about an agent that does not respond. */
+enum startup_progress {
+	PROGRESS_UNKNOWN,
+	PROGRESS_REFUSES, /* Consul has logged that it does not start. It can wait for a minute before it exits. */
+	PROGRESS_STARTED, /* Consul has passed the checks that precede its start. */
+};
+
 /*
  * Returns the static text that completes the message "consul-2 does not start: …". Returns NULL for STARTUP_FINE and
  * STARTUP_OTHER, and for the errors that consul/model/logs/data_too_new.h describes.

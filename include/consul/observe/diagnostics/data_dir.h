@@ -90,4 +90,13 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
  */
 void startup_log_read(const char *text, struct data_dir *ret_dirs);
 
+/*
+ * Takes the log of a running container whose agent does not respond, and sets server->progress. If Consul refuses to
+ * start, also sets startup_error and exit_message. Does nothing for other servers. The lines may have timestamps.
+ */
+void startup_log_take_current(const char *text, int64_t now_s, struct server *server);
+
+/* Downgrades a refusal of the previous run to STARTUP_OTHER if the current run has passed that point. */
+void startup_error_expire(struct server *server);
+
 #endif

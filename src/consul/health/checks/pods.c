@@ -491,6 +491,19 @@ static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 	return true;
 }
 
+/* Consul can log a refusal for a minute before it exits. */
+static bool check_refusing(struct diagnosis *diagnosis, struct server_info *info)
+{
+	if (info->server->progress != PROGRESS_REFUSES)
+		return false;
+	if (!add_unusable(diagnosis, info))
+		remedy_logs(info, false,
+		            diagnosis_add(diagnosis, FINDING_POD_CRASHING, info,
+		                          "%s does not start, although its container is still running",
+		                          server_name(info)));
+	return true;
+}
+
 static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info)
 {
 	const struct kube_container *container = info->server->container;
@@ -616,7 +629,7 @@ static void check_restarted(struct diagnosis *diagnosis)
 		if (container->started_at == 0 || (since > RECENT_RESTART_S && !repeats) ||
 		    was_ended_on_purpose(container))
 			continue;
-		if (add_unusable(diagnosis, info))
+		if (info->server->progress == PROGRESS_REFUSES || add_unusable(diagnosis, info))
 			continue;
 		end = last_end(diagnosis, container);
 		finding = diagnosis_add(diagnosis, FINDING_POD_RESTARTED, info, "%s %s (%" PRId64 " in total): %s",
@@ -642,8 +655,17 @@ static void check_going(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check pod_checks[] = {
-	{ .cluster = check_going },         { .cluster = check_missing },    { .cluster = check_waiting },
-	{ .cluster = check_node_lost },     { .server = check_terminating }, { .server = check_ended },
-	{ .cluster = check_unschedulable }, { .cluster = check_image },      { .server = check_crashing },
-	{ .cluster = check_not_starting },  { .cluster = check_restarted },  { 0 },
+	{ .cluster = check_going },
+	{ .cluster = check_missing },
+	{ .cluster = check_waiting },
+	{ .cluster = check_node_lost },
+	{ .server = check_terminating },
+	{ .server = check_ended },
+	{ .cluster = check_unschedulable },
+	{ .cluster = check_image },
+	{ .server = check_crashing },
+	{ .server = check_refusing },
+	{ .cluster = check_not_starting },
+	{ .cluster = check_restarted },
+	{ 0 },
 };

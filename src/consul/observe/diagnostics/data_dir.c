@@ -310,8 +310,13 @@ int data_dir_read_exits(struct kube_client *client, struct cluster_state *state,
 	int status = inspect(client, state, true, dirs, deadline_ms, err);
 
 	for (size_t i = 0; i < state->server_count; i++) {
-		state->servers[i].startup_error = dirs[i].startup_error;
-		replace_string(&state->servers[i].exit_message, TAKE(dirs[i].exit_message));
+		struct server *server = &state->servers[i];
+
+		if (server->progress != PROGRESS_REFUSES) {
+			server->startup_error = dirs[i].startup_error;
+			replace_string(&server->exit_message, TAKE(dirs[i].exit_message));
+			startup_error_expire(server);
+		}
 		data_dir_release(&dirs[i]);
 	}
 	return status;

@@ -10,6 +10,7 @@
 #include "consul/model/inventory/events.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/redact.h"
+#include "consul/observe/diagnostics/data_dir.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "kube/objects/exits.h"
 #include "kube/rest/batch.h"
@@ -225,6 +226,8 @@ static int finish(struct investigation_run *run, struct err *err)
 
 		take_log(run->own_logs[i], own);
 		take_log(run->other_logs[i], &server->diagnostics.other);
+		if (run->own_logs[i] && !own->is_previous && cJSON_IsString(run->own_logs[i]->json))
+			startup_log_take_current(run->own_logs[i]->json->valuestring, state->taken_at, server);
 		if (!agent_view_answered(&server->view) && !startup_error_text(server->startup_error) &&
 		    (server->exit_message || own->states_error) &&
 		    settings_trace(&run->batch, &server->pod, server->container,

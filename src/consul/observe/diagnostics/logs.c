@@ -1,6 +1,7 @@
 #include "logs.h"
 
 #include "consul/model/logs/log_groups.h"
+#include "consul/observe/diagnostics/data_dir.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "kube/objects/exits.h"
 #include "util/clock.h"
@@ -135,6 +136,7 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 			continue;
 		recent_log_read(text ? text : "", &context, log);
 		log->begins_at = log_begins_at(text ? text : "", state->servers[i].container, state->taken_at);
+		startup_log_take_current(text ? text : "", state->taken_at, &state->servers[i]);
 	}
 }
 

@@ -83,7 +83,8 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define WORDS_BYTES 300 /* The maximum length of a quoted line. */
+#define REFUSAL_S   ((int64_t)120) /* Consul exits a minute after it has first refused to start. */
+#define WORDS_BYTES 300            /* The maximum length of a quoted line. */
 
 /*
  * These strings mark errors during startup. They are ignored once Consul is running, because it then logs many errors
@@ -93,6 +94,11 @@ static const char *const log_errors[] = {
 	"[ERROR]",   "[ERR]",      "\"@level\":\"error\"", "==> CRITICAL", "==> Error",
 	"==> error", "==> failed", "==> data_dir",         NULL,
 };
+
+/* Consul logs these messages only if it will not start. */
+static const char *const refusals[] = { "agent: startup error",        "\"@message\":\"startup error",
+	                                "agent: Error starting agent", "\"@message\":\"Error starting agent",
+	                                "==> Error starting agent",    NULL };
 
 /*
  * This line means that another process killed Consul (consul/agent/crash.h). The stack traces of all goroutines follow
@@ -273,4 +279,45 @@ void startup_log_read(const char *text, struct data_dir *dir)
 		(*line)[strcspn(*line, "\r")] = '\0';
 		read_line(&reading, *line);
 	}
+}
+
+/* The entry point of a container may start Consul several times, so the last start decides. */
+void startup_log_take_current(const char *text, int64_t now_s, struct server *server)
+{
+	const struct kube_container *container = server->container;
+	_cleanup_free_ char *refusal = NULL;
+	const struct log_pattern *pattern;
+	bool has_started;
+
+	if (!container || !container->running || agent_view_answered(&server->view))
+		return;
+	has_started = container->started_at > 0 && now_s - container->started_at > REFUSAL_S;
+	while (*text) {
+		_cleanup_free_ char *line = str_next_line(&text);
+
+		if (log_pattern_find(LOG_ROLE_RUNNING, line)) {
+			replace_string(&refusal, NULL);
+			has_started = true;
+		} else if (str_has_any(line, refusals)) {
+			replace_string(&refusal, TAKE(line));
+		}
+	}
+	if (refusal) {
+		pattern = log_pattern_of(refusal);
+		server->progress = PROGRESS_REFUSES;
+		server->startup_error = pattern && pattern->startup_error ? pattern->startup_error : STARTUP_OTHER;
+		replace_string(&server->exit_message, words_of(refusal));
+	} else if (has_started && server->progress != PROGRESS_REFUSES) {
+		server->progress = PROGRESS_STARTED;
+		startup_error_expire(server);
+	}
+}
+
+/* Damaged or newer data is not expired, because Consul can start and fail only when it applies that data. */
+void startup_error_expire(struct server *server)
+{
+	if (server->progress != PROGRESS_STARTED && !agent_view_answered(&server->view))
+		return;
+	if (startup_error_text(server->startup_error) && server->startup_error != STARTUP_CORRUPT)
+		server->startup_error = STARTUP_OTHER;
 }

@@ -310,3 +310,42 @@ Test(remains, logs_of_any_form_are_read)
 	cr_expect_eq(remains.startup_error, STARTUP_OTHER);
 	cr_expect_lt(strlen(remains.exit_message), 320);
 }
+
+/* --------------------------------------------------------------------------------- running containers */
+
+#define REFUSAL(error) "2024-06-02T09:49:18.857Z [ERROR] agent: startup error: error=\"" error "\"\n"
+#define TOO_OLD        REFUSAL("refusing to rejoin cluster because of server_rejoin_age_max")
+#define RUNNING        "==> Consul agent running!\n"
+
+Test(remains, counts_a_refusal_only_until_consul_has_started)
+{
+	static const struct {
+		const char *log;
+		int64_t age_s;
+		enum startup_error previous, expected;
+		enum startup_progress progress;
+	} rows[] = {
+		{ TOO_OLD, 30, STARTUP_FINE, STARTUP_TOO_OLD, PROGRESS_REFUSES },
+		{ REFUSAL("error reading server metadata: EOF"), 30, STARTUP_TOO_OLD, STARTUP_BAD_METADATA,
+		  PROGRESS_REFUSES },
+		{ REFUSAL("a future reason"), 30, STARTUP_FINE, STARTUP_OTHER, PROGRESS_REFUSES },
+		{ RUNNING TOO_OLD, 900, STARTUP_FINE, STARTUP_TOO_OLD, PROGRESS_REFUSES },
+		{ TOO_OLD RUNNING, 30, STARTUP_FINE, STARTUP_FINE, PROGRESS_STARTED },
+		{ RUNNING, 30, STARTUP_TOO_OLD, STARTUP_OTHER, PROGRESS_STARTED },
+		{ RUNNING, 30, STARTUP_CORRUPT, STARTUP_CORRUPT, PROGRESS_STARTED },
+		{ "", 900, STARTUP_TOO_OLD, STARTUP_OTHER, PROGRESS_STARTED },
+		{ "", 2, STARTUP_TOO_OLD, STARTUP_TOO_OLD, PROGRESS_UNKNOWN },
+		{ "[ERROR] agent.server.raft: failed to restore snapshot: Unrecognized msg type 31\n", 900,
+		  STARTUP_FINE, STARTUP_FINE, PROGRESS_STARTED },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const struct kube_container container = { .running = true, .started_at = 1000 };
+		struct server server = { .container = &container, .startup_error = rows[i].previous };
+
+		startup_log_take_current(rows[i].log, 1000 + rows[i].age_s, &server);
+		cr_expect(server.startup_error == rows[i].expected && server.progress == rows[i].progress, "row %zu",
+		          i);
+		free(server.exit_message);
+	}
+}
