@@ -97,6 +97,9 @@ struct kube_container {
 	size_t mount_count;
 	struct strv stop_command; /* The lifecycle.preStop.exec command, which runs before SIGTERM. */
 	int64_t user;                /* The container's runAsUser. 0 if it is not set or is root. */
+	bool has_user;               /* The container sets runAsUser, which overrides the pod's. */
+	bool lacks_setuid;           /* The container drops the capability SETUID or SETGID. */
+	bool lacks_chown;            /* The container drops the capability CHOWN. */
 	bool has_read_only_root;     /* readOnlyRootFilesystem */
 	bool has_readiness_probe;
 	bool has_net_admin;          /* The container has the capability NET_ADMIN. */

@@ -325,12 +325,34 @@ int kube_container_decode_process(const cJSON *json, struct kube_container *ret,
 	                   &ret->env_from_count, err);
 }
 
+static bool lists_capability(const cJSON *container, const char *path, const char *capability)
+{
+	JSON_FOR_EACH (name, json_at(container, path))
+		if (str_equal_nocase(cJSON_GetStringValue(name), capability))
+			return true;
+	return false;
+}
+
+static bool drops_capability(const cJSON *container, const char *capability)
+{
+	static const char drop[] = "securityContext.capabilities.drop";
+
+	if (json_bool_at(container, "securityContext.privileged", false))
+		return false;
+	if (lists_capability(container, drop, capability))
+		return true;
+	return lists_capability(container, drop, "ALL") &&
+	       !lists_capability(container, "securityContext.capabilities.add", capability);
+}
+
 static int decode_spec(const cJSON *json, struct kube_container *container, struct err *err)
 {
 	container->always = str_equal(json_string_at(json, "restartPolicy"), "Always");
 	container->has_readiness_probe = json_get(json, "readinessProbe") != NULL;
-	JSON_FOR_EACH (name, json_at(json, "securityContext.capabilities.add"))
-		container->has_net_admin |= str_equal(cJSON_GetStringValue(name), "NET_ADMIN");
+	container->has_net_admin = lists_capability(json, "securityContext.capabilities.add", "NET_ADMIN");
+	container->has_user = json_at(json, "securityContext.runAsUser") != NULL;
+	container->lacks_setuid = drops_capability(json, "SETUID") || drops_capability(json, "SETGID");
+	container->lacks_chown = drops_capability(json, "CHOWN");
 	if (json_decode(json, spec_fields, container, err) < 0 ||
 	    kube_container_decode_process(json, container, err) < 0)
 		return -1;

@@ -10,12 +10,14 @@
 
 /* This variable stops the official image's entry point from changing file owners and switching users. */
 #define SPEC_SKIP_PERMISSIONS "CONSUL_DISABLE_PERM_MGMT=true"
+#define SPEC_CONFIG_DIR       "/consul/config"
 
 enum spec_fix {
 	SPEC_FIX_NONE,
 	SPEC_FIX_TEMPLATE,    /* Correct the pod template. */
 	SPEC_FIX_OBJECT,      /* Correct the ConfigMap or Secret that contains the file or setting. */
 	SPEC_FIX_PERMISSIONS, /* Set the variable SPEC_SKIP_PERMISSIONS. */
+	SPEC_FIX_CONFIG_DIR,  /* Mount an empty volume at SPEC_CONFIG_DIR. */
 };
 
 /*
@@ -25,6 +27,7 @@ enum spec_fix {
 struct spec_lookup {
 	struct strv facts;
 	char *cause; /* Set only if the spec fully explains the error. */
+	bool is_guess; /* The cause follows from the spec, but the error does not confirm it. */
 	enum spec_fix fix;
 	char *object; /* "configmap/NAME" or "secret/NAME" if fix is SPEC_FIX_OBJECT. */
 };
@@ -35,6 +38,13 @@ struct spec_lookup {
  */
 void spec_look_up(const struct kube_pod *pod, const struct kube_container *container, const char *words,
 		  struct spec_lookup *ret_lookup);
+
+/*
+ * Works like spec_look_up for the excerpt of a container's log, which may be empty. If the container has failed before
+ * Consul printed anything, also checks the spec against the needs of the image's entry point, whatever the excerpt says.
+ */
+void spec_look_up_quote(const struct kube_pod *pod, const struct kube_container *container,
+			const struct container_quote *quote, struct spec_lookup *ret_lookup);
 
 /* Adds the source of a rejected setting, if the quote has one. */
 void spec_lookup_add_origin(struct spec_lookup *lookup, const struct container_quote *quote);

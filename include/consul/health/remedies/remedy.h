@@ -114,6 +114,10 @@ void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group
 void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
 			 struct finding *finding);
 
+/* Works like remedy_set_variable, but mounts an emptyDir volume at the path. */
+void remedy_mount_empty(const struct diagnosis *diagnosis, const char *container, const char *path,
+			struct finding *finding);
+
 /*
  * Suggests removing the pod anti-affinity from the StatefulSet, so that several servers can run on one node, and
  * deleting the pods that can be deleted safely. If a tool manages the servers, uses remedy_owner instead.

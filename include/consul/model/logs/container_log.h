@@ -12,6 +12,7 @@ struct container_quote {
 	char *container;
 	char *words;       /* The excerpt, safe to print, or NULL if the log is empty. */
 	bool states_error; /* True if the excerpt is an error message rather than just the last lines. */
+	bool has_consul;   /* The log has output of Consul, so the image's entry point has succeeded. */
 	bool is_previous;  /* The excerpt is from the container's previous run. */
 	int64_t ended_at;  /* When that run ended, or 0. Consul's entries from long before that time are not quoted. */
 	char *origin;      /* A sentence about the source of the setting that Consul rejected, or NULL. */

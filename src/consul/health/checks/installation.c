@@ -108,7 +108,7 @@ static void look_up_quote(const struct inventory_workload *workload, const struc
 
 	if (!container)
 		return;
-	spec_look_up(&pod->pod, container, pod->quote.words, &lookup);
+	spec_look_up_quote(&pod->pod, container, &pod->quote, &lookup);
 	spec_lookup_add_origin(&lookup, &pod->quote);
 	finding_add_lookup(finding, &lookup);
 	if (lookup.fix == SPEC_FIX_NONE || workload->release || !inventory_can_restart(workload))

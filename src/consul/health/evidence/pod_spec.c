@@ -3,6 +3,8 @@
 #include <inttypes.h>
 
 #include "consul/model/settings/lost_flags.h"
+#include "entry_point.h"
+#include "kube/objects/exits.h"
 #include "util/buf.h"
 #include "util/format.h"
 
@@ -170,21 +172,6 @@ static void look_up_paths(const struct search *search, const struct strv *paths)
 /* ------------------------------------------------------------------------------------- the entry point */
 
 /*
- * Returns whether the official image's entry point runs and tries to change file owners and to switch users. The entry
- * point takes these steps even if the container's arguments begin with "consul agent".
- */
-static bool manages_permissions(const struct search *search)
-{
-	const struct agent_command *command = &search->command;
-
-	if (agent_command_has_variable(command, "CONSUL_DISABLE_PERM_MGMT"))
-		return false;
-	return command->entrypoint == AGENT_ENTRYPOINT_OFFICIAL ||
-	       (command->start == AGENT_START_KNOWN && search->container->command.count == 0 &&
-	        search->container->args.count > 0 && str_equal(search->container->args.items[0], "consul"));
-}
-
-/*
  * If the official image's entry point failed before it started Consul, sets the cause and returns true. path may be
  * NULL.
  */
@@ -202,7 +189,7 @@ static bool blame_entry_point(const struct search *search, const char *path)
 		propose(search, SPEC_FIX_TEMPLATE);
 		return true;
 	}
-	if (!manages_permissions(search))
+	if (!entry_point_manages_permissions(search->container, &search->command))
 		return false;
 	if (path && says(search, "chown:") && volume && says(search, "read-only"))
 		step = xasprintf("change the owner of %s, because %s is mounted there read-only", path, source);
@@ -212,10 +199,7 @@ static bool blame_entry_point(const struct search *search, const char *path)
 		step = xstrdup("switch to the user consul, because the container does not have root privileges");
 	else
 		return false;
-	search->lookup->cause = xasprintf("the image's entry point cannot %s. With " SPEC_SKIP_PERMISSIONS
-	                                  " it skips that step, and Consul runs as the container's user",
-	                                  step);
-	propose(search, SPEC_FIX_PERMISSIONS);
+	entry_point_blame_permissions(step, search->lookup);
 	return true;
 }
 
@@ -344,6 +328,37 @@ void spec_look_up(const struct kube_pod *pod, const struct kube_container *conta
 	agent_command_release(&search.command);
 }
 
+/* A shell exits with a code above 128 only after a signal. */
+static bool has_failed_before_consul(const struct kube_container *container, const struct container_quote *quote)
+{
+	const struct kube_exit last = kube_exit_last(container);
+
+	if (container->running && !quote->is_previous)
+		return false;
+	return last.kind == KUBE_EXIT_FAILED && last.code < 128 && !quote->has_consul;
+}
+
+void spec_look_up_quote(const struct kube_pod *pod, const struct kube_container *container,
+                        const struct container_quote *quote, struct spec_lookup *ret_lookup)
+{
+	const char *words = quote->words ? quote->words : "";
+	struct spec_lookup entry = { 0 };
+
+	if (quote->words)
+		spec_look_up(pod, container, words, ret_lookup);
+	if (!has_failed_before_consul(container, quote) || !entry_point_find_obstacle(pod, container, &entry))
+		return;
+	/* A cause that the error's own words have shown is more specific, unless only the spec shows its fix. */
+	if (ret_lookup->cause && entry.fix != SPEC_FIX_CONFIG_DIR) {
+		spec_lookup_release(&entry);
+		return;
+	}
+	spec_lookup_release(ret_lookup);
+	*ret_lookup = entry;
+	ret_lookup->is_guess = !str_has_any_nocase(words, WORDS("not permitted", "permission denied", "read-only"));
+	replace_string(&ret_lookup->cause, str_visible(ret_lookup->cause, 0));
+}
+
 void spec_lookup_add_origin(struct spec_lookup *lookup, const struct container_quote *quote)
 {
 	if (!quote->origin)
@@ -365,10 +380,13 @@ void spec_lookup_release(struct spec_lookup *lookup)
 
 void finding_add_lookup(struct finding *finding, const struct spec_lookup *lookup)
 {
+	const enum cure_id cure =
+	    lookup->fix == SPEC_FIX_PERMISSIONS ? CURE_ENTRY_POINT_NEEDS_ROOT : CURE_ENTRY_POINT_CANNOT_WRITE;
+
 	if (lookup->cause && finding->cause && finding->basis == CAUSE_SEEN)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s", lookup->cause);
 	else if (lookup->cause)
-		finding_set_cause(finding, "%s", lookup->cause);
+		finding_put_cause(finding, lookup->is_guess ? CAUSE_GUESS : CAUSE_SEEN, cure, "%s", lookup->cause);
 	for (size_t i = 0; i < lookup->facts.count; i++)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s", lookup->facts.items[i]);
 }

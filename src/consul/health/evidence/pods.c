@@ -156,7 +156,7 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 
 /*
  * Searches the pod's spec for facts that explain an error that one of the server's containers has printed, and adds the
- * result to the finding.
+ * result to the finding. `words` is NULL for the excerpt from the log of the Consul container.
  */
 static void look_up(const struct diagnosis *diagnosis, const struct server *server,
                     const struct kube_container *container, const char *words, struct finding *finding)
@@ -166,7 +166,10 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 
 	if (!container)
 		return;
-	spec_look_up(&server->pod, container, words, &lookup);
+	if (words)
+		spec_look_up(&server->pod, container, words, &lookup);
+	else
+		spec_look_up_quote(&server->pod, container, &server->diagnostics.own, &lookup);
 	if (container == server->container)
 		spec_lookup_add_origin(&lookup, &server->diagnostics.own);
 	finding_add_lookup(finding, &lookup);
@@ -187,6 +190,8 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 	}
 	if (lookup.fix == SPEC_FIX_PERMISSIONS && !statefulset_is_ours(&diagnosis->state->set))
 		remedy_set_variable(diagnosis, container->name, SPEC_SKIP_PERMISSIONS, finding);
+	else if (lookup.fix == SPEC_FIX_CONFIG_DIR && !statefulset_is_ours(&diagnosis->state->set))
+		remedy_mount_empty(diagnosis, container->name, SPEC_CONFIG_DIR, finding);
 	else if (lookup.fix == SPEC_FIX_OBJECT &&
 	         (server->diagnostics.own.origin_object || !statefulset_is_ours(&diagnosis->state->set)))
 		remedy_edit_object(diagnosis, lookup.object, finding);
@@ -224,8 +229,10 @@ static void quote_consul(const struct diagnosis *diagnosis, const struct server_
 		look_up(diagnosis, server, server->container, words, finding);
 	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
 		finding_add_container_quote(finding, quote);
-		look_up(diagnosis, server, server->container, quote->words, finding);
+		look_up(diagnosis, server, server->container, NULL, finding);
 	} else {
+		if (finding_is(finding, FINDING_POD_CRASHING))
+			look_up(diagnosis, server, server->container, NULL, finding);
 		return;
 	}
 	if (finding->shows_log)

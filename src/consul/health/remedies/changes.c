@@ -152,21 +152,45 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 	finding_set_advice(finding, (struct advice){ .kind = ADVICE_ROLLBACK });
 }
 
-void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
-                         struct finding *finding)
+/* Kubernetes does not replace the pods that are not ready, so a command that changes the template also deletes them. */
+static char *then_delete_unready(const struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group unready = GROUP_INIT;
-	_cleanup_free_ char *name = shell_quote(container), *pods = NULL, *then = NULL;
-	_cleanup_free_ char *field = xasprintf("the environment variable %s", assignment);
+	_cleanup_free_ char *pods = NULL;
 
-	if (remedy_owner(diagnosis, NULL, field, finding))
-		return;
-	/* Kubernetes does not replace the pods that are not ready, so the command also deletes them. */
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && !info->server->other && !info->server->pod.ready)
 			group_add(&unready, info);
 	pods = deletable_pods(diagnosis, &unready);
-	then = *pods ? remedy_then_delete(diagnosis, pods) : xstrdup("");
+	return *pods ? remedy_then_delete(diagnosis, pods) : xstrdup("");
+}
+
+void remedy_mount_empty(const struct diagnosis *diagnosis, const char *container, const char *path,
+                        struct finding *finding)
+{
+	_cleanup_free_ char *field = xasprintf("an emptyDir volume at %s", path),
+	                    *then = then_delete_unready(diagnosis);
+	_cleanup_free_ char *patch =
+	    xasprintf("{\"spec\":{\"template\":{\"spec\":{\"volumes\":[{\"name\":\"local-config\",\"emptyDir\":{}}],"
+	              "\"containers\":"
+	              "[{\"name\":\"%s\",\"volumeMounts\":[{\"name\":\"local-config\",\"mountPath\":\"%s\"}]}]}}}}",
+	              container, path);
+	_cleanup_free_ char *quoted = shell_quote(patch);
+
+	if (!remedy_owner(diagnosis, NULL, field, finding))
+		finding_set_command(finding, "kubectl patch %s/%s {namespace} -p %s%s",
+		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word, quoted,
+		                    then);
+}
+
+void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
+                         struct finding *finding)
+{
+	_cleanup_free_ char *name = shell_quote(container), *then = then_delete_unready(diagnosis);
+	_cleanup_free_ char *field = xasprintf("the environment variable %s", assignment);
+
+	if (remedy_owner(diagnosis, NULL, field, finding))
+		return;
 	finding_set_command(finding, "kubectl set env %s/%s {namespace} -c %s %s%s",
 	                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word, name, assignment,
 	                    then);

@@ -13,6 +13,11 @@
 #define NO_LINE          SIZE_MAX
 #define NEAR_END_S       ((int64_t)30)
 
+/* The entry point of the official image also starts its lines with "==> ", so that mark alone proves nothing. */
+static const char *const consul_marks[] = { "==> Starting Consul", "] agent",       "]  agent",
+	                                    "\"@level\"",          "Usage: consul", "goroutine ",
+	                                    "flag provided",       "for flag -",    NULL };
+
 /* These levels rank how clearly a line reports an error. */
 enum clarity { NO_ERROR, MAY_BE_ERROR, IS_ERROR, HAS_ERROR_LEVEL };
 
@@ -144,6 +149,7 @@ void container_quote_read(const char *text, struct container_quote *quote)
 	/* If the log no longer exists, the kubelet returns an error message as the log text, with status 200. */
 	if (lines.count == 0 || str_starts_with(lines.items[0], "unable to retrieve container logs"))
 		return;
+	quote->has_consul = str_has_any(text, consul_marks);
 	last = lines.count - 1;
 	before = last > 0 ? last - 1 : 0;
 	error = find_error(&lines);

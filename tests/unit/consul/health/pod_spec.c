@@ -12,6 +12,7 @@
 #define SCRIPT(text) "command: [sh, -c, \"" text "\"]"
 
 static struct spec_lookup lookup;
+static const char *exit_status; /* If set, the words are the log of a container that has terminated in this way. */
 
 static void end(void)
 {
@@ -24,8 +25,10 @@ TestSuite(pod_spec, .fini = end);
 static void expect(const char *container, const char *pod, const char *words, const char *text, enum spec_fix fix)
 {
 	_cleanup_free_ char *yaml = xasprintf("{metadata: {name: p}, spec: {containers: [{name: consul, "
-	                                      "image: hashicorp/consul, %s}], %s}}",
-	                                      container, pod);
+	                                      "image: hashicorp/consul, %s}], %s}, status: {containerStatuses: "
+	                                      "[{name: consul, state: {terminated: {%s}}}]}}",
+	                                      container, pod, exit_status ? exit_status : "");
+	_cleanup_(container_quote_release) struct container_quote quote = { 0 };
 	_cleanup_(kube_pod_release) struct kube_pod decoded = KUBE_POD_INIT;
 	_cleanup_strv_ struct strv all = STRV_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -35,7 +38,11 @@ static void expect(const char *container, const char *pod, const char *words, co
 	cr_assert_eq(yaml_parse_first(yaml, strlen(yaml), &json, &err), 0, "%s", err.message);
 	cr_assert_eq(kube_pod_decode(json, &decoded, &err), 0, "%s", err.message);
 	spec_lookup_release(&lookup);
-	spec_look_up(&decoded, &decoded.containers[0], words, &lookup);
+	container_quote_read(words, &quote);
+	if (exit_status)
+		spec_look_up_quote(&decoded, &decoded.containers[0], &quote, &lookup);
+	else
+		spec_look_up(&decoded, &decoded.containers[0], words, &lookup);
 	if (lookup.cause)
 		strv_add(&all, lookup.cause);
 	strv_add_all(&all, &lookup.facts);
@@ -61,6 +68,54 @@ Test(pod_spec, does_not_blame_an_entry_point_that_does_not_run)
 	       "chown: /consul/config: Read-only file system",
 	       "configmap/settings is mounted at /consul/config, and such a volume is always read-only",
 	       SPEC_FIX_TEMPLATE);
+}
+
+#define FAILED     "reason: Error, exitCode: 1"
+#define DENIED     "some-tool: Operation not permitted"
+#define AS_USER    "securityContext: {runAsUser: 100}"
+#define DROPS(...) ", securityContext: {capabilities: {" __VA_ARGS__ "}}"
+
+Test(pod_spec, checks_the_needs_of_the_entry_point_whatever_the_error_says)
+{
+	exit_status = FAILED;
+	expect(AGENT, AS_USER, DENIED, "only root may do that, and runAsUser is 100", SPEC_FIX_PERMISSIONS);
+	cr_expect_not(lookup.is_guess);
+	expect(AGENT, AS_USER, "Vorgang nicht zulaessig", "runAsUser is 100", SPEC_FIX_PERMISSIONS);
+	cr_expect(lookup.is_guess);
+	expect(AGENT, AS_USER, "", "runAsUser is 100", SPEC_FIX_PERMISSIONS);
+	expect(SCRIPT("exec docker-entrypoint.sh consul agent"), AS_USER, DENIED, "runAsUser", SPEC_FIX_PERMISSIONS);
+	expect(AGENT DROPS("drop: [ALL]"), "", DENIED, "capability SETUID or SETGID", SPEC_FIX_PERMISSIONS);
+	expect(AGENT DROPS("drop: [ALL], add: [SETUID, SETGID]") ", volumeMounts: [{name: v, mountPath: /consul/data}]",
+	       "volumes: [{name: v, emptyDir: {}}]", DENIED,
+	       "/consul/data, because the container drops the capability CHOWN", SPEC_FIX_PERMISSIONS);
+	expect(AGENT ", " AT_CONFIG, CONFIG_MAP, "failed", "/consul/config, because a read-only volume",
+	       SPEC_FIX_PERMISSIONS);
+}
+
+Test(pod_spec, advises_a_volume_if_the_entry_point_cannot_write_local_config)
+{
+#define WITH_LOCAL AGENT ", env: [{name: CONSUL_LOCAL_CONFIG, value: hunter2}, {name: CONSUL_DISABLE_PERM_MGMT}]"
+	exit_status = FAILED;
+	expect(WITH_LOCAL ", securityContext: {readOnlyRootFilesystem: true}", "",
+	       "can't create /consul/config/local.json: Read-only file system", "readOnlyRootFilesystem",
+	       SPEC_FIX_CONFIG_DIR);
+	expect(WITH_LOCAL, "securityContext: {runAsUser: 4711}", DENIED, "neither as root nor", SPEC_FIX_CONFIG_DIR);
+	expect(WITH_LOCAL ", " AT_CONFIG, CONFIG_MAP, "failed", "a read-only volume is mounted", SPEC_FIX_TEMPLATE);
+	expect(WITH_LOCAL, AS_USER, "failed", "", SPEC_FIX_NONE);
+}
+
+Test(pod_spec, does_not_blame_an_entry_point_that_has_what_it_needs_or_has_started_consul)
+{
+	exit_status = FAILED;
+	expect(AGENT, "", DENIED, "", SPEC_FIX_NONE);
+	expect(AGENT ", securityContext: {runAsUser: 0}", AS_USER, DENIED, "", SPEC_FIX_NONE);
+	expect(AGENT ", securityContext: {readOnlyRootFilesystem: true}", "", DENIED, "", SPEC_FIX_NONE);
+	expect(AGENT DROPS("drop: [ALL], add: [SETUID, SETGID]"), "", DENIED, "", SPEC_FIX_NONE);
+	expect(AGENT ", env: [{name: CONSUL_DISABLE_PERM_MGMT}]", AS_USER, DENIED, "", SPEC_FIX_NONE);
+	expect("command: [consul, agent]", AS_USER, DENIED, "", SPEC_FIX_NONE);
+	expect(AGENT, AS_USER, "==> Starting Consul agent...\n" DENIED, "", SPEC_FIX_NONE);
+	exit_status = "reason: Error, exitCode: 137";
+	expect(AGENT, AS_USER, "", "", SPEC_FIX_NONE);
 }
 
 Test(pod_spec, explains_local_config)
