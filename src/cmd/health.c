@@ -17,6 +17,7 @@
 #include "consul/health/output/monitoring.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/poller.h"
+#include "consul/observe/template/applied_once.h"
 #include "consul/startcheck/gossip_key.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -136,7 +137,14 @@ static unsigned wants_of(const struct health *health)
 	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP | OBSERVE_HOLDERS : 0);
 }
 
-/* Listing the keyring queries every agent, so repeated checks and the formats for monitoring do not imply it. */
+/* These comparisons can query every agent, so repeated checks and the formats for monitoring do not imply them. */
+static bool compares_settings(const struct health *health)
+{
+	if (health->options->watch || health->options->wait)
+		return false;
+	return health->options->deep || health->output.format == HEALTH_WIDE;
+}
+
 static bool wants_keyring(const struct health *health, const struct cluster_state *state)
 {
 	if (health->options->watch || health->options->wait)
@@ -146,7 +154,7 @@ static bool wants_keyring(const struct health *health, const struct cluster_stat
 			if (strstr(group->words, "keys could decrypt") &&
 			    server->diagnostics.log.of[LOG_ERROR_GOSSIP].count > 0)
 				return true;
-	return health->options->deep || health->output.format == HEALTH_WIDE;
+	return compares_settings(health);
 }
 
 static int compare_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
@@ -183,6 +191,8 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
 		return -1;
 	if (wants_keyring(health, &ret_check->state) && compare_gossip_key(health->cluster, &ret_check->state, err) < 0)
+		return -1;
+	if (compares_settings(health) && applied_once_read(health->cluster, &ret_check->state, err) < 0)
 		return -1;
 	/*
 	 * With --watch and --wait, skip the additional diagnostics of examine(), because they would start processes in

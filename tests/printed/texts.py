@@ -33,7 +33,7 @@ PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|RELEASE|CONTAINER|POD|NODE|C
 NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b|(?<=\"partition\":)N\b")
 EXAMPLES = {
     "restore FILE": "restore consul.snap", "CA-KEY-FILE": "ca-key.pem", "CA-FILE": "ca.pem",
-    f"client machine {NAME}": "client machine vm1", f"client app {NAME}": "client app web",
+    f"client machine {NAME}": "client machine vm1", f"client app {NAME}": "client app web", "< edited.json": "< /dev/null",
 }
 
 # The rest of these pipelines reads what only a real cluster returns, so only their first command runs here.
@@ -53,6 +53,8 @@ ARGUMENTS = {
     "to correct the pod template: kubectl edit": [("", "statefulset", NAME)],
     "kubectl edit %s %s": [("statefulset", NAME)],
     "kubectl patch %s {namespace} -p %s": [("statefulset/" + NAME, "{}")],
+    "kubectl patch %s/%s {namespace} -p %s%s": [("statefulset", NAME, "{}", "")],
+    "kubectl consul exec {set} -- %s": [("operator autopilot get-config",)],
     "kubectl rollout status %s %s": [("statefulset", NAME), ("deployment", NAME)],
     "kubectl rollout restart %s {namespace}": [("statefulset/" + NAME,)],
     "kubectl set image %s/%s": [("statefulset", NAME, NAME, NAME, "")],

@@ -64,7 +64,8 @@ static cJSON *container(const struct cluster_state *state, const struct cluster_
 
 	return json_object(
 	    "name", json_string(state->container), "image", json_stringf(IMAGE, cluster_version(server)), "args",
-	    json_array(json_string("agent"), json_string("-server")), "ports", ports, "volumeMounts",
+	    json_array(json_string("agent"), json_string("-server"), json_string(state->options->flag)), "ports", ports,
+	    "volumeMounts",
 	    json_array(json_object("name", json_string("data"), "mountPath", json_string("/consul/data"), NULL)), NULL);
 }
 

@@ -137,6 +137,7 @@ extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
 extern const struct diagnosis_check restart_risk_checks[];
 extern const struct diagnosis_check running_config_checks[];
+extern const struct diagnosis_check applied_once_checks[];
 
 /*
  * Correlates the data from Kubernetes, gossip and Raft. In assessment, sets the quorum figures, the leader, members_of,

@@ -19,6 +19,7 @@
 #include "consul/model/inventory/login_tokens.h"
 #include "consul/model/investigation.h"
 #include "consul/model/logs/log_groups.h"
+#include "consul/model/settings/once_difference.h"
 #include "consul/model/settings/pending_config.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -236,6 +237,7 @@ struct diagnostics {
 	struct instance_counts instances;
 	struct token_holders tokens;      /* Read only with OBSERVE_HOLDERS and OBSERVE_DEEP. */
 	struct investigation investigation;
+	struct once_differences applied_once; /* Read only by applied_once_read. */
 	/* The Kubernetes cluster has one node. Read only if the servers share a node, or a single server needs its own. */
 	bool has_one_node;
 	int64_t restored_at; /* When a server's recent log last reported the restore of a snapshot, or 0. */

@@ -211,6 +211,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		agent_certificate_checks,
 		client_mode_checks,
 		running_config_checks,
+		applied_once_checks,
 		job_checks,
 		lost_data_checks,
 		sidecar_checks,

@@ -149,6 +149,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	client_access_release(&diagnostics->clients);
 	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);
+	once_differences_release(&diagnostics->applied_once);
 	for (size_t i = 0; i < diagnostics->certs.count; i++) {
 		certificate_release(&diagnostics->certs.items[i].certificate);
 		free(diagnostics->certs.items[i].place);

@@ -65,9 +65,10 @@ struct setting_list {
 	/*
 	 * Every setting, under a name such as "acl.enabled". This object can contain secrets. A member has its "value",
 	 * and its source: a "flag", a "variable", or a "file" with its "object" and "isSecret". It has "mayBeOverridden"
-	 * if a later file was not read. Flags other than -hcl have no value.
+	 * if a later file was not read. Flags other than -hcl and -encrypt have no value.
 	 */
 	cJSON *settings;
+	cJSON *config_entries; /* The entries of config_entries.bootstrap in all files, in the same form, as an array. */
 	struct strv unread_maps, unread_secrets; /* The names of the objects that may contain more settings. */
 	bool is_complete;
 };

@@ -191,6 +191,23 @@ static void list_settings(const cJSON *config, const char *prefix, const cJSON *
 	}
 }
 
+/* Each level can be one object or a list, because HCL allows several blocks with the same name. */
+static void list_entries(const cJSON *json, const char *const *keys, const cJSON *source, cJSON *entries)
+{
+	cJSON *entry;
+
+	if (cJSON_IsArray(json)) {
+		JSON_FOR_EACH (item, json)
+			list_entries(item, keys, source, entries);
+	} else if (json && *keys) {
+		list_entries(json_get(json, *keys), keys + 1, source, entries);
+	} else if (json) {
+		entry = cJSON_Duplicate(source, true);
+		json_set(entry, "value", cJSON_Duplicate(json, true));
+		cJSON_AddItemToArray(entries, entry);
+	}
+}
+
 /* Records that a source was not read. That source may override any setting that has been read so far. */
 static void note_unread(struct agent_config *config)
 {
@@ -211,8 +228,10 @@ static void take_fragment(const char *text, const char *place, const cJSON *sour
 		note_unread(ret);
 	else
 		take_config(config, place, ret);
-	if (ret->all)
-		list_settings(config, "", source, ret->all->settings);
+	if (!ret->all)
+		return;
+	list_settings(config, "", source, ret->all->settings);
+	list_entries(config, WORDS("config_entries", "bootstrap"), source, ret->all->config_entries);
 }
 
 /* -------------------------------------------------------------------------------------------- files */
@@ -684,7 +703,7 @@ static char *setting_of_flag(const char *word)
 
 struct setting_list agent_settings_list(const struct agent_volumes *where)
 {
-	struct setting_list list = { .settings = cJSON_CreateObject() };
+	struct setting_list list = { .settings = cJSON_CreateObject(), .config_entries = cJSON_CreateArray() };
 	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
 	_cleanup_(agent_config_release) struct agent_config config = AGENT_CONFIG_INIT;
 
@@ -700,6 +719,8 @@ struct setting_list agent_settings_list(const struct agent_volumes *where)
 		else if (**word == '-')
 			json_set(list.settings, name,
 			         json_object("flag", json_stringf("%.*s", (int)strcspn(*word, "= "), *word), NULL));
+		if (str_starts_with(*word, "-encrypt="))
+			json_set(json_member(list.settings, name), "value", json_string(strchr(*word, '=') + 1));
 	}
 	list.is_complete = command.start == AGENT_START_KNOWN && !config.hidden && command.missing.count == 0;
 	strv_add_all(&list.unread_maps, &config.missing);
@@ -710,6 +731,7 @@ struct setting_list agent_settings_list(const struct agent_volumes *where)
 void setting_list_release(struct setting_list *list)
 {
 	json_free_secret(list->settings);
+	json_free_secret(list->config_entries);
 	strv_release(&list->unread_maps);
 	strv_release(&list->unread_secrets);
 }

@@ -49,6 +49,19 @@ static struct kube_mount *mounts_with_copy(const struct kube_container *containe
 	return mounts;
 }
 
+int settings_read_of_pod(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
+                         struct setting_list *ret_list, struct err *err)
+{
+	struct kube_container traced = *container;
+	_cleanup_free_ struct kube_mount *mounts = mounts_with_copy(container, &traced.mount_count);
+	const struct agent_volumes where = { .container = &traced,
+		                             .volumes = pod->volumes,
+		                             .volume_count = pod->volume_count };
+
+	traced.mounts = mounts;
+	return settings_read(batch, pod->namespace_name, where, ret_list, err);
+}
+
 int settings_trace(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
                    const char *error, struct container_quote *quote, struct err *err)
 {

@@ -9,6 +9,10 @@
 int settings_read(struct kube_batch *batch, const char *namespace_name, struct agent_volumes where,
 		  struct setting_list *ret_list, struct err *err) __attribute__((warn_unused_result));
 
+/* Works like settings_read for a container of a pod, and includes the extraConfig of HashiCorp's chart. */
+int settings_read_of_pod(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
+			 struct setting_list *ret_list, struct err *err) __attribute__((warn_unused_result));
+
 /* If `error`, which may be NULL, shows that Consul refused its configuration, calls origin_trace for the container. */
 int settings_trace(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
 		   const char *error, struct container_quote *quote, struct err *err) __attribute__((warn_unused_result));
