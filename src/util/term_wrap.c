@@ -194,9 +194,8 @@ static bool is_invocation(const char *text, bool starts_clause)
 		"delete",  "describe", "drain", "edit", "exec",       "get",    "label",        "logs",   "patch",
 		"replace", "rollout",  "scale", "set",  "uncordon",   "wait",   "port-forward", NULL
 	};
-	static const char *const helm_verbs[] = {
-		"get", "install", "rollback", "status", "uninstall", "upgrade", NULL
-	};
+	static const char *const helm_verbs[] = { "get",    "history",   "install", "rollback",
+		                                  "status", "uninstall", "upgrade", NULL };
 	static const char *const consul_verbs[] = { "acl",     "agent",    "force-leave", "join",
 		                                    "keyring", "leave",    "members",     "operator",
 		                                    "reload",  "snapshot", NULL };

@@ -85,7 +85,8 @@ Test(drains, reads_the_release_of_healthy_servers_only_to_print_a_helm_command)
 		cli_assert_says(&result,
 		                blocks ? "--version 1.4.0 --reuse-values --set server.disruptionBudget.maxUnavailable=1"
 		                       : "CON503");
-		cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "*/helm/secrets"), (size_t)blocks);
+		/* The first request only lists the metadata of the revisions. */
+		cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "*/helm/secrets"), 1 + (size_t)blocks);
 		cluster_stop(cluster);
 	}
 }

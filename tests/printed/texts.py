@@ -37,7 +37,7 @@ EXAMPLES = {
 }
 
 # The rest of these pipelines reads what only a real cluster returns, so only their first command runs here.
-NEEDS_OUTPUT = re.compile(rf"(?<=client agent -n {NAME} --name {NAME} {CONTEXT}) \| .*| \| jq -r '\.Roots.*")
+NEEDS_OUTPUT = re.compile(rf"(?<=client agent -n {NAME} --name {NAME} {CONTEXT}) \| .*| \| jq -r '\.Roots.*| \| awk '/\^SecretID.*")
 
 # Where a text goes on after a command: punctuation, or one of these words.
 AFTER = re.compile(
@@ -89,6 +89,8 @@ ARGUMENTS = {
     "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
     "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
     "kubectl create secret generic %s {namespace} --from-file": [(NAME, "tls.crt", "ca.pem", NAME)],
+    "kubectl delete %s {namespace}%s%s": [("job/" + NAME, "", "")],
+    "kubectl delete %s {namespace} && %s": [("job/" + NAME, "true")],
     "kubectl delete %s {namespace}": [("deployment/" + NAME,), ("job/" + NAME,)],
     "kubectl scale %s --replicas=1": [("statefulset/" + NAME,)],
     "kubectl annotate %s %s kubectl-consul/format-": [("statefulset", NAME), ("configmap", NAME)],

@@ -49,6 +49,7 @@ struct agent_call {
 	bool is_filtered;  /* Whether ACLs hide part of the list. Reported since Consul 1.11, and only if a token was sent. */
 	char *reason;      /* As in struct kube_tunnel_call. */
 	int64_t answered_at; /* When the agent responded, by its own clock, in seconds since 1970. 0 if unknown. */
+	int64_t index;       /* The Raft index of the last write to the data, or 0. Set only by agent_call_all. */
 	bool is_in_doubt;    /* The request was repeated, and an earlier attempt may have taken effect. */
 	char *certificate;
 	struct err err;    /* Set by agent_call_all if no complete response arrived. */

@@ -133,6 +133,7 @@ extern const struct diagnosis_check budget_checks[];
 extern const struct diagnosis_check snapshot_checks[];
 extern const struct diagnosis_check update_checks[];
 extern const struct diagnosis_check owner_checks[];
+extern const struct diagnosis_check release_checks[]; /* These checks depend on all findings about the servers. */
 extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
 extern const struct diagnosis_check restart_risk_checks[];

@@ -161,6 +161,7 @@ struct finding {
 	char *space_command; /* The `kubectl consul top` command if memory or disk space is running out, or NULL. */
 	char *discard_command; /* An alternative to `command` that deletes the data, or NULL. */
 	const char *setting;   /* The setting of the servers that causes the fault, or NULL. A static string. */
+	const char *missing_object; /* The Secret or ConfigMap that the finding reports, or NULL. Borrowed from the state. */
 	bool is_lookup;  /* `command` only helps to investigate, or is a tentative fix. */
 	bool shows_log;  /* The command prints the log of the Consul container. */
 	struct command_target target;  /* The cluster that the command addresses. Borrowed from the state. */

@@ -20,12 +20,14 @@
 #include "consul/model/journal/journal.h"
 #include "consul/model/open_access.h"
 #include "consul/model/owners/owner.h"
+#include "consul/model/owners/release.h"
 #include "consul/model/start_blocker.h"
 #include "consul/model/unfinished.h"
 #include "consul/model/logs/startup_error.h"
 #include "kube/config/printed_command.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
+#include "util/fact.h"
 
 /* A server is either an existing pod, or an ordinal below the replica count whose pod does not exist. */
 struct server {
@@ -155,6 +157,16 @@ struct token_state {
 	 * not expected to have such a Secret.
 	 */
 	struct err err;
+	/* Whether Consul has created a token after the anonymous token, as a bootstrap does (owner_state.h). */
+	struct fact has_others;
+};
+
+/* The objects that can create Secrets and ConfigMaps (consul/model/owners/producers.h). NULL means "not read". */
+struct producers {
+	cJSON *jobs;      /* The list of the namespace's Jobs. */
+	cJSON *refusals;  /* The list of its FailedCreate events. */
+	cJSON *resources; /* An array of the operators' custom resources, with the kind in lowercase. */
+	struct err jobs_err, resources_err;
 };
 
 /*
@@ -171,6 +183,8 @@ struct cluster_state {
 	struct kube_statefulset set;
 	struct agent_settings agent; /* The agent's configuration according to the pod template of `set`. */
 	struct owner owner;          /* The tool that manages the StatefulSet `set`. */
+	struct release_state release; /* The owner's newest Helm revision. Read with OBSERVE_OWNER. */
+	struct producers producers;   /* Read only if an object is missing, or the release is unfinished. */
 	/* The cluster's other workloads, sorted by name (consul/discovery/sibling_workloads.h). */
 	struct kube_statefulset *others;
 	size_t other_count;
@@ -357,6 +371,7 @@ bool cluster_state_has_held_update(const struct cluster_state *state);
 bool cluster_state_is_rolling(const struct cluster_state *state);
 
 void cluster_state_server_release(struct server *server);
+void producers_release(struct producers *producers);
 void expect_release(struct expect_state *state);
 void cluster_state_release(struct cluster_state *state);
 

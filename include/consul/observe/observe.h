@@ -33,8 +33,8 @@ enum observe_wants {
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* Why servers do not find each other (join_failure.h). cluster_observe only. */
 	OBSERVE_RELEASE = 1 << 5,      /* The Helm release (helm_release.h). cluster_observe only. */
 	/*
-	 * Reads autopilot's min_quorum. Also reads the Helm release if the health findings need it. The flag applies
-	 * only to a cluster that a tool such as Helm manages. cluster_observe only.
+	 * Reads the status of the newest Helm revision. cluster_observe also reads autopilot's min_quorum, and the Helm
+	 * release if the health findings need it. The flag applies only to a cluster that a tool such as Helm manages.
 	 */
 	OBSERVE_OWNER = 1 << 6,
 

@@ -123,6 +123,7 @@ struct kube_tunnel_call {
 	struct retry retry; /* The repetitions of the request. */
 	bool is_filtered; /* True if the response has the header X-Consul-Results-Filtered-By-ACLs. */
 	char *reason;     /* The header X-Consul-Reason, which is not safe to print, or NULL. */
+	int64_t index;       /* The header X-Consul-Index, or 0 if it is missing. */
 	int64_t answered_at; /* The Date header in seconds since 1970, or 0 if it is missing. */
 	struct err err; /* Set if no complete response was received. An HTTP status such as 500 does not set it. */
 	/*

@@ -154,6 +154,7 @@ int agent_call_all(struct kube_client *client, const struct access *access, stru
 		calls[i].answer = transfers[i].call.body_out;
 		calls[i].is_filtered = transfers[i].call.is_filtered;
 		calls[i].reason = transfers[i].call.reason;
+		calls[i].index = transfers[i].call.index;
 		calls[i].answered_at = transfers[i].call.answered_at;
 		calls[i].is_in_doubt = transfers[i].call.retry.is_in_doubt;
 		calls[i].certificate = transfers[i].call.certificate;

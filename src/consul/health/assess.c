@@ -216,6 +216,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		lost_data_checks,
 		sidecar_checks,
 		namesake_checks,
+		release_checks,
 		not_read_checks,
 	};
 
@@ -232,6 +233,7 @@ static void add_evidence(struct diagnosis *diagnosis)
 	evidence_of_changes(diagnosis);
 	evidence_of_logs(diagnosis);
 	evidence_of_specs(diagnosis);
+	evidence_of_producers(diagnosis);
 	evidence_of_past(diagnosis);
 }
 

@@ -7,6 +7,7 @@
 #include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "consul/model/stored_format.h"
+#include "util/json.h"
 #include "util/str.h"
 
 struct command_target cluster_state_target(const struct cluster_state *state)
@@ -325,6 +326,16 @@ static void release_budgets(struct pdb_state *pdb)
 	err_release(&pdb->err);
 }
 
+void producers_release(struct producers *producers)
+{
+	json_free_secret(producers->jobs);
+	cJSON_Delete(producers->refusals);
+	json_free_secret(producers->resources);
+	err_release(&producers->jobs_err);
+	err_release(&producers->resources_err);
+	*producers = (struct producers){ 0 };
+}
+
 void cluster_state_release(struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -356,6 +367,8 @@ void cluster_state_release(struct cluster_state *state)
 	start_blockers_release(&state->blockers);
 	expect_release(&state->expect);
 	owner_release(&state->owner);
+	release_state_release(&state->release);
+	producers_release(&state->producers);
 	err_release(&state->token.err);
 	gaps_release(&state->gaps);
 	diagnostics_release(&state->diagnostics);

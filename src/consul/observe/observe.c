@@ -13,6 +13,7 @@
 #include "consul/model/owners/injector.h"
 #include "consul/observe/tls/certificates.h"
 #include "consul/observe/inventory/inventory.h"
+#include "consul/observe/inventory/owner_state.h"
 #include "consul/observe/tls/issuer.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
@@ -881,6 +882,8 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 		start_diagnostics(run, state);
 		start_nodes(run, state);
 	}
+	if (run->options->wants & OBSERVE_OWNER)
+		owner_state_request_revisions(&run->batch, state);
 	begin_inventory(run, state);
 	start_job_needs(run);
 	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
@@ -952,6 +955,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
 	take_nodes(run, state);
+	owner_state_take_revisions(&run->batch, state);
 	if (run->lease)
 		take_journal(run->lease, state);
 	if (run->services)

@@ -43,6 +43,14 @@ static int64_t date_in(const char *line, size_t length)
 	return libcurl_date(text);
 }
 
+static int64_t index_in(const char *line, size_t length)
+{
+	_cleanup_free_ char *text = str_trim(line + strlen("X-Consul-Index:"), length - strlen("X-Consul-Index:"));
+	int64_t index;
+
+	return str_to_int64(text, &index) == 0 ? index : 0;
+}
+
 static size_t on_header(char *line, size_t size, size_t count, void *context)
 {
 	struct tunnel_request *request = context;
@@ -62,6 +70,8 @@ static size_t on_header(char *line, size_t size, size_t count, void *context)
 	else if (is_header(line, length, "X-Consul-Reason"))
 		replace_string(&request->call->reason,
 		               str_trim(line + strlen("X-Consul-Reason:"), length - strlen("X-Consul-Reason:")));
+	else if (is_header(line, length, "X-Consul-Index"))
+		request->call->index = index_in(line, length);
 	else if (is_header(line, length, "Date"))
 		request->call->answered_at = date_in(line, length);
 	else if (is_header(line, length, "Retry-After"))

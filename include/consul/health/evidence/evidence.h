@@ -19,6 +19,7 @@ void evidence_of_connections(struct diagnosis *diagnosis); /* Adds successful co
 void evidence_of_changes(struct diagnosis *diagnosis);     /* Adds how the broken servers differ from the others. */
 void evidence_of_logs(struct diagnosis *diagnosis);        /* Quotes server logs in existing or new findings. */
 void evidence_of_specs(struct diagnosis *diagnosis);       /* Adds causes that a running server's pod spec reveals. */
+void evidence_of_producers(struct diagnosis *diagnosis);   /* Adds what creates a missing Secret or ConfigMap. */
 void evidence_of_past(struct diagnosis *diagnosis);        /* Sets the assessment's `changes` and `recent`. */
 
 /* Describes a workload's rollout, or its change within the last hour, as a new string. Returns NULL if there is none. */

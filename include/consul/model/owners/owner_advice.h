@@ -22,7 +22,8 @@ const struct unfinished_change *owner_upgrade_obstacle(const struct cluster_stat
 /*
  * Returns the `helm upgrade` command that sets values of HashiCorp's chart, such as
  * "server.replicas=3,server.updatePartition=1". Returns NULL if values is NULL, if the chart is not HashiCorp's, if the
- * chart's version is unknown, if owner_takes_helm returns false, or if owner_upgrade_obstacle finds a change.
+ * chart's version is unknown, if owner_takes_helm returns false, or if owner_upgrade_obstacle finds a change. Also
+ * returns NULL if owner_revision_blocks is true, or if the upgrade would replace a lost key.
  */
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
@@ -31,6 +32,18 @@ char *owner_advice_command(const struct cluster_state *state, const char *values
  * same cases as owner_advice_command, for example if Helm does not manage the StatefulSet.
  */
 char *owner_advice_reapply(const struct cluster_state *state) __attribute__((warn_unused_result));
+
+/*
+ * Returns the command that repeats the failed revision in state->release with its chart and its values. Returns NULL
+ * in the cases of owner_advice_command, except for that failure.
+ */
+char *owner_advice_repeat(const struct cluster_state *state) __attribute__((warn_unused_result));
+
+/* Returns whether the newest revision is known to have the servers' current image and number. */
+bool owner_revision_keeps_servers(const struct cluster_state *state);
+
+/* Returns whether an unfinished revision must be resolved before the release is upgraded with other values. */
+bool owner_revision_blocks(const struct cluster_state *state);
 
 /*
  * Returns an instruction such as "set server.replicas=3 in the values of Helm release m". If the chart is not

@@ -24,6 +24,9 @@
 int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Decodes the content of a revision's Secret. *ret_release is new, and can contain the user's secrets. */
+int helm_release_unpack(const cJSON *secret, cJSON **ret_release, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Adds the information from the release's Secret to owner. The release may contain the user's secrets, so only a few
  * facts are kept, such as the chart version and the StatefulSet's replicas and updateStrategy. Sends no requests.

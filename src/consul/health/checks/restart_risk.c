@@ -17,6 +17,8 @@ static void check_objects(struct diagnosis *diagnosis)
 		                        blocker->text);
 		finding_set_cause(finding, "the pod template refers to this missing object; running pods keep any copy "
 		                           "that they have already read");
+		if (!str_starts_with(blocker->object, "serviceaccount/"))
+			finding->missing_object = blocker->object;
 		if (start_blocker_is_fixed_by_deploy(blocker, &diagnosis->state->set))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else if (!remedy_create_secrets(diagnosis, finding))

@@ -265,6 +265,8 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 	               xasprintf("%s%s%s", finding->cause ? finding->cause : "", finding->cause ? "; " : "", words));
 	if (obstacle)
 		remedy_resume(diagnosis, obstacle->kind, finding);
+	else if (owner_revision_blocks(state))
+		finding_set_command(finding, "kubectl consul explain release-unfinished");
 	else
 		finding_set_command(finding, "kubectl consul explain %s", syncs_our_render(state) ? "gitops" : "helm");
 	return true;

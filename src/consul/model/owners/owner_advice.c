@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "consul/model/owners/producers.h"
 #include "consul/model/tls/encryption.h"
 #include "util/buf.h"
 #include "util/format.h"
@@ -34,6 +35,70 @@ const struct unfinished_change *owner_upgrade_obstacle(const struct cluster_stat
 	return state->owner.is_chart ? unfinished_obstacle(&state->unfinished, &request) : NULL;
 }
 
+/* If Helm timed out waiting for the servers, other values can be the cure, so that failure blocks no upgrade. */
+bool owner_revision_blocks(const struct cluster_state *state)
+{
+	const struct release_state *release = &state->release;
+	const bool has_waited_for_servers =
+	    release->status == RELEASE_FAILED && release->is_applied && state->set.ready_replicas < state->set.replicas;
+
+	return release_is_unfinished(release) && !has_waited_for_servers;
+}
+
+bool owner_revision_keeps_servers(const struct cluster_state *state)
+{
+	const struct kube_container *container = state->agent.container;
+
+	return state->release.is_read && state->release.replicas == state->set.replicas && container &&
+	       container->image && strv_contains(&state->release.images, container->image);
+}
+
+/* The chart's hooks create a new CA or gossip key if the Secret is missing. */
+static bool can_print_helm(const struct cluster_state *state)
+{
+	return owner_takes_helm(state) && state->owner.is_chart && !owner_upgrade_obstacle(state) &&
+	       !producers_have_lost_key(state);
+}
+
+/*
+ * Returns a command that runs `helm_command` with the values of the newest revision, because --reuse-values takes
+ * those of the last deployed revision. In a plain pipeline, Helm would also run if the values could not be read.
+ */
+static char *with_newest_values(const struct cluster_state *state, const char *helm_command)
+{
+	_cleanup_free_ char *release = shell_quote(state->owner.release);
+
+	return printed_text(cluster_state_target(state),
+	                    "values=$(helm get values %s {helm} --revision %" PRId64
+	                    " -o yaml) && printf '%%s\\n' \"$values\" | %s",
+	                    release, state->release.revision, helm_command);
+}
+
+/* Only an installation runs the hooks of an installation. With --replace, Helm keeps the existing objects. */
+static char *repeat_revision(const struct cluster_state *state, const char *options)
+{
+	const struct command_target target = cluster_state_target(state);
+	_cleanup_free_ char *release = NULL, *version = NULL, *command = NULL;
+
+	if (!can_print_helm(state) || !state->release.chart_version)
+		return NULL;
+	release = shell_quote(state->owner.release);
+	version = shell_quote(state->release.chart_version);
+	if (state->release.deployed_revision == 0)
+		command = printed_text(target, "helm install %s hashicorp/consul {helm} --version %s --replace -f -%s",
+		                       release, version, options);
+	else
+		command =
+		    printed_text(target, "helm upgrade %s hashicorp/consul {helm} --version %s --reset-values -f -%s",
+		                 release, version, options);
+	return with_newest_values(state, command);
+}
+
+char *owner_advice_repeat(const struct cluster_state *state)
+{
+	return repeat_revision(state, "");
+}
+
 /*
  * Returns a `helm upgrade` command that sets the chart values in `values`, or NULL if no Helm command can be suggested.
  * `values` can be NULL. The command includes --version, because Helm would otherwise switch to the newest chart, and
@@ -43,14 +108,17 @@ static char *helm_upgrade(const struct cluster_state *state, const char *values)
 {
 	const struct owner *owner = &state->owner;
 	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_quote(values) : NULL;
+	_cleanup_free_ char *options = word ? xasprintf(" --set %s", word) : xstrdup("");
 
-	if (!owner_takes_helm(state) || !owner->is_chart || !owner->chart_version || owner_upgrade_obstacle(state))
+	if (!can_print_helm(state) || !owner->chart_version || owner_revision_blocks(state))
 		return NULL;
+	if (release_is_unfinished(&state->release) && state->release.deployed_revision > 0)
+		return repeat_revision(state, options);
 	release = shell_quote(owner->release);
 	version = shell_quote(owner->chart_version);
 	return printed_text(cluster_state_target(state),
-	                    "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s%s", release, version,
-	                    word ? " --set " : "", word ? word : "");
+	                    "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s", release, version,
+	                    options);
 }
 
 char *owner_advice_command(const struct cluster_state *state, const char *values)
@@ -63,10 +131,19 @@ char *owner_advice_reapply(const struct cluster_state *state)
 	return helm_upgrade(state, NULL);
 }
 
+static const char *first_step(const struct cluster_state *state)
+{
+	if (owner_upgrade_obstacle(state))
+		return "finish the rotation of the CA, and only then ";
+	if (producers_have_lost_key(state))
+		return "restore the missing Secret, and only then ";
+	return owner_revision_blocks(state) ? "resolve CON558, and only then " : "";
+}
+
 char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 {
 	const struct owner *owner = &state->owner;
-	const char *first = owner_upgrade_obstacle(state) ? "finish the rotation of the CA, and only then " : "";
+	const char *first = first_step(state);
 
 	if (owner->is_chart && values)
 		return xasprintf("%sset %s in the values of %s", first, values,
@@ -309,6 +386,10 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 
 	if (command)
 		return command;
+	/* By default, Helm returns to the previous revision, even if that one has failed too. */
+	if (release && release_is_unfinished(&state->release) && state->release.deployed_revision > 0)
+		return printed_text(cluster_state_target(state), "helm rollback %s %" PRId64 " {helm}", release,
+		                    state->release.deployed_revision);
 	if (release)
 		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
 	return printed_text(cluster_state_target(state), "kubectl consul explain helm");

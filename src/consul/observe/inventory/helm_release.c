@@ -17,7 +17,7 @@
 #define RELEASE_MAX ((size_t)32 * 1024 * 1024)
 #define SEPARATOR   "\n---\n"
 
-static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
+int helm_release_unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
 {
 	_cleanup_buf_ struct buf value = { .max = PACKED_MAX, .secret = true };
 	_cleanup_buf_ struct buf packed = { .max = PACKED_MAX, .secret = true };
@@ -68,7 +68,7 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 {
 	_cleanup_json_secret_ cJSON *release = NULL;
 
-	if (unpack(secret, &release, err) < 0)
+	if (helm_release_unpack(secret, &release, err) < 0)
 		return -1;
 	for (const char *at = json_string_at(release, "manifest"); at && !owner->spec;) {
 		const char *end = strstr(at, SEPARATOR);

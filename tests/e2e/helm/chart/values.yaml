@@ -25,6 +25,11 @@ shiftGossipAndRPCPorts: false # moves 8300 to 8304 into the namespace's block of
 startMemory: ""      # such as 120M: a server needs this much to start, as if it had that much data
 tlsInitCleanup: false # `helm uninstall` deletes the CA and the servers' certificate, as HashiCorp's chart always does
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
+aclJob:              # ACLs that a job bootstraps, and a controller that needs the job's token; an alternative to `token`
+  image: ""          # a shell and curl; turns ACLs on
+  enabled: true      # if false, nothing bootstraps the ACLs
+  hook: ""           # the job's hook events; if empty, the job is an object of the release
+  note: ""           # changes the job's pod template
 dns:
   enabled: false     # the Service RELEASE-consul-dns
 connectInject:

@@ -64,6 +64,9 @@ true
     "enable_token_persistence" true "tokens" (dict "master" .Values.token)) -}}
 {{- if include "skipsBootstrap" . }}{{ $_ := unset $s.acl "tokens" }}{{ end -}}
 {{- end -}}
+{{- if .Values.aclJob.image -}}
+{{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny") -}}
+{{- end -}}
 {{- toJson $s -}}
 {{- end }}
 
