@@ -31,6 +31,9 @@ bool acl_denial_hides_leader(const struct diagnosis *diagnosis);
 /* Returns one line that states which token was used, and which rules it is missing. The caller frees the string. */
 char *acl_denial_cause(const struct diagnosis *diagnosis);
 
+/* Returns the cure for the cause that acl_denial_cause describes. */
+enum cure_id acl_denial_cure(const struct diagnosis *diagnosis);
+
 /* Returns whether the leader runs without ACLs. The servers that have ACLs then know no token at all. */
 bool acl_denial_is_half_enabled(const struct diagnosis *diagnosis);
 

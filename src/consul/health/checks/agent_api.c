@@ -231,13 +231,14 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 	if (!finding)
 		return;
 	cause = acl_denial_cause(diagnosis);
-	finding_set_cause(finding, "%s", cause);
+	finding_explain(finding, acl_denial_cure(diagnosis), "%s", cause);
 	if (diagnosis->state->token.source == TOKEN_FOUND && acl_denial_is_unknown_token(diagnosis) &&
 	    !acl_denial_lacks_leader(diagnosis) && !acl_denial_is_local(diagnosis) &&
 	    acl_denial_compare_ages(diagnosis, "the token's Secret was written", diagnosis->state->token.written_at,
 	                            finding))
-		finding_set_cause(finding, "Consul does not recognize the token in the servers' Secret, which is older "
-		                           "than the servers' storage or the last restore");
+		finding_explain(finding, CURE_ACL_TOKEN_UNKNOWN,
+		                "Consul does not recognize the token in the servers' Secret, which is older "
+		                "than the servers' storage or the last restore");
 	remedy_acl(diagnosis, via, finding);
 }
 
@@ -425,7 +426,7 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
 	group_mark(&group, finding, false);
 	cause = acl_denial_cause(diagnosis);
-	finding_set_cause(finding, "%s", cause);
+	finding_explain(finding, acl_denial_cure(diagnosis), "%s", cause);
 	if (!remedy_create_tokens(diagnosis, finding))
 		remedy_acl(diagnosis, refused_via(diagnosis), finding);
 }

@@ -165,6 +165,17 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	        : "");
 }
 
+enum cure_id acl_denial_cure(const struct diagnosis *diagnosis)
+{
+	const enum token_source source = diagnosis->state->token.source;
+
+	if (acl_denial_is_half_enabled(diagnosis) || acl_denial_lacks_leader(diagnosis) ||
+	    acl_denial_is_local(diagnosis))
+		return CURE_ACL_TOKEN_UNVERIFIED;
+	return source == TOKEN_FOUND || acl_denial_is_unknown_token(diagnosis) ? CURE_ACL_TOKEN_UNKNOWN
+	                                                                       : CURE_ACL_TOKEN_NEEDED;
+}
+
 /* Returns when the oldest storage that holds the servers' data was created, or 0 if that is unknown. */
 static int64_t storage_created_at(const struct cluster_state *state)
 {
