@@ -15,8 +15,9 @@ static void check_objects(struct diagnosis *diagnosis)
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_OBJECT_MISSING, NULL, "%s: no server can start in a new pod",
 		                        blocker->text);
-		finding_set_cause(finding, "the pod template refers to this missing object; running pods keep any copy "
-		                           "that they have already read");
+		finding_explain(finding, CURE_POD_OBJECT_MISSING,
+		                "the pod template refers to this missing object; running pods keep any copy "
+		                "that they have already read");
 		if (!str_starts_with(blocker->object, "serviceaccount/"))
 			finding->missing_object = blocker->object;
 		if (start_blocker_is_fixed_by_deploy(blocker, &diagnosis->state->set))
