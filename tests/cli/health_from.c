@@ -146,6 +146,35 @@ Test(health_from, does_not_expect_a_registration_of_a_pod_that_stops_meanwhile)
 	}
 }
 
+Test(health_from, tests_the_hops_from_a_server_if_the_log_shows_a_refused_connection)
+{
+	static const struct apiserver_exec execs[] = {
+		{ .pod = "*",
+		  .command = "*getent hosts*",
+		  .answer = { .output = "0 1 nc: Connection refused\n1 0\n2 0\n" } },
+		{ 0 },
+	};
+	static const struct apiserver_route log[] = {
+		{ .path = "/api/v1/namespaces/web/pods/shop", .answer = { .body = POD("shop", "10.244.0.2:8500") } },
+		{ .path = "/api/v1/namespaces/web/pods/shop/log",
+		  .answer = { .content_type = "text/plain",
+		              .body =
+		                  "2100-01-01T00:00:00Z dial tcp 10.244.0.2:8500: connect: connection refused\n" } },
+		{ .path = "/api/v1/namespaces/web/services", .answer = { .body = LIST("") } },
+		{ .path = "/api/v1/namespaces/consul/services", .answer = { .body = LIST("") } },
+		{ 0 },
+	};
+	_cleanup_cluster_ struct cluster *cluster =
+	    cluster_start(&(struct cluster_options){ .count = 1, .api = { .routes = log, .execs = execs } });
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/shop"), &result);
+	cli_assert_verdict(&result, "FAILED", 3);
+	cli_assert_says(&result, "consul-0 cannot be reached through the pod's address 10.244.0.2:8500");
+	cli_assert_says(&result, "next kubectl consul explain pod-address-unreachable");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/pods/shop/exec"), 0);
+}
+
 Test(health_from, quotes_the_event_of_a_workload_without_a_pod)
 {
 	_cleanup_result_ struct run_result result = { 0 };

@@ -279,6 +279,4 @@ void weigh_logs(const struct judge *judge, enum app_step_id id)
 		weigh_error(judge, id, error);
 	else
 		weigh_silence(judge, id);
-	if (id == APP_POD)
-		weigh_other_errors(judge);
 }

@@ -85,6 +85,9 @@ static void run_steps(struct judge judge)
 		steps[i].judge(&judge);
 		weigh_logs(&judge, i);
 	}
+	/* This comes last, because other steps take a warning about the pod to mean that it is starting or unready. */
+	judge.step = &judge.report->steps[APP_POD];
+	weigh_other_errors(&judge);
 }
 
 static int severity_of(const struct app_report *report)

@@ -1391,6 +1391,17 @@ Test(app, is_not_ok_while_the_log_repeats_an_unknown_error)
 	}
 }
 
+Test(app, an_unknown_error_does_not_excuse_a_critical_check)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	cJSON_AddItemToArray(scene->app.instances, parsed_yaml("{Service: {Service: shop, Address: 10.1.0.9}, "
+	                                                       "Checks: [{Status: critical, Output: refused}]}"));
+	repeat_line(scene, "sh: curl: not found");
+	expect_step(scene, APP_POD, APP_WARNING, "curl: not found");
+	expect_step(scene, APP_SERVICE, APP_FAILED, "refused");
+}
+
 Test(app, fails_only_if_every_pod_tries_a_lock_whose_session_never_expires)
 {
 	SCENE(.spec = ENV(TO_SERVERS));
