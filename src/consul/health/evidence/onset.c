@@ -1,5 +1,7 @@
 #include "consul/health/evidence/onset.h"
 
+#include <inttypes.h>
+
 #include "util/clock.h"
 #include "util/mem.h"
 
@@ -52,6 +54,15 @@ static void consider_runs(struct latest *latest, const struct cluster_state *sta
 	}
 }
 
+static void consider_release(struct latest *latest, const struct cluster_state *state)
+{
+	const struct release_state *release = &state->release;
+
+	if (release->revision > 0 && state->owner.release)
+		consider(latest, release->changed_at, release->changed_at + EFFECT_S,
+		         xasprintf("Helm release %s got revision %" PRId64, state->owner.release, release->revision));
+}
+
 static void consider_template(struct latest *latest, const char *name, const struct owner *owner)
 {
 	if (owner->changed_by)
@@ -64,6 +75,7 @@ char *onset_change_text(const struct onset *onset, const struct cluster_state *s
 	_cleanup_free_ char *set = xasprintf("%s/%s", kube_workload_word(state->set.workload), state->set.name);
 	_cleanup_free_ char *age = NULL, *text = NULL;
 
+	consider_release(&latest, state);
 	consider_runs(&latest, state);
 	consider_template(&latest, set, &state->owner);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)

@@ -562,6 +562,10 @@ Test(evidence, failing_requests_get_their_first_time_and_the_change_before_it)
 	deny(60, 0);
 	cr_expect(has_seen(find("requests-fail"), "have failed since "));
 	cr_expect(has_seen(find("requests-fail"), "(60s ago); 10s before that, ann ran `client app 70`"));
+	replace_string(&state.owner.release, xstrdup("mesh"));
+	state.release.revision = 2;
+	state.release.changed_at = SAMPLE_NOW - 64;
+	cr_expect(has_seen(find("requests-fail"), "4s before that, Helm release mesh got revision 2"));
 	deny(295, 0);
 	cr_expect(has_seen(find("requests-fail"), "have failed at least since "));
 	cr_expect_not(has_seen(find("requests-fail"), "ann"));
