@@ -463,13 +463,13 @@ Test(assess_encryption, a_refusal_names_the_token)
 	refuse_all(&snapshot, "Permission denied");
 	snapshot.token.source = TOKEN_GIVEN;
 	expect_finding(&snapshot, "acl-denied", NULL, "the specified token is missing " ALL_RULES,
-	               "kubectl consul explain acl-denied", "UNKNOWN acl-denied");
+	               "kubectl consul explain acl-token-needed", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	snapshot.token.source = TOKEN_GIVEN;
 	expect_finding(&snapshot, "acl-denied", NULL,
 	               "Consul does not recognize the specified token: it was deleted, or belongs to another cluster",
-	               "kubectl consul explain acl-denied", "UNKNOWN acl-denied");
+	               "kubectl consul explain acl-token-unknown", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	snapshot.token.source = TOKEN_FOUND;

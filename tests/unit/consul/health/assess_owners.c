@@ -273,7 +273,7 @@ Test(assess_owners, tells_acls_that_were_never_bootstrapped_from_a_lost_token)
 		{ { .newest = "deployed", .hooks = AS_HOOK }, FACT_NO, "has not run", EXPLAIN "run-producer-again" },
 		{ { .newest = "deployed", .hooks = "[]" }, FACT_NO, "has no job", EXPLAIN "acls-without-job" },
 		{ { .newest = "deployed" }, FACT_YES, "have been bootstrapped", EXPLAIN "chart-token-lost" },
-		{ { .newest = "deployed" }, FACT_UNKNOWN, "is created by job/" JOB, EXPLAIN "acl-denied" },
+		{ { .newest = "deployed" }, FACT_UNKNOWN, "is created by job/" JOB, EXPLAIN "acl-token-needed" },
 	};
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {

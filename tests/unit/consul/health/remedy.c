@@ -97,7 +97,7 @@ Test(remedy, refused_by_acls_leads_to_exec_or_explain)
 	expect_command(&snapshot, "acl-denied", "kubectl consul health --via exec -n ns");
 	sample_init(&snapshot, 3);
 	sample_forbid_all(&snapshot, VIA_EXEC);
-	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-denied");
+	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-token-needed");
 }
 
 Test(remedy, a_lost_majority_leads_to_recover)
@@ -447,7 +447,7 @@ Test(remedy, a_charts_token_that_consul_refuses_is_no_case_for_deploy)
 	sample_forbid_all(&snapshot, VIA_TUNNEL);
 	snapshot.owner.is_chart = true;
 	snapshot.token.source = TOKEN_FOUND;
-	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-denied");
+	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-token-unknown");
 }
 
 Test(remedy, a_client_agent_in_the_servers_place_is_named)

@@ -5,7 +5,7 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON204
-says=(3 'CON204 .* seen .*(No path to datacenter|no path was found)' 'next kubectl consul explain acl-denied')
+says=(3 'CON204 .* seen .*(No path to datacenter|no path was found)' 'next kubectl consul explain acl-token-needed')
 
 # Without the service mesh: its CA may fail to start in a former secondary, which is another fault.
 apply_with_primary() { # DATACENTER [ACL-SETTINGS]
