@@ -183,9 +183,11 @@ struct acl_data year_access_of_other_cluster(struct year_access *access)
 static void grant_again(struct year_access *access, int client)
 {
 	const unsigned granted = access->truth[access->printed[client]].granted;
-	_cleanup_(access_run_release) struct access_run run = {
-		.access = access, .client = client, .is_repair = true, .given = granted & ~(unsigned)READS_ALL
-	};
+	_cleanup_(access_run_release) struct access_run run = { .access = access,
+		                                                .client = client,
+		                                                .is_repair = true,
+		                                                .given =
+		                                                    granted & ~(unsigned)(READS_ALL | READS_SERVERS) };
 
 	if (!run_grant(&run))
 		rules_violation(access->rules, "access", "the command that repairs a restored token fails");

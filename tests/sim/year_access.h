@@ -27,12 +27,12 @@
 
 enum { ACCESS_CLIENTS = 3, ACCESS_APPLICATION = 2, ACCESS_TOKENS_MAX = 320, ACCESS_LIFETIME_S = 8 * 3600 };
 
-/* Each permission is a bit, and stands for one policy or role. The plugin's commands grant only the first six. */
+/* Each permission is a bit, and stands for one policy or role. The plugin's commands grant only the first seven. */
 enum {
-	READS_A = 1, READS_B = 2, WRITES_A = 4, LOCKS_C = 8, READ_ONLY = 16, READS_ALL = 32,
-	PROBES = 64, OPERATES = 128, MANAGES = 256, HAS_ROLE = 512,
+	READS_A = 1, READS_B = 2, WRITES_A = 4, LOCKS_C = 8, READ_ONLY = 16, READS_ALL = 32, READS_SERVERS = 64,
+	PROBES = 128, OPERATES = 256, MANAGES = 512, HAS_ROLE = 1024,
 };
-enum { GRANTED_PERMISSIONS = 6, PERMISSIONS = 10 };
+enum { GRANTED_PERMISSIONS = 7, PERMISSIONS = 11 };
 
 /* The owners of the tokens that belong to no client. */
 enum { OF_NO_TOKEN = -1, OF_MANAGEMENT = -2, OF_PROBE = -3, OF_USER = -4, OF_LOGIN = -5 };

@@ -37,7 +37,9 @@ int access_find_secret(const struct year_access *access, const struct acl_data *
 
 struct grants access_grants(unsigned permissions)
 {
-	struct grants grants = { .is_read_only = permissions & READ_ONLY, .reads_all_keys = permissions & READS_ALL };
+	struct grants grants = { .is_read_only = permissions & READ_ONLY,
+		                 .reads_all_keys = permissions & READS_ALL,
+		                 .reads_servers = permissions & READS_SERVERS };
 
 	if (permissions & READS_A)
 		strv_add(&grants.of[GRANT_READ], "a/");
@@ -56,7 +58,7 @@ unsigned access_permissions_of_grants(const struct grants *grants)
 	       (strv_contains(&grants->of[GRANT_READ], "b/") ? READS_B : 0u) |
 	       (grants->of[GRANT_WRITE].count > 0 ? WRITES_A : 0u) | (grants->of[GRANT_LOCK].count > 0 ? LOCKS_C : 0u) |
 	       (grants->is_read_only ? READ_ONLY : 0u) | (grants->reads_all_keys ? READS_ALL : 0u) |
-	       (grants->of[GRANT_POLICY].count > 0 ? MANAGES : 0u);
+	       (grants->reads_servers ? READS_SERVERS : 0u) | (grants->of[GRANT_POLICY].count > 0 ? MANAGES : 0u);
 }
 
 int access_client_number(const char *key)
@@ -69,7 +71,9 @@ int access_client_number(const char *key)
 
 unsigned access_meaning(int client, unsigned given)
 {
-	return given == READ_ONLY && client != ACCESS_APPLICATION ? given | READS_ALL : given;
+	if (!(given & READ_ONLY) || client == ACCESS_APPLICATION)
+		return given;
+	return given | READS_SERVERS | (given == READ_ONLY ? READS_ALL : 0u);
 }
 
 char *access_accessor(const struct year_access *access, int token)

@@ -10,7 +10,8 @@ enum { LIFETIME_MIN_S = 60, OLD_LIFETIME_MAX_S = 24 * 60 * 60, UNLIMITED_MINOR =
 static const struct option token_option_table[] = {
 	CLIENT_OPTIONS_GRANTS,
 	CLIENT_OPTION(grants.is_read_only, OPTION_FLAG, "read-only",
-	              .help = "Allow the token to read all keys, services and nodes, but not other tokens. With "
+	              .help = "Allow the token to read all keys, services and nodes, and what health needs: Raft, and "
+	                      "the agents' settings and logs. It cannot read other tokens. With "
 	                      "--read-prefix, only those keys are readable."),
 	CLIENT_OPTION(expires, OPTION_STRING, "expires", .value_name = "DURATION",
 	              .help = "Lifetime of a new token, such as 8h or 30d. The minimum is 1m. Before Consul 1.16, the "

@@ -30,6 +30,7 @@ struct grants {
 	int64_t lifetime_s;            /* --expires, or 0 */
 	bool is_read_only;             /* --read-only: the token reads services and nodes, and has no service identity */
 	bool reads_all_keys;           /* --read-only of `client token`, without --read-prefix */
+	bool reads_servers;            /* --read-only of `client token`: the token has the rules that `health` needs */
 	/* The links (links.h) that were taken from the client's token. A restore must not bring them back. */
 	struct strv withdrawn;
 };

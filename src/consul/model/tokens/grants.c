@@ -36,6 +36,10 @@ static const struct acl_grant read_all_keys = {
 	.policy = "kubectl-consul-read-only-keys",
 	.rules = "key_prefix \"\" { policy = \"list\" }",
 };
+static const struct acl_grant read_servers = {
+	.policy = "kubectl-consul-read-only-servers",
+	.rules = "agent_prefix \"\" { policy = \"read\" }\noperator = \"read\"",
+};
 
 void grants_release(struct grants *grants)
 {
@@ -47,7 +51,7 @@ void grants_release(struct grants *grants)
 
 size_t grants_count(const struct grants *grants)
 {
-	size_t count = (size_t)grants->is_read_only + (size_t)grants->reads_all_keys;
+	size_t count = (size_t)grants->is_read_only + (size_t)grants->reads_all_keys + (size_t)grants->reads_servers;
 
 	ARRAY_FOR_EACH (values, grants->of, GRANT_OPTIONS)
 		count += values->count;
@@ -67,6 +71,7 @@ void grants_add(struct grants *grants, const struct grants *from, const struct g
 				strv_add_once(&grants->of[i], *value);
 	grants->is_read_only |= from->is_read_only && !(except && except->is_read_only);
 	grants->reads_all_keys |= from->reads_all_keys && !(except && except->reads_all_keys);
+	grants->reads_servers |= from->reads_servers && !(except && except->reads_servers);
 }
 
 bool grants_is_name(const char *name)
@@ -139,6 +144,7 @@ void grants_add_missing(struct grants *grants, const struct grants *from, const 
 				strv_add_once(&grants->of[i], *value);
 	grants->is_read_only |= from->is_read_only && !grants_is_attached(token, read_catalog.policy);
 	grants->reads_all_keys |= from->reads_all_keys && !grants_is_attached(token, read_all_keys.policy);
+	grants->reads_servers |= from->reads_servers && !grants_is_attached(token, read_servers.policy);
 }
 
 void grants_add_policy(struct grants *grants, const char *name, const char *rules)
@@ -154,6 +160,10 @@ void grants_add_policy(struct grants *grants, const char *name, const char *rule
 	}
 	if (str_equal(name, read_all_keys.policy)) {
 		grants->reads_all_keys = true;
+		return;
+	}
+	if (str_equal(name, read_servers.policy)) {
+		grants->reads_servers = true;
 		return;
 	}
 	if (rules && hcl_parse(rules, strlen(rules), &parsed, &invalid) == 0)
@@ -184,6 +194,8 @@ struct acl_grant *grants_policies(const struct grants *grants, struct strv *text
 		*ARRAY_PUSH(policies, count) = read_catalog;
 	if (grants->reads_all_keys)
 		*ARRAY_PUSH(policies, count) = read_all_keys;
+	if (grants->reads_servers)
+		*ARRAY_PUSH(policies, count) = read_servers;
 	return policies;
 }
 
@@ -195,6 +207,7 @@ char *grants_encode(const struct grants *grants)
 		json_set(json, options[i].name, grants->of[i].count ? json_strings(&grants->of[i]) : NULL);
 	json_set(json, "read-only", grants->is_read_only ? json_bool(true) : NULL);
 	json_set(json, "all-keys", grants->reads_all_keys ? json_bool(true) : NULL);
+	json_set(json, "servers", grants->reads_servers ? json_bool(true) : NULL);
 	json_set(json, "withdrawn", grants->withdrawn.count ? json_strings(&grants->withdrawn) : NULL);
 	return json_text_take(json);
 }
@@ -208,6 +221,7 @@ int grants_decode(struct grants *grants, const char *text, struct err *err)
 	grants->lifetime_s = json_int_at(json, "expires", 0);
 	grants->is_read_only |= json_bool_at(json, "read-only", false);
 	grants->reads_all_keys |= json_bool_at(json, "all-keys", false);
+	grants->reads_servers |= json_bool_at(json, "servers", false);
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		JSON_FOR_EACH (value, json_get(json, options[i].name))
 			strv_add_once(&grants->of[i], cJSON_IsString(value) ? value->valuestring : "");
@@ -221,7 +235,7 @@ char *grants_text(const struct grants *grants, const struct grants *except)
 {
 	struct buf text = BUF_TEXT;
 
-	if ((grants->is_read_only || grants->reads_all_keys) && !except->is_read_only)
+	if ((grants->is_read_only || grants->reads_all_keys || grants->reads_servers) && !except->is_read_only)
 		buf_adds(&text, " --read-only");
 	for (size_t i = 0; i < GRANT_OPTIONS; i++)
 		ARRAY_FOR_EACH (value, grants->of[i].items, grants->of[i].count) {

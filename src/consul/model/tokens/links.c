@@ -202,6 +202,8 @@ static char *describe_grants(const struct grants *grants, const char *name)
 		return xstrdup("read access to all services and nodes");
 	if (grants->reads_all_keys)
 		return xstrdup("read access to all keys");
+	if (grants->reads_servers)
+		return xstrdup("read access to Raft, and to the agents' metrics, settings and logs");
 	for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
 		if (grants->of[i].count > 0)
 			return xasprintf("%s %s", phrases[i], grants->of[i].items[0]);

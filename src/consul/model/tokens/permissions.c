@@ -126,6 +126,7 @@ cJSON *permissions_json(const struct permissions *permissions)
 	                   "policies", json_strings(&grants->of[GRANT_POLICY]),
 	                   "readOnly", json_bool(grants->is_read_only),
 	                   "readsAllKeys", json_bool(grants->reads_all_keys),
+	                   "readsServers", json_bool(grants->reads_servers),
 	                   "roles", json_strings(&permissions->roles),
 	                   "serviceIdentities", json_strings(&permissions->services),
 	                   "nodeIdentities", json_strings(&permissions->nodes),

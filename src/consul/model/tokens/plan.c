@@ -172,7 +172,8 @@ static void take_given(const struct token_record *record, const char *client, co
 
 	grants_add(ret, given, NULL);
 	strv_release(&ret->of[GRANT_POLICY]);
-	ret->reads_all_keys = given->is_read_only && !client_key_has_secret(client) && given->of[GRANT_READ].count == 0;
+	ret->reads_servers = given->is_read_only && !client_key_has_secret(client);
+	ret->reads_all_keys = ret->reads_servers && given->of[GRANT_READ].count == 0;
 	ARRAY_FOR_EACH (name, names->items, names->count)
 		grants_add_policy(ret, *name, rules_of(record, *name));
 }
