@@ -134,8 +134,10 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 	        named->name, named->namespace_name);
 	if (connect_open(uninstall->base.context, &any, &none) < 0 ||
 	    cluster_observe(any, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) < 0)
-		return err_hint(
-		    err, "use --name to select another cluster, or `helm uninstall` for a cluster installed with Helm");
+		return err_hint(err, "%s, or use `helm uninstall` for a cluster installed with Helm",
+		                option_was_given(uninstall->base.context->words, "name")
+		                    ? "check the name and the namespace"
+		                    : "use --name to select another cluster");
 	if (str_equal(state.set.managed_by, MANIFEST_MANAGED_BY))
 		return printed_hint(err, cluster_target(any),
 		                    "to delete the cluster \"%s\": kubectl consul uninstall {set}", state.set.name);

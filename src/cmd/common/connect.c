@@ -222,15 +222,15 @@ static void notify_workload(const struct cmd_context *context, const struct clus
 	const struct kube_statefulset *set = &state->set;
 	const char *name = set->name;
 	_cleanup_free_ char *others = list_names(&state->other_installations);
+	const bool has_name = option_was_given(context->words, "name");
 
 	if (state->other_installations.count > 0) {
-		cmd_notify(context,
-		           "Using %s \"%s\". Namespace \"%s\" also has Consul servers in %s; use --name to select "
-		           "those instead.",
-		           kube_workload_kind(set->workload), name, state->namespace_name, others);
+		cmd_notify(context, "Using %s \"%s\". Namespace \"%s\" also has Consul servers in %s%s.",
+		           kube_workload_kind(set->workload), name, state->namespace_name, others,
+		           has_name ? "" : "; use --name to select those instead");
 		return;
 	}
-	if (option_was_given(context->words, "name"))
+	if (has_name)
 		return;
 	if (state->other_count > 0 || set->workload != KUBE_STATEFULSET)
 		cmd_notify(context, "Using %s \"%s\"%s.", kube_workload_kind(set->workload), name,

@@ -173,7 +173,8 @@ static int choose_found(const struct workload_input *input, const struct found *
 	if (found->count > 0) {
 		err_set(err, ERR_NOT_FOUND, "no workload named \"%s\" runs Consul servers in namespace \"%s\"",
 		        input->wanted, input->namespace_name);
-		return err_hint(err, "these workloads run Consul servers: %s; select one of them with --name", list);
+		return err_hint(err, "these workloads run Consul servers: %s; %s", list,
+		                input->is_explicit ? "use one of these names" : "select one of them with --name");
 	}
 	if (found->orphaned) {
 		err_set(err, ERR_NOT_FOUND,

@@ -106,7 +106,7 @@ find_values() { # LAYOUT
 prepare() { # LAYOUT
 	check "$1: the new servers and agents start" eval 'run_block 2. 2 && run_block 2. 4'
 	check "$1: commands mention the other cluster" \
-		eval 'succeeds health --name "$OLD" && tr -s "\n " " " <<<"$err" | grep "also has Consul servers in $NEW"'
+		eval 'succeeds health --name "$OLD" && tr -s "\n " " " <<<"$err" | grep "also has Consul servers in $NEW" | grep -v "use --name"'
 	check "$1: the connection check finds a running application" block_prints 4. 3 ESTABLISHED
 	check "$1: the page finds the application" block_prints 3. 1 '^web$'
 }
