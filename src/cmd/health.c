@@ -330,7 +330,7 @@ static char *change_line(const struct check *check, const struct term *term)
 	if (check->assessment.clients)
 		buf_addf(&codes, "; %s", check->assessment.clients);
 	for (size_t i = 0; i < findings->count; i++)
-		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED ||
+		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED || findings->items[i].is_denial ||
 		    finding_is_client_fault(&findings->items[i]))
 			buf_addf(&codes, "; %s %s", findings->items[i].kind->code,
 			         findings->items[i].server ? findings->items[i].server : findings->items[i].kind->name);

@@ -90,10 +90,12 @@ Test(health_signals, without_a_token_leader_and_voters_are_known)
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .acl_token = "secret", .leader = 2 }, RUN_ARGV("health"),
 	             &result);
-	cli_assert_verdict(&result, "DEGRADED", 3);
+	cli_assert_verdict(&result, "UNKNOWN", 3);
 	cli_assert_says(&result, "leader consul-1");
 	cli_assert_says(&result, "3/3 voters");
-	cli_assert_says(&result, "CON204");
+	cli_assert_says(&result, "result incomplete");
+	cli_assert_says(&result, "warning CON204");
+	cli_assert_says(&result, "operator = \"read\"");
 	run_result_release(&result);
 	cli_run_with(&(struct cluster_options){ .count = 3, .acl_token = "secret", .leader = NO_LEADER },
 	             RUN_ARGV("health"), &result);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "util/mem.h"
+#include "util/str.h"
 
 struct server_case {
 	const char *name;
@@ -21,6 +22,7 @@ static const struct server_case cases[] = {
 	{ .name = "agent down", .server = { .agent = AGENT_DOWN }, .says = { "connection refused" } },
 	{ .name = "ACL denies all",
 	  .server = { .agent = AGENT_ACL_DENIED },
+	  .verdict = "UNKNOWN",
 	  .says = { "Permission denied", "CON204" } },
 	{ .name = "ACL denies operator",
 	  .server = { .agent = AGENT_NO_OPERATOR },
@@ -31,7 +33,10 @@ static const struct server_case cases[] = {
 	{ .name = "HTML", .server = { .agent = AGENT_GARBAGE }, .says = { "not JSON" } },
 	{ .name = "escapes", .server = { .agent = AGENT_ESCAPES }, .says = { "^[" } },
 	{ .name = "10 MB in one line", .server = { .agent = AGENT_LONG_LINE }, .says = { "not JSON" } },
-	{ .name = "neither way allowed", .server = { .way = WAY_NONE }, .says = { "pods/portforward", "pods/exec" } },
+	{ .name = "neither way allowed",
+	  .server = { .way = WAY_NONE },
+	  .verdict = "UNKNOWN",
+	  .says = { "pods/portforward", "pods/exec" } },
 	{ .name = "exec hangs", .server = { .way = WAY_EXEC_HANGS }, .says = { "timed out" }, .waits = true },
 	{ .name = "exec drops", .server = { .way = WAY_EXEC_DROPS }, .says = { "cut off" } },
 	{ .name = "half a frame", .server = { .way = WAY_HALF_FRAME }, .says = { "timed out" }, .waits = true },
@@ -87,18 +92,16 @@ Test(servers, one_that_is_broken_does_not_hide_the_others)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct server_case *c = &cases[i];
+		const bool is_healthy = str_equal(c->verdict, "HEALTHY");
 		_cleanup_result_ struct run_result result = { 0 };
 
 		run_case(c, &result);
-		if (c->verdict)
-			cli_assert_verdict(&result, c->verdict, 0);
-		else
-			cli_assert_verdict(&result, "DEGRADED", 3);
+		cli_assert_verdict(&result, c->verdict ? c->verdict : "DEGRADED", is_healthy ? 0 : 3);
 		assert_others_are_known(c, &result);
 		for (size_t k = 0; k < ARRAY_SIZE(c->says) && c->says[k]; k++)
 			cr_assert(cli_says(&result, c->says[k]), "%s: no \"%s\" in\n%s", c->name, c->says[k],
 			          result.output);
-		cr_assert(c->verdict || strstr(result.output, " consul-1"), "%s:\n%s", c->name, result.output);
+		cr_assert(is_healthy || strstr(result.output, " consul-1"), "%s:\n%s", c->name, result.output);
 		cr_assert_lt(result.output_length, 20000, "%s", c->name);
 	}
 }
@@ -239,4 +242,22 @@ Test(servers, a_held_raft_request_delays_health_only_briefly)
 	cli_run_with(&options, RUN_ARGV("health", "--via", "tunnel", "--timeout", "60s"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_assert_lt(result.wall_ms, 60000);
+}
+
+Test(servers, one_that_acls_hide_from_the_member_lists_is_not_missing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/agent/members",
+		  .answer.headers = "X-Consul-Results-Filtered-By-ACLs: true\r\n",
+		  .answer.body =
+		      "[{\"Name\":\"consul-0\",\"Addr\":\"10.244.0.2\",\"Status\":1,\"Tags\":{\"role\":\"consul\"}}]" },
+		{ 0 }
+	};
+	_cleanup_result_ struct run_result result = { 0 };
+
+	cli_run_with(&(struct cluster_options){ .count = 3, .api = { .routes = routes } },
+	             RUN_ARGV("health", "--via", "tunnel", "--fail-on", "critical"), &result);
+	cli_assert_verdict(&result, "UNKNOWN", 3);
+	cli_assert_says(&result, "the token needs node_prefix");
 }

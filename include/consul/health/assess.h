@@ -16,8 +16,8 @@
  * The verdict is DEGRADED or CRITICAL if the worst finding has that severity. Less severe findings leave it HEALTHY.
  *
  * HEALTHY: Every replica is a live voter, and there is an agreed leader. There may be warnings.
- * INCOMPLETE: No fault was found, but a request that could have revealed one has failed. Its name is "UNKNOWN", and its
- *   exit code is the same as for DEGRADED.
+ * INCOMPLETE: No fault was found, but a request that could have revealed one has failed, or the state of a server
+ *   is hidden by a missing permission. Its name is "UNKNOWN", and its exit code is the same as for DEGRADED.
  * DEGRADED: There is a leader and a quorum, but something is broken or missing.
  * CRITICAL: There is no quorum or no leader, or writes do not commit.
  * UNKNOWN: No server responded. The exit code is the same as for CRITICAL.

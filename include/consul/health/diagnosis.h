@@ -171,6 +171,9 @@ bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
  */
 void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 
+/* Makes the result incomplete if a finding is a denial (finding.is_denial). Call this after all findings were added. */
+void diagnosis_add_denied_gaps(struct diagnosis *diagnosis);
+
 /*
  * Adds a finding about a server, or about the cluster if info is NULL. The caller may add a cause and a command.
  * The result is valid until the next finding is added.
@@ -228,6 +231,7 @@ char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__
 
 /* Returns whether there is a finding of at least this severity. */
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity);
+bool diagnosis_has_denial(const struct diagnosis *diagnosis);
 
 /* The servers that one finding is about. */
 struct group {

@@ -143,6 +143,7 @@ struct finding {
 	const char *workload, *workload_namespace; /* The affected client workload, or NULL. Borrowed from the state. */
 	struct strv clients; /* All affected client workloads, as "NAMESPACE/KIND/NAME". */
 	bool is_advisory;    /* No client is known to be affected, so CLASS_CLIENT_FAULT is ignored. */
+	bool is_denial;      /* A missing permission hides a server's state. That is no fault of the server. */
 	char *message;       /* One line that states what is wrong. */
 	char *cause;         /* One line that states the cause, or NULL if there is none. */
 	enum cause_basis basis;
@@ -179,6 +180,12 @@ struct findings {
 const struct finding *findings_root(const struct findings *findings, const struct finding *finding);
 
 bool finding_is(const struct finding *finding, enum finding_id id);
+
+/* Returns the severity of the finding's kind. A denial is only a warning. */
+enum severity finding_severity(const struct finding *finding);
+
+/* Returns whether the finding says why the result is incomplete. */
+bool finding_is_gap(const struct finding *finding);
 
 /* Returns whether the finding's kind has one of these classes. */
 bool finding_has_class(const struct finding *finding, unsigned int classes);

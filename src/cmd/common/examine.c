@@ -17,12 +17,14 @@
 
 /*
  * Returns whether the servers need further investigation. That includes a restarted container, which does not change
- * the verdict, but whose cause is worth finding.
+ * the verdict, but whose cause is worth finding. It also includes ACLs that deny all queries, because their setup may
+ * be unfinished.
  */
 static bool is_wrong(const struct assessment *assessment)
 {
 	for (size_t i = 0; i < assessment->findings.count; i++)
 		if (finding_is(&assessment->findings.items[i], FINDING_POD_RESTARTED) ||
+		    finding_is(&assessment->findings.items[i], FINDING_ACL_DENIED) ||
 		    finding_is(&assessment->findings.items[i], FINDING_SIDECAR_CRASHING))
 			return true;
 	return assessment->verdict >= VERDICT_DEGRADED;

@@ -11,7 +11,7 @@ static char *codes_of(const struct health_one *one)
 	_cleanup_strv_ struct strv codes = STRV_INIT;
 
 	for (size_t i = 0; i < findings->count; i++)
-		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED ||
+		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED || findings->items[i].is_denial ||
 		    finding_is_client_fault(&findings->items[i]))
 			strv_add_once(&codes, findings->items[i].kind->code);
 	return codes.count > 0 ? strv_join(&codes, " ", " ") : xstrdup("-");

@@ -62,7 +62,8 @@ static void add_headline(const struct findings_screen *screen, const struct find
 	if (finding_is_client_fault(finding))
 		term_add_styled(&line, screen->term, TERM_RED, "fault");
 	else
-		term_add_styled(&line, screen->term, styles[kind->severity], severity_name(kind->severity));
+		term_add_styled(&line, screen->term, styles[finding_severity(finding)],
+		                severity_name(finding_severity(finding)));
 	buf_addf(&line, " %s  %s", kind->code, message);
 	add_wrapped(screen, buf_text(&line), "    ");
 }
@@ -230,7 +231,7 @@ static bool is_fault(const struct finding *finding)
 static bool is_active_fault(const struct finding *finding)
 {
 	return finding->kind->severity >= SEVERITY_DEGRADED || finding_is_client_fault(finding) ||
-	       finding_is(finding, FINDING_RESULT_INCOMPLETE);
+	       finding_is_gap(finding);
 }
 
 static bool is_any(const struct finding *finding)
@@ -260,8 +261,7 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 			screen->forms[i] = FORM_UNDER_OTHER;
 		else if (is_left_out(screen->options, finding))
 			screen->forms[i] = FORM_NONE;
-		else if (screen->options->wide || severity >= SEVERITY_DEGRADED ||
-		         finding_is(finding, FINDING_RESULT_INCOMPLETE) ||
+		else if (screen->options->wide || severity >= SEVERITY_DEGRADED || finding_is_gap(finding) ||
 		         (!is_outage && finding_is_client_fault(finding)))
 			screen->forms[i] = FORM_FULL;
 		else if (severity == SEVERITY_INFO)

@@ -242,7 +242,7 @@ static void add_fitting_findings(const struct assessment *assessment, const stru
 	size_t warnings = 0;
 
 	for (size_t i = 0; i < assessment->findings.count; i++)
-		warnings += assessment->findings.items[i].kind->severity == SEVERITY_WARNING;
+		warnings += finding_severity(&assessment->findings.items[i]) == SEVERITY_WARNING;
 	do {
 		buf_clear(&more);
 		health_screen_some_findings(assessment, warnings, options, term, &more);

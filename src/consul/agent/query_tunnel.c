@@ -39,6 +39,7 @@ struct query_tunnel {
 	struct agent_endpoint endpoint;
 	bool is_shortcut;
 	bool has_spoken; /* Whether the endpoint has returned an HTTP response. */
+	bool are_members_filtered;
 	struct kube_tunnel *tunnel;
 	struct question_call calls[QUERY_QUESTIONS];
 	struct question_call autopilot; /* The result is used only if the server is the leader. */
@@ -152,6 +153,19 @@ static bool has_shortcut_failed(const struct query_tunnel *query)
 	       clock_monotonic_ms() < query->deadline_ms;
 }
 
+/* Drops a member list from which ACLs may have removed a server, because that server would seem to be missing. */
+static void drop_filtered_members(struct agent_view *view)
+{
+	size_t servers = 0;
+
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		servers += member->is_server;
+	if (!view->members_known || (view->peers_known && servers >= view->peer_count))
+		return;
+	agent_view_clear_members(view);
+	err_set(&view->members_err, ERR_FORBIDDEN, "Permission denied: ACLs hide some members from the token");
+}
+
 static void finish(struct query_tunnel *query)
 {
 	struct agent_view *view = query->target->view;
@@ -166,6 +180,8 @@ static void finish(struct query_tunnel *query)
 	}
 	if (!query_has_autopilot(view))
 		autopilot_view_release(&view->autopilot);
+	if (query->are_members_filtered)
+		drop_filtered_members(view);
 	query->done(query->context);
 }
 
@@ -271,6 +287,8 @@ static void on_answer(void *context, struct kube_tunnel_call *call)
 		return;
 	asked->answered = true;
 	query->has_spoken |= call->http_status != 0;
+	if (query_question_err(asked->question, view) == &view->members_err)
+		query->are_members_filtered = call->is_filtered;
 	if (err_is_set(&call->err))
 		err_move(query_question_err(asked->question, view), &call->err);
 	else

@@ -142,8 +142,10 @@ static int compare_findings(const void *a, const void *b)
 
 	if (is_data_loss(left) != is_data_loss(right))
 		return is_data_loss(left) ? -1 : 1;
-	if (left->kind->severity != right->kind->severity)
-		return left->kind->severity > right->kind->severity ? -1 : 1;
+	if (finding_severity(left) != finding_severity(right))
+		return finding_severity(left) > finding_severity(right) ? -1 : 1;
+	if (left->is_denial != right->is_denial)
+		return left->is_denial ? -1 : 1;
 	/* Open access explains no fault, and must not push a warning that does off the screen. */
 	if (finding_is(left, FINDING_ACCESS_OPEN) != finding_is(right, FINDING_ACCESS_OPEN))
 		return finding_is(left, FINDING_ACCESS_OPEN) ? 1 : -1;
@@ -258,6 +260,7 @@ void assess(const struct cluster_state *state, struct assessment *ret_assessment
 	count_alive(&diagnosis);
 	run_checks(&diagnosis);
 	diagnosis_infer_from_status(&diagnosis);
+	diagnosis_add_denied_gaps(&diagnosis);
 	ret_assessment->verdict = judge(&diagnosis);
 	add_evidence(&diagnosis);
 	prefer_cures(&diagnosis);

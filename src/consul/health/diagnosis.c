@@ -15,8 +15,8 @@
 static void mark_server(struct server_info *info, struct finding *finding)
 {
 	strv_add_once(&finding->servers, server_name(info));
-	if (finding->kind->severity > info->worst)
-		info->worst = finding->kind->severity;
+	if (finding_severity(finding) > info->worst)
+		info->worst = finding_severity(finding);
 }
 
 struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind, struct server_info *info,
@@ -116,7 +116,15 @@ char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at)
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
 {
 	FOR_EACH_FINDING (finding, diagnosis)
-		if (finding->kind->severity >= severity)
+		if (finding_severity(finding) >= severity)
+			return true;
+	return false;
+}
+
+bool diagnosis_has_denial(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_FINDING (finding, diagnosis)
+		if (finding->is_denial)
 			return true;
 	return false;
 }

@@ -54,6 +54,16 @@ bool finding_is(const struct finding *finding, enum finding_id id)
 	return finding->kind->id == id;
 }
 
+enum severity finding_severity(const struct finding *finding)
+{
+	return finding->is_denial ? SEVERITY_WARNING : finding->kind->severity;
+}
+
+bool finding_is_gap(const struct finding *finding)
+{
+	return finding->is_denial || finding_is(finding, FINDING_RESULT_INCOMPLETE);
+}
+
 bool finding_has_class(const struct finding *finding, unsigned int classes)
 {
 	return finding->kind->classes & classes;

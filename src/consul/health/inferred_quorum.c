@@ -5,6 +5,7 @@
  */
 #include "consul/health/diagnosis.h"
 
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/remedy.h"
 #include "util/mem.h"
 
@@ -60,7 +61,7 @@ static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer 
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 {
 	struct quorum *quorum = &diagnosis->assessment->quorum;
-	int64_t elsewhere = 0, doubtful = 0;
+	int64_t elsewhere = 0, denied = 0, doubtful = 0;
 
 	if (!quorum->known || !leads_now(diagnosis))
 		return;
@@ -81,10 +82,16 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 		else
 			elsewhere++;
 	}
-	FOR_EACH_SERVER (info, diagnosis)
-		doubtful += info->running && !info->answered && info->peer && info->peer->voter &&
-		            is_vouched_for(diagnosis, info->peer, info->member);
-	set_live_voters(quorum, quorum->live_voters + elsewhere);
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->running || info->answered || !info->peer || !info->peer->voter ||
+		    !is_vouched_for(diagnosis, info->peer, info->member))
+			continue;
+		if (acl_denial_explains_silence(diagnosis, info))
+			denied++;
+		else
+			doubtful++;
+	}
+	set_live_voters(quorum, quorum->live_voters + elsewhere + denied);
 	if (quorum->live_voters < quorum->quorum && quorum->live_voters + doubtful >= quorum->quorum)
 		set_live_voters(quorum, quorum->quorum);
 }

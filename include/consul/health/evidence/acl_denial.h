@@ -28,6 +28,15 @@ bool acl_denial_lacks_leader(const struct diagnosis *diagnosis);
  */
 bool acl_denial_hides_leader(const struct diagnosis *diagnosis);
 
+/*
+ * Returns whether the denials are a fault of the servers, because they reject their own management token or disagree
+ * about a token. Any other denial means only that the user lacks a permission.
+ */
+bool acl_denial_is_fault(const struct diagnosis *diagnosis);
+
+/* Returns whether a missing permission, in Consul or Kubernetes, is the only reason why the server did not respond. */
+bool acl_denial_explains_silence(const struct diagnosis *diagnosis, const struct server_info *info);
+
 /* Returns one line that states which token was used, and which rules it is missing. The caller frees the string. */
 char *acl_denial_cause(const struct diagnosis *diagnosis);
 

@@ -77,6 +77,14 @@ static enum failure total_failure(const struct server_info *info)
 	return err ? failure_of(err) : FAILURE_SILENT;
 }
 
+static bool lacks_only_permission(const struct diagnosis *diagnosis, const struct group *group)
+{
+	for (size_t i = 0; i < group->count; i++)
+		if (!acl_denial_explains_silence(diagnosis, group->infos[i]))
+			return false;
+	return true;
+}
+
 /*
  * Adds one finding for all servers that have this failure, because they share a cause. Sets *ret_err to the error of
  * the first such server. If with_error is true, the message quotes that error. Returns NULL if no server has the
@@ -99,8 +107,10 @@ static struct finding *add_together(struct diagnosis *diagnosis, enum failure fa
 	if (!*ret_err)
 		return NULL;
 	words = permission_error_message(*ret_err);
-	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s%s%s", what, group_names(&group),
-	                        with_error ? ": " : "", with_error ? words : "");
+	finding = diagnosis_add(diagnosis, kind, NULL, "%s %s%s%s", what, group_names(&group), with_error ? ": " : "",
+	                        with_error ? words : "");
+	finding->server = group.count == 1 ? xstrdup(server_name(group.infos[0])) : NULL;
+	finding->is_denial = lacks_only_permission(diagnosis, &group);
 	group_mark(&group, finding, true);
 	return finding;
 }
@@ -411,6 +421,18 @@ static bool is_limited(const struct diagnosis *diagnosis, const struct agent_vie
 	return permission_error_first(view) != NULL;
 }
 
+/* The Raft peers count as known if they were taken from the server's own state. */
+static bool lacks_answers(const struct group *group)
+{
+	for (size_t i = 0; i < group->count; i++) {
+		const struct agent_view *view = &group->infos[i]->server->view;
+
+		if (!view->self_known || !view->members_known || !view->peers_known)
+			return true;
+	}
+	return false;
+}
+
 static void check_acl_limited(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -424,6 +446,7 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_ACL_LIMITED, NULL, "Consul's ACLs deny some queries to %s: %s",
 	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
+	finding->is_denial = lacks_answers(&group);
 	group_mark(&group, finding, false);
 	cause = acl_denial_cause(diagnosis);
 	finding_explain(finding, acl_denial_cure(diagnosis), "%s", cause);

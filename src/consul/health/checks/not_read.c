@@ -130,4 +130,21 @@ static void check_not_read(struct diagnosis *diagnosis)
 		remedy_explain(diagnosis_add(diagnosis, FINDING_NOT_CHECKED, NULL, "not checked: %s", others));
 }
 
+void diagnosis_add_denied_gaps(struct diagnosis *diagnosis)
+{
+	const bool has_verdict = diagnosis->answered > 0 || diagnosis_has_only_status(diagnosis);
+
+	if (!diagnosis_has_denial(diagnosis))
+		return;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct err *err = agent_view_first_err(&info->server->view);
+		_cleanup_free_ char *subject = xasprintf("the state of %s", server_name(info));
+
+		if (err && err->kind == ERR_FORBIDDEN)
+			gaps_add(&diagnosis->assessment->gaps, GAP_SERVER, subject, err, NULL);
+	}
+	if (has_verdict && !diagnosis_has(diagnosis, SEVERITY_CRITICAL))
+		diagnosis->assessment->hidden = GAP_HIDES_CRITICAL;
+}
+
 const struct diagnosis_check not_read_checks[] = { { .cluster = check_not_read }, { 0 } };

@@ -125,6 +125,9 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	FOR_EACH_SERVER (info, diagnosis)
 		if (!err && info->answered && err_is_set(&info->server->view.peers_err))
 			err = &info->server->view.peers_err;
+	/* The finding about the denied queries names the missing rule. */
+	if (err && permission_error_is_acl(err) && !acl_denial_is_fault(diagnosis))
+		return;
 	finding = diagnosis_add(diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
 	                        diagnosis_has_only_status(diagnosis)
 	                            ? "the servers report the leader and the Raft peers, but not which peers are "
@@ -132,7 +135,7 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	                            : "no server reports which Raft peers are voters",
 	                        err ? ": " : "", err ? err->message : "");
 	finding_guess(finding, err && permission_error_is_acl(err)
-	                           ? "there is no token, or the token does not have operator = \"read\""
+	                           ? "Consul's ACLs reject the token"
 	                           : "this Consul version may be too old to report the voters");
 	finding_set_lookup(finding, "kubectl consul exec {set} -- operator raft list-peers -stale");
 }
@@ -370,7 +373,8 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	 * considers unhealthy. A separate finding already reports those voters.
 	 */
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
-	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
+	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED) ||
+	    diagnosis_has_denial(diagnosis))
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_REDUNDANCY_LOST, NULL,
 	                        "%" PRId64 " voter%s alive, and %" PRId64

@@ -1,8 +1,10 @@
 #include "consul/health/evidence/acl_denial.h"
 
 #include "consul/model/access.h"
+#include "consul/model/errors/exec_error.h"
 #include "consul/model/errors/permission_error.h"
 #include "consul/model/settings/data_volume.h"
+#include "kube/rest/status.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -55,6 +57,34 @@ bool acl_denial_is_local(const struct diagnosis *diagnosis)
 
 	return leader && leader->view.peers_known && !permission_error_first(&leader->view) &&
 	       diagnosis->state->token.source != TOKEN_NONE && acl_denial_is_unknown_token(diagnosis);
+}
+
+bool acl_denial_is_fault(const struct diagnosis *diagnosis)
+{
+	if (diagnosis->state->token.source == TOKEN_FOUND)
+		return true;
+	return acl_denial_is_half_enabled(diagnosis) || acl_denial_is_local(diagnosis);
+}
+
+/* An image without a shell or the consul command rules exec out, just as a denial does. */
+static bool is_ruled_out(const struct err *err)
+{
+	if (err->kind == ERR_FORBIDDEN)
+		return !kube_status_is_of_proxy(err);
+	return exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI);
+}
+
+bool acl_denial_explains_silence(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct err *err = agent_view_first_err(&info->server->view);
+
+	if (!err || err->kind != ERR_FORBIDDEN)
+		return false;
+	if (permission_error_is_acl(err))
+		return !acl_denial_is_fault(diagnosis);
+	if (err->parts)
+		return is_ruled_out(&err->parts[PART_TUNNEL]) && is_ruled_out(&err->parts[PART_EXEC]);
+	return is_ruled_out(err);
 }
 
 bool acl_denial_hides_leader(const struct diagnosis *diagnosis)

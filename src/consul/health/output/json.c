@@ -359,7 +359,7 @@ static cJSON *findings_json(const struct findings *findings)
 
 		cJSON_AddItemToArray(list, json_object("code", json_string(finding->kind->code),
 						       "name", json_string(finding->kind->name),
-						       "severity", json_string(severity_name(finding->kind->severity)),
+						       "severity", json_string(severity_name(finding_severity(finding))),
 						       "title", json_string(finding->kind->title),
 						       "server", json_string(finding->server),
 						       "clientFault", finding_is_client_fault(finding) ? json_bool(true) : NULL,

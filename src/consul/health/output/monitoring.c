@@ -239,7 +239,7 @@ static void finding_samples(const struct metrics *metrics, const struct family *
 			continue;
 		add_label(&labels, "code", finding->kind->code);
 		add_label(&labels, "name", finding->kind->name);
-		add_label(&labels, "severity", severity_name(finding->kind->severity));
+		add_label(&labels, "severity", severity_name(finding_severity(finding)));
 		add_label(&labels, "server", finding->server ? finding->server : "");
 		add_sample(metrics, family->name, "", &labels, 1);
 	}
@@ -471,7 +471,7 @@ static void add_reason(struct buf *out, const struct assessment *assessment)
 	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count) {
 		if (assessment->verdict == VERDICT_HEALTHY && !finding_is_client_fault(finding))
 			continue;
-		if (assessment->verdict == VERDICT_INCOMPLETE && !finding_is(finding, FINDING_RESULT_INCOMPLETE))
+		if (assessment->verdict == VERDICT_INCOMPLETE && !finding_is_gap(finding))
 			continue;
 		buf_addf(out, "; %s ", finding->kind->code);
 		add_text(out, finding->message);

@@ -455,7 +455,8 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 		assess(&snapshot, &assessment);
 		cr_expect_str_eq(assessment.summary, "none of 3 servers responds");
 		cr_expect_not_null(strstr(assessment.findings.items[0].message, "consul-0, consul-1 and consul-2"));
-		cr_expect_eq(assessment.servers[1].worst, SEVERITY_DEGRADED);
+		cr_expect_eq(assessment.servers[1].worst,
+		             cases[i].kind == ERR_FORBIDDEN ? SEVERITY_WARNING : SEVERITY_DEGRADED);
 		assessment_release(&assessment);
 		sample_expect(&snapshot, cases[i].judgement);
 	}
@@ -483,6 +484,49 @@ Test(assess, a_token_without_operator_read_is_a_warning)
 		        "Consul refuses /v1/operator/raft: Permission denied");
 	}
 	sample_expect(&snapshot, "HEALTHY acl-limited");
+}
+
+static void deny(struct cluster_state *state, size_t servers, const char *message)
+{
+	for (size_t i = 0; i < 3; i++)
+		if (servers >> i & 1)
+			sample_silence(state, i, ERR_FORBIDDEN, message);
+}
+
+Test(assess, a_missing_permission_for_any_servers_is_no_fault)
+{
+	static const char *const denials[] = {
+		"Consul refuses /v1/agent/self: Permission denied",
+		"pods is forbidden: User \"jane\" cannot get resource \"pods/portforward\"",
+		"pods is forbidden: User \"jane\" cannot get resource \"pods/exec\"",
+	};
+
+	ARRAY_FOR_EACH (denial, denials, ARRAY_SIZE(denials))
+		for (size_t servers = 1; servers < 8; servers++) {
+			_cleanup_(cluster_state_release) struct cluster_state state;
+			_cleanup_(assessment_release) struct assessment assessment;
+
+			sample_init(&state, 3);
+			state.token.source = TOKEN_GIVEN;
+			deny(&state, servers, *denial);
+			assess(&state, &assessment);
+			cr_expect_str_eq(verdict_name(assessment.verdict), "UNKNOWN", "%zu: %s", servers, *denial);
+			cr_assert_eq(assessment.findings.count, 1, "%zu: %s", servers, *denial);
+			cr_expect_eq(finding_severity(assessment.findings.items), SEVERITY_WARNING);
+			cr_expect(servers == 7 || str_starts_with(assessment.summary, "3/3 voters"), "%s",
+			          assessment.summary);
+		}
+}
+
+Test(assess, a_missing_permission_hides_no_other_fault)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 5);
+	snapshot.token.source = TOKEN_GIVEN;
+	deny(&snapshot, 2, "Consul refuses /v1/agent/self: Permission denied");
+	sample_silence(&snapshot, 2, ERR_TIMEOUT, "timed out");
+	sample_expect(&snapshot, "DEGRADED agent-silent(consul-2) acl-denied(consul-1)");
 }
 
 Test(assess, missing_planes_are_reported)

@@ -442,11 +442,10 @@ Test(assess_encryption, a_leader_hidden_by_acls_is_not_missing)
 		refuse(&view->peers_err, "Permission denied");
 	}
 	assess(&snapshot, &assessment);
-	cr_expect_str_eq(assessment.summary, "3/3 servers respond \xc2\xb7 leader unknown");
-	cr_expect_str_eq(sample_finding(&assessment, "raft-unknown")->cause,
-	                 "there is no token, or the token does not have operator = \"read\"");
+	cr_expect_str_eq(assessment.summary, "3/3 servers respond \xc2\xb7 leader unknown \xc2\xb7 result incomplete");
+	cr_expect(strstr(sample_finding(&assessment, "acl-limited")->cause, "operator = \"read\""));
 	assessment_release(&assessment);
-	sample_expect(&snapshot, "DEGRADED raft-unknown acl-limited");
+	sample_expect(&snapshot, "UNKNOWN acl-limited");
 }
 
 Test(assess_encryption, a_refusal_names_the_token)
