@@ -39,11 +39,14 @@ static const struct option reap_option_table[] = {
 	REAP_OPTION(
 	    word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
 	    .help = "Confirm that only pods of this Kubernetes cluster log in with this auth method. Can be repeated."),
-	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
-	            .help = "Confirm that an entry with the state \"unknown\" is dead. Use the name that -o wide "
-	                    "shows. If NAME is a node without a live agent, this also applies to the node's "
-	                    "\"unknown\" service instances. If NAME is a service, this applies to its \"unknown\" "
-	                    "instances that have a failing check and are not in maintenance mode. Can be repeated."),
+	REAP_OPTION(
+	    word.names, OPTION_LIST, "dead", .value_name = "NAME",
+	    .help =
+	        "Confirm that an entry with the state \"unknown\" is dead. Use the name that -o wide "
+	        "shows. If NAME is a node without a live agent, this also applies to the node's "
+	        "\"unknown\" service instances. If NAME is a service, this applies to its \"unknown\" "
+	        "instances that have a failing check and are not in maintenance mode. If NAME is an auth method with a "
+	        "MaxTokenTTL, this applies to its tokens that identify no pod and never expire. Can be repeated."),
 	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
 	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),
 	            .help = "Output format for --services, --agents and --tokens. One of: (table, wide, json)."),

@@ -561,3 +561,78 @@ Test(reap_catalog, removes_a_nameless_token_of_a_deleted_namespace)
 	run(routes, RUN_ARGV(REAP_TOKENS), 0, "removed: 1 login token");
 	cr_expect_eq(count_writes(), 1);
 }
+
+/* ------------------------------------------------------------------------------------------ logins without a pod */
+
+#define LOGIN(id, method, more)                                                                                        \
+	"{\"AccessorID\":\"" id "\",\"AuthMethod\":\"" method "\",\"Description\":\"token created via login\"" more "}"
+#define LOCAL ",\"Local\":true"
+#define TOKENS(items)                                                                                                  \
+	{                                                                                                              \
+		.pod = "*", .path = "/v1/acl/tokens", .answer.body = "[" items "]"                                     \
+	}
+#define METHOD(name, more)                                                                                             \
+	{                                                                                                              \
+		.pod = "*", .path = "/v1/acl/auth-method/" name, .answer.body = "{\"Type\":\"jwt\"" more "}"           \
+	}
+#define LIMITED ",\"MaxTokenTTL\":\"1h0m0s\""
+
+Test(reap_catalog, says_that_it_found_no_tokens)
+{
+	static const struct apiserver_route routes[] = { TOKENS(""), { 0 } };
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "found no login tokens");
+	cr_expect_null(strstr(result.output, "health"));
+}
+
+Test(reap_catalog, counts_the_live_entries_by_reason)
+{
+	run(NULL, RUN_ARGV(REAP_TOKENS, "--dry-run"), 0, "alive: the pod exists (150)");
+}
+
+Test(reap_catalog, the_name_of_an_auth_method_without_a_ttl_selects_nothing)
+{
+	static const struct apiserver_route routes[] = { TOKENS(LOGIN("old", "ci", LOCAL)), METHOD("ci", ""), { 0 } };
+
+	run(routes, RUN_ARGV(REAP_TOKENS, "--dead", "ci"), 0, "1 unknown: the token never expires");
+	cli_assert_says(&result, "kubectl consul explain CON664");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_ttl_alone_selects_nothing)
+{
+	static const struct apiserver_route routes[] = { TOKENS(LOGIN("old", "ci", LOCAL)),
+		                                         METHOD("ci", LIMITED),
+		                                         { 0 } };
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "if you are sure: --dead AUTH-METHOD");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, the_name_of_an_auth_method_selects_only_its_tokens_from_before_the_ttl)
+{
+	static const struct apiserver_route routes[] = {
+		/* clang-format off */
+		TOKENS(LOGIN("old", "ci", LOCAL) ","
+		       LOGIN("new", "ci", LOCAL ",\"ExpirationTime\":\"2099-01-01T00:00:00Z\"") ","
+		       LOGIN("other", "cd", LOCAL)),
+		/* clang-format on */
+		METHOD("ci", LIMITED),
+		METHOD("cd", LIMITED),
+		{ 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS, "--dead", "ci"), 0, "removed: 1 login token");
+	cr_expect_eq(count_writes(), 1);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/acl/token/old"), 1);
+}
+
+Test(reap_catalog, the_name_of_a_service_does_not_select_the_auth_method_of_that_name)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", "192.0.2.1", "", ""), TOKENS(LOGIN("old", "db", LOCAL)), METHOD("db", LIMITED), { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP, "--dead", "db"), 0, "nothing will be removed");
+	cr_expect_eq(count_writes(), 0);
+}

@@ -170,7 +170,7 @@ static void run_refused(const struct upgrade_refusal *refusal, const char *subre
 	cli_run_with(&options, RUN_ARGV("health", "--via", via, "--timeout", "60s"), &result);
 	cr_assert_eq(result.exit_code, 3, "%s of %s: %d\n%s", refusal->name, subresource, result.exit_code,
 	             result.output);
-	cli_assert_verdict(&result, "DEGRADED", 3);
+	cli_assert_verdict(&result, str_equal(refusal->name, "forbidden") ? "UNKNOWN" : "DEGRADED", 3);
 	cr_assert(strstr(result.output, " consul-0"), "%s:\n%s", refusal->name, result.output);
 	cr_assert_lt(result.wall_ms, 60000, "%s: waited until time was up", refusal->name);
 }

@@ -12,6 +12,7 @@
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/observe/diagnostics/damage.h"
 #include "consul/observe/catalog/catalog.h"
+#include "consul/plan/reap_idle.h"
 #include "consul/run/catalog_remove.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -181,10 +182,37 @@ static void choose_entries(struct reap_run *run)
 		strv_addf(notes,
 		          "--dead has no effect for %s: specify the name of an entry whose state is \"unknown\" in the "
 		          "output of -o wide. The option never applies to an entry that is alive, or to a service "
-		          "instance that does not belong to a pod",
+		          "instance that does not belong to a pod. An auth method must have a MaxTokenTTL",
 		          unused);
 	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
 		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
+}
+
+static void note_lasting_tokens(struct reap_run *run)
+{
+	for (size_t i = 0; i < run->plan.wanted.count; i++) {
+		if (run->plan.wanted.items[i]->reason != REASON_NEVER_EXPIRES)
+			continue;
+		strv_take(&run->notes,
+		          printed_text(cluster_state_target(&run->plan.state),
+		                       "to remove many tokens that never expire, see: kubectl consul explain CON664"));
+		return;
+	}
+}
+
+static void note_nothing_found(struct reap_run *run)
+{
+	_cleanup_strv_ struct strv kinds = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	if (run->options->services)
+		strv_add(&kinds, "service instances");
+	if (run->options->agents)
+		strv_add(&kinds, "failed agents");
+	if (run->options->tokens)
+		strv_add(&kinds, "login tokens");
+	text = strv_join(&kinds, ", ", " or ");
+	strv_addf(&run->notes, "found no %s", text);
 }
 
 static int make_plan(void *context, struct promises *ret, struct err *err)
@@ -194,6 +222,11 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 	if (read_survey(run, &run->plan, err) < 0)
 		return -1;
 	choose_entries(run);
+	note_lasting_tokens(run);
+	if (run->plan.wanted.count == 0 && run->plan.catalog.unchecked.count == 0)
+		note_nothing_found(run);
+	if (run->planned == 0)
+		reap_note_verdict(&run->plan.state, &run->notes);
 	promises_add(ret, RISK_DELETES, NULL, "dead entries are removed");
 	ret->is_idle = run->planned == 0;
 	return 0;

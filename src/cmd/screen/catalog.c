@@ -170,10 +170,22 @@ static void add_entries(const struct entry_list *list, const struct term *term, 
 		table_render(table, term, true, out);
 }
 
+static void add_verdict(const size_t counts[REASONS], enum entry_verdict verdict, const struct term *term,
+                        struct buf *out)
+{
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	for (enum entry_reason reason = 0; reason < REASONS; reason++)
+		if (counts[reason] > 0 && entry_reason(reason)->verdict == verdict)
+			strv_addf(&parts, "%s (%zu)", entry_reason(reason)->text, counts[reason]);
+	text = strv_join(&parts, ", ", ", ");
+	if (parts.count > 0)
+		change_screen_linef(out, term, "%s: %s", entry_verdict_name(verdict), text);
+}
+
 static void add_reasons(const struct entry_list *list, const struct term *term, struct buf *out)
 {
-	_cleanup_strv_ struct strv dead = STRV_INIT;
-	_cleanup_free_ char *text = NULL;
 	size_t counts[REASONS] = { 0 };
 
 	for (size_t i = 0; i < list->count; i++)
@@ -181,17 +193,14 @@ static void add_reasons(const struct entry_list *list, const struct term *term, 
 	for (enum entry_reason reason = 0; reason < REASONS; reason++) {
 		const struct reason_row *row = entry_reason(reason);
 
-		if (counts[reason] > 0 && row->verdict == ENTRY_DEAD)
-			strv_addf(&dead, "%s (%zu)", row->text, counts[reason]);
 		if (counts[reason] == 0 || row->verdict != ENTRY_UNKNOWN)
 			continue;
 		change_screen_linef(out, term, "%zu unknown: %s", counts[reason], row->text);
 		if (row->advice)
 			buf_addf(out, "    if you are sure: %s\n", row->advice);
 	}
-	text = strv_join(&dead, ", ", ", ");
-	if (dead.count > 0)
-		change_screen_linef(out, term, "dead: %s", text);
+	add_verdict(counts, ENTRY_ALIVE, term, out);
+	add_verdict(counts, ENTRY_DEAD, term, out);
 }
 
 void catalog_screen_plan(const struct entry_list *list, bool is_wide, const struct term *term, struct buf *out)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "consul/plan/applications.h"
+#include "consul/plan/reap_idle.h"
 #include "util/mem.h"
 
 void preview_release(struct preview *preview)
@@ -59,6 +60,10 @@ void preview_plan(struct preview *preview, const struct goal *goal, struct promi
 		preview_add_step(step, ret);
 	ret->is_open_ended = preview->last.kind == DECISION_WAIT;
 	ret->is_idle = !preview_has_work(preview);
+	if (goal->kind == GOAL_REAP && ret->is_idle && preview->last.kind == DECISION_DONE) {
+		reap_note_kept_servers(&preview->state, &preview->notes);
+		reap_note_verdict(&preview->state, &preview->notes);
+	}
 }
 
 bool preview_has_work(const struct preview *preview)

@@ -42,6 +42,8 @@ enum entry_reason {
 	REASON_OTHER_CLUSTER,
 	REASON_OTHER_METHOD,
 	REASON_NAMES_NO_POD,
+	REASON_NEVER_EXPIRES,
+	REASON_BEFORE_TTL,
 	REASON_OLDER_POD,
 	REASON_PODS_UNCOUNTED,
 	REASON_ONLY_ADDRESS,
@@ -127,6 +129,7 @@ struct catalog_entry {
 	/* The instance has a passing or warning check that connects to the instance or runs a command. */
 	bool is_probed;
 	bool has_heartbeat;               /* The instance has a TTL check in the state passing or warning. */
+	bool never_expires;               /* The token has no expiration time. */
 	bool is_shared;                   /* The token is global, and the cluster may have other datacenters. */
 
 	enum entry_reason reason;
@@ -146,6 +149,7 @@ struct catalog {
 	struct catalog_node **nodes;
 	size_t node_count;
 	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
+	struct strv limited_methods; /* The auth methods that have a MaxTokenTTL. */
 	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
 	/* Set if the catalog response may omit some instances, for example because ACLs hide them. Holds the reason. */
 	struct err hidden;

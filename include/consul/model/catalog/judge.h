@@ -32,6 +32,7 @@ struct user_word {
 	 * - a node without a live agent, which includes its instances
 	 * - a service, which stands for its failing instances
 	 * - the accessor ID of a token
+	 * - an auth method, which stands for its tokens with REASON_BEFORE_TTL
 	 */
 	struct strv names;
 };

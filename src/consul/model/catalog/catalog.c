@@ -19,6 +19,9 @@ static const struct reason_row reasons[REASONS] = {
 	[REASON_OTHER_METHOD] = { ENTRY_UNKNOWN, "other-method", "the pod was not found, but the auth method may serve another cluster",
 				  "--auth-method NAME or --only-cluster" },
 	[REASON_NAMES_NO_POD] = { ENTRY_UNKNOWN, "names-no-pod", "the token was created by a login that did not identify a pod", BY_NAME },
+	[REASON_NEVER_EXPIRES] = { ENTRY_UNKNOWN, "never-expires", "the token never expires, and its login did not identify a pod", BY_NAME },
+	[REASON_BEFORE_TTL] = { ENTRY_UNKNOWN, "before-ttl", "the token predates its auth method's MaxTokenTTL, so it never expires, and its login did not identify a pod",
+				"--dead AUTH-METHOD" },
 	[REASON_OLDER_POD] = { ENTRY_UNKNOWN, "older-pod", "the token's login identifies only a namespace, and a pod there is old enough to own the token", BY_NAME },
 	[REASON_PODS_UNCOUNTED] = { ENTRY_UNKNOWN, "pods-uncounted", "the token's login identifies only a namespace, and the list of pods in that namespace may be incomplete",
 				    BY_NAME },
@@ -176,6 +179,7 @@ void catalog_release(struct catalog *catalog)
 	free(catalog->nodes);
 	err_release(&catalog->hidden);
 	strv_release(&catalog->own_methods);
+	strv_release(&catalog->limited_methods);
 	strv_release(&catalog->unchecked);
 	for (size_t sign = 0; sign < SIGNS; sign++)
 		strv_release(&catalog->signs[sign]);

@@ -6,7 +6,7 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-#define LOGIN_DESCRIPTION "token created via login: "
+#define LOGIN_DESCRIPTION "token created via login"
 
 /* Returns a copy of the string at path, or NULL if the string is missing or empty. */
 static char *text_at(const cJSON *json, const char *path)
@@ -240,11 +240,14 @@ int catalog_take_token(void *context, const cJSON *json, struct err *err)
 	if (str_is_empty(accessor) || str_is_empty(method) || !description ||
 	    !str_starts_with(description, LOGIN_DESCRIPTION))
 		return 0;
+	/* The metadata follows after ": ", unless the login had none. */
 	description += strlen(LOGIN_DESCRIPTION);
+	description += strspn(description, ": ");
 	meta = json_parse_or_null(description, strlen(description));
 	pod = json_string_at(meta, "pod");
 	slash = pod ? strchr(pod, '/') : NULL;
 	entry = add_entry(catalog, ENTRY_TOKEN, accessor, method);
+	entry->never_expires = !json_string_at(json, "ExpirationTime");
 	if (slash) {
 		_cleanup_free_ char *namespace_name = xstrndup(pod, (size_t)(slash - pod));
 

@@ -228,6 +228,16 @@ static enum entry_reason judge_nameless_token(const struct judge *judge, const s
 	return is_of_here ? REASON_NO_OLDER_POD : REASON_OTHER_METHOD;
 }
 
+/* A global token may come from another datacenter's auth method of the same name, whose MaxTokenTTL is unknown. */
+static enum entry_reason judge_podless_token(const struct judge *judge, const struct catalog_entry *entry)
+{
+	if (!entry->never_expires)
+		return REASON_NAMES_NO_POD;
+	if (!entry->is_shared && strv_contains(&judge->catalog->limited_methods, entry->group))
+		return REASON_BEFORE_TTL;
+	return REASON_NEVER_EXPIRES;
+}
+
 /*
  * Judges a login token. A global token may come from a login in another datacenter, which can have an auth method with
  * the same name as one in this datacenter. For such a token, the method's name does not prove that the pod ran in this
@@ -242,7 +252,8 @@ static enum entry_reason judge_token(const struct judge *judge, const struct cat
 
 	if (entry->pod)
 		return judge_pod(judge, entry, is_of_here, REASON_OTHER_METHOD);
-	return entry->namespace_name ? judge_nameless_token(judge, entry, is_of_here) : REASON_NAMES_NO_POD;
+	return entry->namespace_name ? judge_nameless_token(judge, entry, is_of_here)
+	                             : judge_podless_token(judge, entry);
 }
 
 /* --------------------------------------------------------------------------------------------- by name */
@@ -286,6 +297,29 @@ static bool names_instance(const struct catalog_entry *entry, const char *name)
 	return str_equal(name, entry->group) && entry->is_failing;
 }
 
+static bool names_other_kind(const struct catalog *catalog, const char *name)
+{
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->kind != ENTRY_TOKEN &&
+		    (str_equal(entry->id, name) || str_equal(entry->group, name) || str_equal(entry->node->name, name)))
+			return true;
+	return false;
+}
+
+/* Selects the tokens that predate the MaxTokenTTL of this auth method, unless the user may have meant something else.
+ */
+static void take_method(struct judge *judge, const char *name)
+{
+	if (names_other_kind(judge->catalog, name))
+		return;
+	ARRAY_FOR_EACH (entry, judge->catalog->entries, judge->catalog->count) {
+		if (entry->reason != REASON_BEFORE_TTL || !str_equal(entry->group, name))
+			continue;
+		entry->reason = REASON_NAMED;
+		strv_add_once(&judge->used, name);
+	}
+}
+
 static void take_name(struct judge *judge, const char *name)
 {
 	size_t with_id = 0;
@@ -302,6 +336,7 @@ static void take_name(struct judge *judge, const char *name)
 		entry->reason = REASON_NAMED;
 		strv_add_once(&judge->used, name);
 	}
+	take_method(judge, name);
 }
 
 /* ------------------------------------------------------------------------------------- what follows from it */

@@ -83,7 +83,7 @@ static int read_methods(const struct catalog_request *request, const struct serv
 	if (!root)
 		strv_add(&catalog->unchecked,
 		         "which auth methods belong to this cluster: cannot read configmap/kube-root-ca.crt");
-	for (size_t i = 0; root && i < names->count; i++) {
+	for (size_t i = 0; i < names->count; i++) {
 		_cleanup_free_ char *path = format_url("/v1/acl/auth-method/", names->items[i], "");
 		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
 		_cleanup_json_secret_ cJSON *method = NULL;
@@ -93,6 +93,8 @@ static int read_methods(const struct catalog_request *request, const struct serv
 		method = json_parse_or_null(buf_text(&call.answer), call.answer.len);
 		if (is_own_method(method, json_string_at(root, "data|ca.crt")))
 			strv_add(&catalog->own_methods, names->items[i]);
+		if (!str_is_one_of(json_string_or(method, "MaxTokenTTL", ""), WORDS("", "0s")))
+			strv_add(&catalog->limited_methods, names->items[i]);
 	}
 	return 0;
 }
