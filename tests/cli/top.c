@@ -312,3 +312,49 @@ Test(top, asks_other_servers_for_metrics_and_then_gives_a_plain_reason)
 	cli_assert_says(&all, "cannot report metrics yet");
 	cr_expect_not(cli_says(&all, "NaN"));
 }
+
+/* Adds 1,000 tokens of the auth method. If expiry is not NULL, it is their expiration time. */
+static void add_logins(struct buf *state, const char *method, const char *description, const char *expiry)
+{
+	for (int i = 0; i < 1000; i++)
+		add_record(state, 17,
+		           RUN_ARGV("AuthMethod", method, "Description", description, expiry ? "ExpirationTime" : NULL,
+		                    expiry));
+}
+
+static void run_top(const struct buf *state, struct run_result *ret_result)
+{
+	_cleanup_file_ struct file file = write_archive(state, 0);
+
+	cli_run(NULL, RUN_ARGV("top", file.path), ret_result);
+	cli_assert_exit(ret_result, 0);
+}
+
+Test(top, only_logins_without_a_pod_and_an_expiry_pile_up)
+{
+	_cleanup_buf_ struct buf state = BUF_TEXT;
+	_cleanup_result_ struct run_result harmless, pile;
+
+	buf_adds(&state, START);
+	add_logins(&state, "mesh", "token created via login: {\"pod\":\"shop/web-1\"}", NULL);
+	add_logins(&state, "limited", "token created via login", "later");
+	run_top(&state, &harmless);
+	cr_expect_not(cli_says(&harmless, "never expire"));
+	cli_assert_says(&harmless, "The ACL tokens take the most space. Tokens of deleted pods");
+	add_logins(&state, "ci", "token created via login", NULL);
+	run_top(&state, &pile);
+	cli_assert_says(&pile, "1,000 login tokens of the auth method ci never expire");
+	cli_assert_says(&pile, "MaxTokenTTL");
+	cli_assert_says(&pile, "kubectl consul explain CON664");
+}
+
+Test(top, little_data_needs_no_remedy)
+{
+	_cleanup_buf_ struct buf state = BUF_TEXT;
+	_cleanup_result_ struct run_result result;
+
+	buf_adds(&state, START);
+	add_keys(&state, "web/", 999);
+	run_top(&state, &result);
+	cr_expect_not(cli_says(&result, "explain"));
+}

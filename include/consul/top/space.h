@@ -34,6 +34,7 @@ struct space {
 	struct tally services;      /* instances and their bytes, by service name */
 	struct tally check_outputs; /* the size of each health check's output, by "NODE/CHECK" */
 	struct tally auth_methods;  /* tokens and their bytes, by auth method; "" for tokens that no login created */
+	struct tally lasting_logins; /* the tokens that never expire and name no pod, by auth method */
 	struct measure vault_leases, vault_tokens; /* the keys of Vault's leases and tokens, recognized by their paths */
 	/* True once the main snapshot has been read. Further records come from the earlier snapshot in a comparison. */
 	bool has_first;

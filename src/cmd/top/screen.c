@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "consul/top/remedy.h"
 #include "consul/top/source.h"
 #include "util/format.h"
 
@@ -11,19 +12,58 @@ enum {
 	WIDE_ROWS = 20,  /* the number of names in each list with -o wide */
 };
 
+static void add_page(const struct top_screen *screen, struct buf *notes)
+{
+	_cleanup_free_ char *command =
+	    printed_text(cluster_state_target(&screen->report->state), "kubectl consul explain top");
+
+	buf_addf(notes, "  %s\n", command);
+}
+
 static void add_vault_advice(const struct top_screen *screen, struct buf *notes)
 {
 	const struct space *space = &screen->report->space;
 	_cleanup_free_ char *leases = top_count_text(space->vault_leases.now.count);
 	_cleanup_free_ char *tokens = top_count_text(space->vault_tokens.now.count);
-	_cleanup_free_ char *command =
-	    printed_text(cluster_state_target(&screen->report->state), "kubectl consul explain top");
 
 	cmd_add_linef(notes, screen->term, "",
 	              "The key names suggest that Vault stores %s lease%s and %s token%s here. Shorten their TTLs and "
 	              "revoke them in Vault, not in Consul. For details, run:",
 	              leases, PLURAL(space->vault_leases.now.count), tokens, PLURAL(space->vault_tokens.now.count));
+	add_page(screen, notes);
+}
+
+static void add_login_advice(const struct top_screen *screen, const struct tally_entry *pile, struct buf *notes)
+{
+	_cleanup_free_ char *count = top_count_text(pile->measure.now.count);
+	_cleanup_free_ char *method = term_visible(screen->term, pile->name);
+	_cleanup_free_ char *command =
+	    printed_text(cluster_state_target(&screen->report->state), "kubectl consul explain CON664");
+
+	cmd_add_linef(notes, screen->term, "",
+	              "%s login tokens of the auth method %s never expire. To stop the growth, make the program log "
+	              "out, or set the method's MaxTokenTTL. For the steps, and to delete the old tokens, run:",
+	              count, method);
 	buf_addf(notes, "  %s\n", command);
+}
+
+/* The advice for Vault and for login tokens replaces the general remedy for keys and tokens. */
+static void add_remedies(const struct top_screen *screen, struct buf *notes)
+{
+	const struct space *space = &screen->report->space;
+	const struct tally_entry *pile = space_token_pile(space);
+	const bool has_vault = space_is_filled_by_vault(space);
+	const int kind = space_dominant_kind(space);
+
+	if (has_vault)
+		add_vault_advice(screen, notes);
+	if (pile)
+		add_login_advice(screen, pile, notes);
+	if (kind < 0 || (kind == SNAPSHOT_KEYS && has_vault) || (kind == SNAPSHOT_TOKENS && pile))
+		return;
+	cmd_add_linef(notes, screen->term, "", "The %s %s. %s For details, run:", space_kind_name(kind),
+	              screen->report->old_name ? "have grown most" : "take the most space", space_kind_remedy(kind));
+	add_page(screen, notes);
 }
 
 /*
@@ -97,8 +137,8 @@ static void add_notes(const struct top_screen *screen)
 	const struct top_report *report = screen->report;
 	_cleanup_buf_ struct buf notes = BUF_TEXT;
 
-	if (report->source != TOP_NO_DATA && space_is_filled_by_vault(&report->space))
-		add_vault_advice(screen, &notes);
+	if (report->source != TOP_NO_DATA)
+		add_remedies(screen, &notes);
 	add_fresh_advice(screen, &notes);
 	add_health_advice(screen, &notes);
 	for (size_t i = 0; i < report->gaps.count; i++) {

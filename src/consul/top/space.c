@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "consul/model/inventory/login_tokens.h"
 #include "util/mem.h"
 
 /* These are values of Consul's structs.MessageType. The last one is the newest type in Consul 1.14. */
@@ -46,6 +47,7 @@ void space_release(struct space *space)
 	tally_release(&space->services);
 	tally_release(&space->check_outputs);
 	tally_release(&space->auth_methods);
+	tally_release(&space->lasting_logins);
 	*space = (struct space){ 0 };
 }
 
@@ -130,8 +132,12 @@ static void measure_check(struct space *space, const struct snapshot_record *rec
 static void measure_token(struct space *space, const struct snapshot_record *record)
 {
 	_cleanup_free_ char *method = msgpack_text(msgpack_member(record->value, "AuthMethod"));
+	_cleanup_free_ char *description = msgpack_text(msgpack_member(record->value, "Description"));
+	const bool expires = msgpack_is_set(msgpack_member(record->value, "ExpirationTime"));
 
 	add_named(space, &space->auth_methods, method, record->bytes);
+	if (*method && !expires && login_is_podless(description))
+		add_named(space, &space->lasting_logins, method, record->bytes);
 }
 
 static int kind_of(const struct snapshot_record *record)
@@ -192,6 +198,7 @@ void space_end_snapshot(struct space *space, const struct snapshot_info *info)
 	tally_finish(&space->services);
 	tally_finish(&space->check_outputs);
 	tally_finish(&space->auth_methods);
+	tally_finish(&space->lasting_logins);
 	space->has_first = true;
 }
 
@@ -200,6 +207,7 @@ void space_rank(struct space *space)
 	tally_rank(&space->services);
 	tally_rank(&space->check_outputs);
 	tally_rank(&space->auth_methods);
+	tally_rank(&space->lasting_logins);
 }
 
 bool space_is_filled_by_vault(const struct space *space)

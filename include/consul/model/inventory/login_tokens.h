@@ -14,10 +14,14 @@
 
 #include "consul/model/inventory/inventory.h"
 
+/* This many tokens of one auth method that never expire and name no pod are reported as piling up. */
+enum { LOGIN_TOKENS_PILE = 1000 };
+
 struct login_token {
 	char *accessor;
 	char *owner;     /* "NAMESPACE/POD" of the pod that logged in. Unknown parts are empty, as in "shop/" or "/". */
 	char *component; /* The "component" field of the login's metadata, which names a part of the chart, or NULL. */
+	char *lasting_method; /* The auth method, if the token never expires and names no pod or namespace. Otherwise NULL. */
 	int64_t created_at; /* 0 if it is not known */
 };
 
@@ -26,6 +30,9 @@ struct login_tokens {
 	struct login_token *items;
 	size_t count;
 };
+
+/* Returns whether a token with this description comes from a login that named no pod, namespace or gateway. */
+bool login_is_podless(const char *description);
 
 /* Adds an item of /v1/acl/tokens, if it comes from a login. */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json);

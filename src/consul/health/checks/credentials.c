@@ -1,6 +1,7 @@
 /*
  * Findings 645 to 648 report clients that have lost their ACL token, or that cannot get a token or a mesh certificate.
  * Findings 658, 659 and 663 report tokens that differ from the record of access.
+ * Finding 664 reports login tokens that pile up.
  */
 #include "consul/health/evidence/log_quotes.h"
 
@@ -338,12 +339,41 @@ static void check_trust_domain(struct diagnosis *diagnosis)
 		remedy_request(diagnosis, ADVICE_RESTART, finding);
 }
 
+static size_t count_lasting(const struct login_tokens *tokens, const char *method)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		count += str_equal(token->lasting_method, method);
+	return count;
+}
+
+static void check_token_piles(struct diagnosis *diagnosis)
+{
+	const struct login_tokens *tokens = &diagnosis->state->diagnostics.tokens.logins;
+	_cleanup_strv_ struct strv methods = STRV_INIT;
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		if (!str_is_empty(token->lasting_method))
+			strv_add_once(&methods, token->lasting_method);
+	ARRAY_FOR_EACH (method, methods.items, methods.count) {
+		const size_t count = count_lasting(tokens, *method);
+		struct finding *finding;
+
+		if (count < LOGIN_TOKENS_PILE)
+			continue;
+		finding = diagnosis_add(diagnosis, FINDING_LOGIN_TOKENS_PILE_UP, NULL,
+		                        "%zu login tokens of the auth method %s never expire", count, *method);
+		finding_guess(finding, "a program logs in repeatedly and does not log out, and the auth method had no "
+		                       "MaxTokenTTL when it issued these tokens");
+		finding->space_command = printed_text(finding->target, "kubectl consul top {set}");
+		remedy_explain(finding);
+	}
+}
+
 const struct diagnosis_check credential_checks[] = {
-	{ .cluster = check_trust_domain },
-	{ .cluster = check_logins },
-	{ .cluster = check_secret_tokens },
-	{ .cluster = check_agent_secret },
-	{ .cluster = check_login_tokens },
-	{ .cluster = check_record },
-	{ 0 },
+	{ .cluster = check_trust_domain },  { .cluster = check_logins },
+	{ .cluster = check_secret_tokens }, { .cluster = check_agent_secret },
+	{ .cluster = check_login_tokens },  { .cluster = check_record },
+	{ .cluster = check_token_piles },   { 0 },
 };

@@ -53,14 +53,25 @@ static struct login_token *add_token(struct login_tokens *tokens, const char *ac
 	return token;
 }
 
+bool login_is_podless(const char *description)
+{
+	_cleanup_(login_tokens_release) struct login_tokens tokens = { 0 };
+	const struct login_token *token = add_token(&tokens, "any", description);
+
+	return token && str_equal(token->owner, "/");
+}
+
 /* A token without the field AuthMethod is accepted too, because earlier releases recreated login tokens without it. */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json)
 {
 	struct login_token *token =
 	    add_token(tokens, json_string_at(json, "AccessorID"), json_string_at(json, "Description"));
 
-	if (token)
-		token->created_at = json_time_at(json, "CreateTime");
+	if (!token)
+		return;
+	token->created_at = json_time_at(json, "CreateTime");
+	if (str_equal(token->owner, "/") && !json_string_at(json, "ExpirationTime"))
+		token->lasting_method = xstrdup_null(json_string_at(json, "AuthMethod"));
 }
 
 static int compare_tokens(const void *a, const void *b)
@@ -82,6 +93,7 @@ void login_tokens_release(struct login_tokens *tokens)
 		free(token->accessor);
 		free(token->owner);
 		free(token->component);
+		free(token->lasting_method);
 	}
 	free(tokens->items);
 	*tokens = (struct login_tokens){ 0 };

@@ -302,9 +302,9 @@ int token_holders_read(struct kube_client *client, const struct access *access, 
 		return -1;
 	if (read_record(&check, state, err) < 0 && note_failure(holders, err) < 0)
 		return -1;
-	if (check.stored_count == 0 && !check.record && !has_logins(&state->inventory))
-		return 0;
 	if (check.server->view.via != VIA_TUNNEL) {
+		if (check.stored_count == 0 && !check.record && !has_logins(&state->inventory))
+			return 0;
 		err_set(err, ERR_FAILED, "this check needs port forwarding");
 		return note_failure(holders, err);
 	}

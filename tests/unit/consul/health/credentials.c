@@ -419,3 +419,29 @@ Test(credentials, advises_to_detach_only_what_lets_the_anonymous_token_write)
 			cr_expect(str_ends_with(finding->command, row->advice), "%s", finding->command);
 	}
 }
+
+static void add_logins(size_t count, const char *method, const char *description, const char *expiry)
+{
+	_cleanup_json_ cJSON *token =
+	    json_object("AccessorID", json_string("accessor"), "AuthMethod", json_string(method), "Description",
+	                json_string(description), "ExpirationTime", json_string(expiry), NULL);
+
+	for (size_t i = 0; i < count; i++)
+		login_tokens_take(logins, token);
+}
+
+Test(credentials, many_logins_without_a_pod_and_an_expiry_lead_to_top)
+{
+	const struct finding *finding;
+
+	add_logins(LOGIN_TOKENS_PILE, "mesh", "token created via login: {\"pod\":\"shop/web-1\"}", NULL);
+	add_logins(LOGIN_TOKENS_PILE, "limited", "token created via login", "2099-01-01T00:00:00Z");
+	add_logins(LOGIN_TOKENS_PILE - 1, "ci", "token created via login", NULL);
+	cr_expect_null(find("login-tokens-pile-up"));
+	add_logins(1, "ci", "token created via login", NULL);
+	finding = find("login-tokens-pile-up");
+	cr_assert_not_null(finding);
+	cr_expect_str_eq(finding->message, "1000 login tokens of the auth method ci never expire");
+	cr_expect_str_eq(finding->space_command, "kubectl consul top -n ns");
+	cr_expect_eq(assessment.verdict, VERDICT_HEALTHY);
+}
