@@ -59,9 +59,21 @@ bool acl_denial_is_local(const struct diagnosis *diagnosis)
 	       diagnosis->state->token.source != TOKEN_NONE && acl_denial_is_unknown_token(diagnosis);
 }
 
+/* Consul names this accessor if it cannot ask the primary datacenter about a token (agent/consul/acl.go). */
+static bool lacks_primary(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct err *err = permission_error_first(&info->server->view);
+
+		if (err && strstr(err->message, "primary-dc-down"))
+			return true;
+	}
+	return false;
+}
+
 bool acl_denial_is_fault(const struct diagnosis *diagnosis)
 {
-	if (diagnosis->state->token.source == TOKEN_FOUND)
+	if (diagnosis->state->token.source == TOKEN_FOUND || lacks_primary(diagnosis))
 		return true;
 	return acl_denial_is_half_enabled(diagnosis) || acl_denial_is_local(diagnosis);
 }
@@ -158,6 +170,8 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
 	const struct server *leader = diagnosis->assessment->leader;
 
+	if (lacks_primary(diagnosis))
+		return xstrdup("the servers cannot reach the primary datacenter, which verifies their tokens");
 	if (acl_denial_is_half_enabled(diagnosis))
 		return xasprintf("the leader, %s, runs without ACLs, so it has not created any token", leader->name);
 	if (acl_denial_lacks_leader(diagnosis))
@@ -200,7 +214,7 @@ enum cure_id acl_denial_cure(const struct diagnosis *diagnosis)
 	const enum token_source source = diagnosis->state->token.source;
 
 	if (acl_denial_is_half_enabled(diagnosis) || acl_denial_lacks_leader(diagnosis) ||
-	    acl_denial_is_local(diagnosis))
+	    acl_denial_is_local(diagnosis) || lacks_primary(diagnosis))
 		return CURE_ACL_TOKEN_UNVERIFIED;
 	return source == TOKEN_FOUND || acl_denial_is_unknown_token(diagnosis) ? CURE_ACL_TOKEN_UNKNOWN
 	                                                                       : CURE_ACL_TOKEN_NEEDED;

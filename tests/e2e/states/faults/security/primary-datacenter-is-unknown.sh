@@ -5,7 +5,8 @@
 # shellcheck disable=SC2154,SC2034
 
 cause=CON204
-says=(3 'CON204 .* seen .*(No path to datacenter|no path was found)' 'next kubectl consul explain acl-token-needed')
+says=(3 'degraded CON204 .* cause the servers cannot reach the primary datacenter'
+	'seen .*(No path to datacenter|no path was found)' 'next kubectl consul explain acl-token-unverified')
 
 # Without the service mesh: its CA may fail to start in a former secondary, which is another fault.
 apply_with_primary() { # DATACENTER [ACL-SETTINGS]
