@@ -38,7 +38,7 @@ check 'the workloads are created' start_all
 # ------------------------------------------------------------------------------------------ the anonymous token
 allow_anonymous other >/dev/null
 check 'one denied pod fails --fail-on=clients' until_true 300 clients_exit 3
-expect 'health names the workload and the first error' 3 'CON605 requests from deployment/shop' 'have failed since'
+expect 'health names the workload and the first error' 3 'CON605 requests from deployment/shop' 'have failed (at least )?since'
 expect_soon '--from names the anonymous token and the finding' shop 3 '^token +failed .*anonymous token lacks' 'CON605'
 check "the cure's command runs" from_cure app-anonymous 'token update' s/POLICY/public/
 check 'the attached policy lets the application read' until_true 120 last_logged shop value
