@@ -15,6 +15,7 @@
 #include <zlib.h>
 
 #include "cli.h"
+#include "consul/health/finding.h"
 #include "support/replay.h"
 #include "util/file.h"
 #include "util/json.h"
@@ -103,19 +104,53 @@ static void run_health(const struct state *state, const char *part, const char *
 	                    mismatches, state->name);
 }
 
+static bool only_displays(const char *command)
+{
+	static const char *const starts[] = { "kubectl describe ", "kubectl get ", "kubectl logs ",
+		                              "kubectl consul logs ", "kubectl consul explain " };
+
+	for (size_t i = 0; i < ARRAY_SIZE(starts); i++)
+		if (str_starts_with(command, starts[i]))
+			return !strchr(command, '|');
+	return false;
+}
+
+/* A cause needs a command that does more than display something, or a text that is about that cause. */
+static void expect_no_dead_end(const struct state *state, const cJSON *finding)
+{
+	const char *cause = json_string_at(finding, "cause"), *command = json_string_at(finding, "command");
+	const struct finding_kind *kind = finding_kind_find(json_string_at(finding, "code"));
+
+	if (!cause || json_get(finding, "consequenceOf") || json_get(finding, "obstacle"))
+		return;
+	if (json_get(finding, "cureTopic") || (kind->classes & CLASS_ONE_CURE))
+		return;
+	cr_expect(command && !only_displays(command), "%s: %s has no cure for this cause: %s", state->name, kind->code,
+	          cause);
+}
+
 /* The findings must be the same as on the real cluster, and in the same order. */
 static void assert_findings(const struct state *state, const char *part, int exit_code)
 {
 	const char *recorded = json_string_at(json_get(state->recording, part), "findings");
 	_cleanup_(run_result_release) struct run_result result;
+	_cleanup_strv_ struct strv codes = STRV_INIT;
+	_cleanup_json_ cJSON *report = NULL;
+	_cleanup_free_ char *found = NULL;
 
 	cr_assert_not_null(recorded, "%s: the recording has no part \"%s\"\n" RECORD_AGAIN, state->name, part,
 	                   state->name);
-	run_health(state, part, "jsonpath={.findings[*].code}", &result);
-	cr_assert_str_eq(result.output, recorded,
+	run_health(state, part, "json", &result);
+	report = cJSON_Parse(result.output);
+	JSON_FOR_EACH (finding, json_get(report, "findings")) {
+		strv_add(&codes, json_string_at(finding, "code"));
+		expect_no_dead_end(state, finding);
+	}
+	found = strv_join(&codes, " ", " ");
+	cr_assert_str_eq(found, recorded,
 	                 "%s (%s): the findings are \"%s\", not \"%s\". If that is intended, edit " RECORDINGS
 	                 "%s.yaml\n%s",
-	                 state->name, part, result.output, recorded, state->name, result.error_output);
+	                 state->name, part, found, recorded, state->name, result.error_output);
 	cr_assert_eq(result.exit_code, exit_code, "%s (%s): exit code %d", state->name, part, result.exit_code);
 }
 

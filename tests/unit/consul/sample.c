@@ -454,12 +454,42 @@ void sample_never_ran(struct cluster_state *snapshot, size_t server, const char 
 	replace_string(&pod->unscheduled_message, xstrdup("0/1 nodes are available"));
 }
 
+/* A command that only displays something is no cure, even if the check has not marked it as a lookup. */
+static bool fixes_or_waits(const struct finding *finding)
+{
+	const char *command = finding->command;
+
+	if (!command)
+		return false;
+	if (str_starts_with(command, "kubectl consul health --wait"))
+		return true;
+	if (str_starts_with(command, "kubectl get ") && !strchr(command, '|'))
+		return false;
+	return !finding->is_lookup;
+}
+
+/* Returns whether the screen shows a cause, but neither a command that fixes it nor a text that is about that cause. */
+static bool is_dead_end(const struct finding *finding)
+{
+	if (!finding->cause || finding->cause_id || finding->obstacle || fixes_or_waits(finding))
+		return false;
+	return !finding->cure && !finding_has_class(finding, CLASS_ONE_CURE);
+}
+
+static void expect_no_dead_end(const struct assessment *assessment)
+{
+	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count)
+		cr_expect(!is_dead_end(finding), "%s has no cure for this cause: %s", finding->kind->code,
+		          finding->cause);
+}
+
 char *sample_judge(const struct cluster_state *snapshot)
 {
 	struct assessment assessment;
 	struct buf out = BUF_TEXT;
 
 	advice_assess(snapshot, &assessment);
+	expect_no_dead_end(&assessment);
 	buf_adds(&out, verdict_name(assessment.verdict));
 	for (size_t i = 0; i < assessment.findings.count; i++) {
 		const struct finding *finding = &assessment.findings.items[i];
@@ -490,6 +520,7 @@ void sample_expect(struct cluster_state *snapshot, const char *judgement)
 
 const struct finding *sample_finding(const struct assessment *assessment, const char *name)
 {
+	expect_no_dead_end(assessment);
 	for (size_t i = 0; i < assessment->findings.count; i++)
 		if (str_equal(assessment->findings.items[i].kind->name, name))
 			return &assessment->findings.items[i];
