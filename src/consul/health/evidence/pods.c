@@ -280,10 +280,15 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	if (!words || !finding_is(finding, FINDING_POD_CRASHING) || finding_has_cure(finding))
 		return;
 	group_add(&group, info);
-	if (sign && sign->log_error == LOG_ERROR_FULL)
+	if (sign && sign->log_error == LOG_ERROR_FULL) {
+		finding_set_cure(finding, CURE_VOLUME_FULL);
 		remedy_volumes(diagnosis, &group, finding);
-	else if (strstr(words, directory) && !strstr(words, "read-only") && !has_other_template(diagnosis, info) &&
-	         remedy_replace(diagnosis, info, finding))
+		return;
+	}
+	if (!strstr(words, directory) || strstr(words, "read-only") || has_other_template(diagnosis, info))
+		return;
+	finding_set_cure(finding, CURE_DATA_FILES);
+	if (remedy_replace(diagnosis, info, finding))
 		finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
 }
 
