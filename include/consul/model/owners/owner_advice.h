@@ -121,6 +121,12 @@ bool owner_takes_helm(const struct cluster_state *state);
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
 /*
+ * Returns false if the previous Helm revision was not deployed either. A rollback to it would apply failed values, and
+ * a rollback past it could downgrade Consul, so owner_advice_back then only lists the revisions.
+ */
+bool owner_knows_way_back(const struct cluster_state *state);
+
+/*
  * Adds a line that explains how to pause Argo CD or Flux. Adds nothing for Helm, which acts only when the user runs it.
  */
 void owner_advice_pause(const struct owner *owner, struct strv *lines);

@@ -44,7 +44,7 @@ static void explain_pending(const struct diagnosis *diagnosis, struct finding *f
 static bool servers_have_fault(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_FINDING (other, diagnosis)
-		if (other->kind->severity >= SEVERITY_DEGRADED && !finding_is(other, FINDING_ACL_DENIED))
+		if (finding_severity(other) >= SEVERITY_DEGRADED && !finding_is(other, FINDING_ACL_DENIED))
 			return true;
 	return false;
 }

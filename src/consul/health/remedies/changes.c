@@ -133,6 +133,8 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 		finding_set_advice(finding, (struct advice){ .kind = ADVICE_ROLLBACK });
 		return;
 	}
+	if (!by_hand && !owner_knows_way_back(state))
+		return; /* The finding about the release has the next step. */
 	if (state->owner.kind != OWNER_NONE && !by_hand)
 		back = owner_advice_back(state, NULL);
 	else if (!change->is_of_spec && !(change->effects & AFFECTS_NETWORK))

@@ -377,6 +377,14 @@ void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct 
 	          major, minor, line, image);
 }
 
+bool owner_knows_way_back(const struct cluster_state *state)
+{
+	const struct release_state *release = &state->release;
+
+	return !release_is_unfinished(release) ||
+	       (release->revision > 1 && release->deployed_revision == release->revision - 1);
+}
+
 char *owner_advice_back(const struct cluster_state *state, const char *image)
 {
 	_cleanup_free_ char *values =
@@ -386,10 +394,8 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 
 	if (command)
 		return command;
-	/* By default, Helm returns to the previous revision, even if that one has failed too. */
-	if (release && release_is_unfinished(&state->release) && state->release.deployed_revision > 0)
-		return printed_text(cluster_state_target(state), "helm rollback %s %" PRId64 " {helm}", release,
-		                    state->release.deployed_revision);
+	if (release && !owner_knows_way_back(state))
+		return printed_text(cluster_state_target(state), "helm history %s {helm}", release);
 	if (release)
 		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
 	return printed_text(cluster_state_target(state), "kubectl consul explain helm");

@@ -118,12 +118,21 @@ static const struct chart_product *find_product(const struct cluster_state *stat
 	return NULL;
 }
 
+#define FIRST_POD_S 60 /* Kubernetes creates a PVC and its first pod within this time. */
+
 static bool has_started(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->has_pod && !str_equal(server->pod.phase, "Pending"))
 			return true;
-	/* All pods can have been replaced since. Only a first installation shows that no server has ever run. */
+	/* All pods can have been replaced since. Only the first pods of a first installation have never run. */
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
+		const struct server *server =
+		    cluster_state_server_by_name(state, cluster_state_claim_pod(state, claim->name));
+
+		if (server && server->has_pod && server->pod.created_at - claim->created_at > FIRST_POD_S)
+			return true;
+	}
 	return !release_is_unfinished(&state->release) || state->release.deployed_revision > 0;
 }
 

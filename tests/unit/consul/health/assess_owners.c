@@ -189,8 +189,37 @@ Test(assess_owners, other_upgrades_wait_unless_they_can_repair_the_servers)
 		advice = owner_advice(&state, "a=b", "a");
 		back = owner_advice_back(&state, NULL);
 		cr_expect_str_eq(advice, row->advice);
-		cr_expect_str_eq(back, "helm rollback m 9 -n ns");
+		cr_expect_str_eq(back, "helm rollback m -n ns");
 	}
+}
+
+Test(assess_owners, does_not_roll_back_to_or_past_another_failed_revision)
+{
+	_cleanup_state_ struct cluster_state state;
+	_cleanup_free_ char *back = NULL;
+
+	set_scene(&state, &(struct scene){ .description = TIMEOUT });
+	state.release.deployed_revision = state.release.revision - 2;
+	back = owner_advice_back(&state, NULL);
+	cr_expect_str_eq(back, "helm history m -n ns");
+}
+
+Test(assess_owners, a_pod_that_is_newer_than_its_volume_shows_that_a_key_may_be_in_use)
+{
+	_cleanup_state_ struct cluster_state state;
+	_cleanup_free_ char *name = NULL;
+
+	set_scene(&state, &(struct scene){ .description = TIMEOUT });
+	state.release.deployed_revision = 0;
+	ARRAY_FOR_EACH (server, state.servers, state.server_count) {
+		replace_string(&server->pod.phase, xstrdup("Pending"));
+		server->pod.created_at = state.taken_at;
+	}
+	name = xasprintf("data-%s", state.servers[0].name);
+	sample_add_claim(&state, name, 1);
+	cr_expect_not(producers_would_replace_key(&state, "secret/m-ca-cert"));
+	state.claims[0].created_at -= 3600;
+	cr_expect(producers_would_replace_key(&state, "secret/m-ca-cert"));
 }
 
 static void miss(struct cluster_state *state, const char *object)
