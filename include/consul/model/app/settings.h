@@ -17,6 +17,7 @@ struct app_settings {
 	struct fact is_complete; /* Unknown if the program may have other settings than the following ones. */
 	bool mentions_consul;    /* A command, variable or ConfigMap of the pod has the word "consul". */
 	bool reads_metrics;      /* One of those has the path of the agent's metrics. */
+	bool mentions_prometheus;
 	bool is_guess;           /* The plugin does not know the name of the address setting. */
 
 	struct kube_value address; /* Unset if the pod spec contains no address. */

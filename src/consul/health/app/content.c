@@ -69,6 +69,13 @@ static void weigh_errors_beside_requests(const struct judge *judge)
 		           errors->logger, errors->words);
 }
 
+/* A single pod of a workload can be the standby of another pod, which was not watched. */
+static bool is_one_of_several(const struct app *app)
+{
+	return str_equal(json_string_at(app->workload, "kind"), "Pod") &&
+	       json_first(json_at(app->workload, "metadata.ownerReferences"));
+}
+
 static bool judge_lock(const struct judge *judge)
 {
 	const struct app_watch *watch = &judge->first->watch;
@@ -77,7 +84,7 @@ static bool judge_lock(const struct judge *judge)
 	    lock->path && watch->count > 0 && app_watch_count_contenders(watch, lock->path) == watch->count;
 	_cleanup_free_ char *key = NULL;
 
-	if (!lock->path)
+	if (!lock->path || is_one_of_several(judge->app))
 		return false;
 	/* The session of `consul lock` always has a TTL. */
 	if (!do_all_try && (lock->expires || (!str_ends_with(lock->key, "/.lock") && !all_pods_log_errors(judge))))

@@ -134,26 +134,43 @@ static bool may_be_client(const struct judge *judge, const char *name)
 	return text && strstr(text, name);
 }
 
-/* Consul's CLI and Go library take the token from the variable next to CONSUL_HTTP_ADDR. */
+/* Returns whether present_grants has all of the token's permissions. */
+static bool has_only_policies(const cJSON *token)
+{
+	static const char *const others[] = { "Roles", "ServiceIdentities", "NodeIdentities", "TemplatedPolicies" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		if (json_first(json_get(token, others[i])))
+			return false;
+	return token != NULL;
+}
+
+/*
+ * A token does not inherit the anonymous token's permissions, so the new one gets those policies. Consul's CLI and Go
+ * library take the token from the variable next to CONSUL_HTTP_ADDR.
+ */
 static void advise_own_token(const struct judge *judge, const struct app_line *line)
 {
 	const struct app *app = judge->app;
 	const bool writes = str_equal(line->access, "write");
 	_cleanup_free_ char *name = xstrndup(app->reference.name, strcspn(app->reference.name, "."));
-	_cleanup_free_ char *secret = client_secret_app_name(judge->state->set.name, name), *key = NULL;
+	_cleanup_free_ char *secret = client_secret_app_name(judge->state->set.name, name), *options = NULL;
+	_cleanup_(grants_release) struct grants grants = present_grants(app);
 
 	if (!str_equal(line->resource, "key") || !is_usable_name(line->segment) || strchr(line->segment, '<') ||
-	    may_be_client(judge, name)) {
+	    may_be_client(judge, name) || !has_only_policies(app->token.json)) {
 		next_client_app(judge, &app->settings.token);
 		return;
 	}
-	key = shell_quote(line->segment);
+	strv_add_once(&grants.of[writes ? GRANT_WRITE : GRANT_READ], line->segment);
+	options = grants_text(&grants, &(struct grants){ 0 });
 	step_cause(judge,
-	           "The following commands give the application its own token for the keys that start with %s. If it "
+	           "The following commands give the application its own token, with its present access and the keys "
+	           "that start with %s. If it "
 	           "needs more keys, shorten the prefix.",
 	           line->segment);
-	step_next(judge, judge->servers, "kubectl consul client app %s --to-namespace %s %s %s {set}", name,
-	          app->reference.namespace_name, writes ? "--write-prefix" : "--read-prefix", key);
+	step_next(judge, judge->servers, "kubectl consul client app %s --to-namespace %s%s {set}", name,
+	          app->reference.namespace_name, options);
 	if (app->reference.kind->can_restart && app->settings.address.is_variable &&
 	    str_equal(app->settings.address.name, "CONSUL_HTTP_ADDR") &&
 	    cJSON_GetArraySize(json_at(app->workload, "spec.template.spec.containers")) == 1)

@@ -131,6 +131,12 @@ static void take_prefix(const char *word, struct strv *prefixes)
 		strv_add_once(prefixes, prefix);
 }
 
+static void take_metrics_word(const char *word, struct app_settings *settings)
+{
+	settings->reads_metrics |= strstr(word, API_METRICS_PATH) != NULL;
+	settings->mentions_prometheus |= strstr(word, "prometheus") != NULL;
+}
+
 static void search_config_maps(const struct kube_contents *objects, struct app_settings *settings)
 {
 	static const char separators[] = " \t\r\n\"',;";
@@ -141,7 +147,7 @@ static void search_config_maps(const struct kube_contents *objects, struct app_s
 				_cleanup_free_ char *word = xstrndup(at, strcspn(at, separators));
 
 				settings->mentions_consul |= text_mentions_consul(word);
-				settings->reads_metrics |= strstr(word, API_METRICS_PATH) != NULL;
+				take_metrics_word(word, settings);
 				take_prefix(word, &settings->prefixes);
 				at += strlen(word);
 			}
@@ -158,7 +164,7 @@ void app_guess_address_in_commands(const struct kube_spec *spec, struct app_sett
 	}
 	ARRAY_FOR_EACH (word, words.items, words.count) {
 		settings->mentions_consul |= text_mentions_consul(*word);
-		settings->reads_metrics |= strstr(*word, API_METRICS_PATH) != NULL;
+		take_metrics_word(*word, settings);
 		take_prefix(*word, &settings->prefixes);
 		if (settings->host || fact_is_yes(settings->address.is_set) || !take_url(*word, settings))
 			continue;

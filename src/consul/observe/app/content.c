@@ -116,8 +116,9 @@ static int read_metrics(const struct app_observer *observer, const struct sample
 	const char *name = total.agent ? total.agent : json_string_at(app->route.pod, "metadata.name");
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = API_METRICS_PATH "?format=prometheus");
 	_cleanup_(app_response_release) struct app_response response = { 0 };
+	const bool may_scrape = app->settings.reads_metrics && app->settings.mentions_prometheus;
 
-	if (!total.scrapes && (!app->settings.reads_metrics || total.succeeded > 0))
+	if (!total.scrapes && (!may_scrape || total.succeeded > 0))
 		return 0;
 	ARRAY_FOR_EACH (agent, sampler->agents, sampler->count) {
 		if (call.server || err_is_set(&agent->err) || (name && !str_equal(agent->target.name, name)))

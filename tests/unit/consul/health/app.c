@@ -1405,7 +1405,9 @@ Test(app, an_unknown_error_does_not_excuse_a_critical_check)
 Test(app, fails_only_if_every_pod_tries_a_lock_whose_session_never_expires)
 {
 	SCENE(.spec = ENV(TO_SERVERS));
+	_cleanup_json_ cJSON *standby = parsed_yaml("{kind: Pod, metadata: {ownerReferences: [{kind: ReplicaSet}]}}");
 	struct app_watch *watch = &scene->app.watch;
+	cJSON *workload;
 
 	watch_request(scene, OWN, "PUT /v1/kv/shop/leader?acquire=own&flags=1", NULL);
 	cr_expect(app_watch_has_session(watch, "own"));
@@ -1418,6 +1420,10 @@ Test(app, fails_only_if_every_pod_tries_a_lock_whose_session_never_expires)
 	watch->content.lock.expires = true;
 	expect_step(scene, APP_POD, APP_WARNING, "Session old on node consul-0");
 	watch->content.lock.expires = false;
+	workload = scene->app.workload;
+	scene->app.workload = standby;
+	expect_step(scene, APP_POD, APP_OK, "is ready");
+	scene->app.workload = workload;
 	ARRAY_PUSH(watch->pods, watch->count)->pod = scene->app.pod;
 	expect_step(scene, APP_POD, APP_OK, "is ready");
 }
@@ -1455,7 +1461,7 @@ Test(app, names_the_anonymous_token_and_gives_the_application_its_own)
 	            "' lacks permission 'key:read' on \"shop/key\")");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "the anonymous token lacks the permission 'key:read'");
 	expect_step(scene, APP_TOKEN, APP_FAILED,
-	            "client app shop --to-namespace shop --read-prefix shop/key -n consul");
+	            "client app shop --to-namespace shop --read-prefix shop/key --policy p -n consul");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "The errors have occurred at least since");
 }
 
