@@ -47,7 +47,7 @@ AFTER = re.compile(
 
 # Where printf's arguments are not just a name: what stands for them, once for each way to fill them in.
 ARGUMENTS = {
-    "kubectl consul client app %s --to-namespace %s %s %s": [("web", NAME, "--read-prefix", "app/"), ("web", NAME, "--write-prefix", "app/")],
+    "kubectl consul client app %s --to-namespace %s%s": [("web", NAME, " --read-prefix app/"), ("web", NAME, " --write-prefix app/")],
     "kubectl set env %s --from=secret/%s": [("statefulset/" + NAME, NAME)],
     "to delete the old PVCs and add the servers": [("5", "", ""), ("4", " --force", "")],
     "kubectl logs %s {namespace}%s%s%s": [(NAME, " -c ", NAME, " --previous")],

@@ -207,7 +207,6 @@ Test(assess_owners, does_not_roll_back_to_or_past_another_failed_revision)
 Test(assess_owners, a_pod_that_is_newer_than_its_volume_shows_that_a_key_may_be_in_use)
 {
 	_cleanup_state_ struct cluster_state state;
-	_cleanup_free_ char *name = NULL;
 
 	set_scene(&state, &(struct scene){ .description = TIMEOUT });
 	state.release.deployed_revision = 0;
@@ -215,8 +214,8 @@ Test(assess_owners, a_pod_that_is_newer_than_its_volume_shows_that_a_key_may_be_
 		replace_string(&server->pod.phase, xstrdup("Pending"));
 		server->pod.created_at = state.taken_at;
 	}
-	name = xasprintf("data-%s", state.servers[0].name);
-	sample_add_claim(&state, name, 1);
+	replace_string(&state.servers[0].name, xstrdup("m-server-0"));
+	sample_add_claim(&state, "data-m-server-0", 1);
 	cr_expect_not(producers_would_replace_key(&state, "secret/m-ca-cert"));
 	state.claims[0].created_at -= 3600;
 	cr_expect(producers_would_replace_key(&state, "secret/m-ca-cert"));
