@@ -121,8 +121,8 @@ bool owner_takes_helm(const struct cluster_state *state);
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
 /*
- * Returns false if the previous Helm revision was not deployed either. A rollback to it would apply failed values, and
- * a rollback past it could downgrade Consul, so owner_advice_back then only lists the revisions.
+ * Returns false if the previous Helm revision has failed, or already had the broken pod template. A rollback to it
+ * would not help, and a rollback past it could downgrade Consul, so owner_advice_back then only lists the revisions.
  */
 bool owner_knows_way_back(const struct cluster_state *state);
 

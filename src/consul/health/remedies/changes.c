@@ -10,6 +10,7 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/traffic.h"
+#include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -120,6 +121,19 @@ char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods)
 	                    " && kubectl delete pod%s {namespace} --ignore-not-found --wait=false", pods);
 }
 
+static void suggest_history(const struct cluster_state *state, struct finding *finding)
+{
+	const int64_t broken_at = state->diagnostics.investigation.template_change.first_at;
+	_cleanup_free_ char *history = owner_advice_back(state, NULL);
+	_cleanup_free_ char *time = broken_at > 0 ? clock_format_rfc3339(broken_at) : xstrdup("the fault");
+
+	finding_set_lookup(finding, "%s", history);
+	finding_set_permanent(finding,
+	                      "the previous revision does not help; roll back to the last one that worked before %s, "
+	                      "but not to an older Consul version, and run health again",
+	                      time);
+}
+
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -133,8 +147,10 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 		finding_set_advice(finding, (struct advice){ .kind = ADVICE_ROLLBACK });
 		return;
 	}
-	if (!by_hand && !owner_knows_way_back(state))
-		return; /* The finding about the release has the next step. */
+	if (!by_hand && !owner_knows_way_back(state)) {
+		suggest_history(state, finding);
+		return;
+	}
 	if (state->owner.kind != OWNER_NONE && !by_hand)
 		back = owner_advice_back(state, NULL);
 	else if (!change->is_of_spec && !(change->effects & AFFECTS_NETWORK))

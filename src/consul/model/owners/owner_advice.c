@@ -380,9 +380,14 @@ void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct 
 bool owner_knows_way_back(const struct cluster_state *state)
 {
 	const struct release_state *release = &state->release;
+	const int64_t broken_at = state->diagnostics.investigation.template_change.first_at;
 
-	return !release_is_unfinished(release) ||
-	       (release->revision > 1 && release->deployed_revision == release->revision - 1);
+	/* Helm stores a revision before it applies the template. */
+	if (broken_at > 0 && release->changed_at > broken_at)
+		return false;
+	if (!release_is_unfinished(release))
+		return true;
+	return release->revision > 1 && release->deployed_revision == release->revision - 1;
 }
 
 char *owner_advice_back(const struct cluster_state *state, const char *image)

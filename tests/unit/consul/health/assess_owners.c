@@ -204,6 +204,18 @@ Test(assess_owners, does_not_roll_back_to_or_past_another_failed_revision)
 	cr_expect_str_eq(back, "helm history m -n ns");
 }
 
+Test(assess_owners, does_not_roll_back_to_a_revision_with_the_same_broken_template)
+{
+	_cleanup_state_ struct cluster_state state;
+	struct template_change *change = &state.diagnostics.investigation.template_change;
+
+	set_scene(&state, &(struct scene){ .newest = "deployed" });
+	change->first_at = state.release.changed_at;
+	cr_expect(owner_knows_way_back(&state));
+	change->first_at -= 30;
+	cr_expect_not(owner_knows_way_back(&state));
+}
+
 Test(assess_owners, a_pod_that_is_newer_than_its_volume_shows_that_a_key_may_be_in_use)
 {
 	_cleanup_state_ struct cluster_state state;
