@@ -60,6 +60,17 @@ static bool is_of_sidecar_start(const struct app *app, const struct app_error *e
 	       !fact_is_yes(error->is_current) && app->route.kind == ROUTE_OWN_POD && app->probe.leader.json;
 }
 
+/* Other requests that succeed say nothing about a request that Consul cannot serve, such as a value that is too large.
+ */
+static bool is_just_rejected(const struct judge *judge, const struct app_error *error)
+{
+	const struct app_line *line = error->line;
+
+	if (line->kind != APP_LINE_ERROR || !error->is_confirmed || error->is_overdue)
+		return false;
+	return judge->state->taken_at - line->at <= QUIET_S;
+}
+
 struct app_error logged_error(const struct judge *judge, enum app_line_kind kind)
 {
 	const struct app *app = judge->app;
@@ -79,7 +90,7 @@ struct app_error logged_error(const struct judge *judge, enum app_line_kind kind
 	if (is_contradicted(app, &error)) {
 		const bool repeats = kind == APP_LINE_ERROR && error.is_recurring && error.line->is_of_consul;
 
-		if (!is_denied && !repeats &&
+		if (!is_denied && !repeats && !is_just_rejected(judge, &error) &&
 		    (error.is_overdue || error.line->is_vague ||
 		     (kind != APP_LINE_TOKEN && !fact_is_yes(error.is_current))))
 			return ended;

@@ -1079,6 +1079,20 @@ static void repeat_line(struct scene *scene, const char *line)
 		log_line(scene, ago_s, line);
 }
 
+Test(app, a_successful_read_does_not_excuse_a_write_that_consul_has_just_rejected)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	_cleanup_free_ char *time = clock_format_rfc3339(scene->state.taken_at - 15);
+	_cleanup_free_ char *line =
+	    xasprintf("%s %s [ERROR] agent.http: Request error: method=PUT url=/v1/kv/table from=10.1.0.9:5481 "
+	              "error=\"Request body(600000 bytes) too large, max size: 524288 bytes\"\n",
+	              time, time);
+
+	watch_request(scene, OWN, "GET /v1/kv/enabled", NULL);
+	add_log(scene, "10.1.0.9", line);
+	expect_step(scene, APP_POD, APP_WARNING, "too large");
+}
+
 Test(app, is_not_ok_while_the_log_repeats_an_error_that_consul_does_not_log)
 {
 	static const struct {
