@@ -37,6 +37,7 @@
 #define NO_SEGMENT       "its write-ahead log could not create the next segment file, which happens when the volume is full"
 #define HALF_WRITTEN     "its write-ahead log has not recovered from a failed write, for example on a full volume"
 #define NO_TOKEN         "these requests have no token, and the anonymous token lacks that permission"
+#define NO_PRIMARY       "the servers cannot reach the primary datacenter, which verifies tokens (primary_datacenter)"
 #define FILE_FAILS       "Consul cannot access a file in its own container"
 #define CONNECTION_FAILS "a connection that Consul opens for these requests fails"
 
@@ -157,6 +158,8 @@ static const struct log_pattern signs[] = {
 	           .command = "deploy", .credential_fault = LOG_FAULT_OWN_TOKEN, .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, AGENT_TOKEN, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .command = "deploy",
 	           .credential_fault = LOG_FAULT_OWN_TOKEN, .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, ACL_TOKEN_UNVERIFIED, "blocked by ACLs", "primary-dc-down", NO_PRIMARY,
+	           .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, AGENT_TOKEN, "Coordinate update blocked by ACLs", "", WEAK_TOKEN,
 	           .command = "deploy", .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, AGENT_TOKEN, "Node info update blocked by ACLs", "", WEAK_TOKEN, .command = "deploy",
@@ -211,6 +214,11 @@ static const struct log_pattern signs[] = {
 	        .setting = "peering.enabled", .cure = CURE_REQUEST_NEEDS_SETTING),
 	REQUEST(AGENT_FAULT, "Scripts are disabled", "script checks are disabled (enable_script_checks)",
 	        .setting = "enable_script_checks", .cure = CURE_REQUEST_NEEDS_SETTING),
+	REQUEST(AGENT_FAULT, "Access is restricted",
+	        "the agent accepts writes only from certain addresses (http_config.allow_write_http_from)",
+	        .setting = "http_config.allow_write_http_from", .cure = CURE_REQUEST_NEEDS_SETTING),
+	REQUEST(AGENT_FAULT, "'primary-dc-down'", NO_PRIMARY, .setting = "primary_datacenter",
+	        .cure = CURE_ACL_TOKEN_UNVERIFIED),
 	REQUEST(AGENT_FAULT, "RPC rate limit exceeded", "Consul limits the rate of requests (limits.rpc_rate)",
 	        .setting = "limits.rpc_rate", .cure = CURE_REQUEST_NEEDS_SETTING),
 	REQUEST(AGENT_FAULT, "rate limit exceeded", "the servers limit the rate of requests (limits.request_limits)",
