@@ -1,4 +1,6 @@
 /* This file adds what `health` has found about the application's workload to the report. */
+#include <assert.h>
+
 #include "judge.h"
 
 static enum app_step_id step_of(const struct finding *finding)
@@ -77,9 +79,17 @@ static struct app_step *decide_step(struct judge judge, const struct finding *fi
 	return judge.step;
 }
 
+static void add_own_step(struct judge *judge, const struct finding *finding)
+{
+	struct app_report *report = judge->report;
+
+	assert(report);
+	judge->step = ARRAY_PUSH(report->findings, report->finding_count);
+	step_set(judge, APP_WARNING, "%s", finding->kind->code);
+}
+
 void weigh_findings(struct judge judge)
 {
-	struct app_report *report = judge.report;
 	_cleanup_free_ char *workload = workload_of(&judge);
 
 	ARRAY_FOR_EACH (finding, judge.assessment->findings.items, judge.assessment->findings.count) {
@@ -87,10 +97,8 @@ void weigh_findings(struct judge judge)
 		    (finding->kind->severity == SEVERITY_INFO && !finding->cause && !finding_is_client_fault(finding)))
 			continue;
 		judge.step = decide_step(judge, finding, str_equal(workload, judge.workload));
-		if (!judge.step) {
-			judge.step = ARRAY_PUSH(report->findings, report->finding_count);
-			step_set(&judge, APP_WARNING, "%s", finding->kind->code);
-		}
+		if (!judge.step)
+			add_own_step(&judge, finding);
 		add_finding(&judge, finding);
 	}
 }

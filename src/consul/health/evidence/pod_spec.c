@@ -353,10 +353,10 @@ void spec_look_up_quote(const struct kube_pod *pod, const struct kube_container 
 		spec_lookup_release(&entry);
 		return;
 	}
+	entry.is_guess = !str_has_any_nocase(words, WORDS("not permitted", "permission denied", "read-only"));
+	replace_string(&entry.cause, str_visible(entry.cause, 0));
 	spec_lookup_release(ret_lookup);
 	*ret_lookup = entry;
-	ret_lookup->is_guess = !str_has_any_nocase(words, WORDS("not permitted", "permission denied", "read-only"));
-	replace_string(&ret_lookup->cause, str_visible(ret_lookup->cause, 0));
 }
 
 void spec_lookup_add_origin(struct spec_lookup *lookup, const struct container_quote *quote)
