@@ -66,7 +66,10 @@ static bool is_just_rejected(const struct judge *judge, const struct app_error *
 {
 	const struct app_line *line = error->line;
 
-	if (line->kind != APP_LINE_ERROR || !error->is_confirmed || error->is_overdue)
+	if (line->kind != APP_LINE_ERROR || !error->is_confirmed)
+		return false;
+	/* A single error does not show how often the application sends that request. */
+	if (error->was_retried && error->is_overdue)
 		return false;
 	return judge->state->taken_at - line->at <= QUIET_S;
 }
