@@ -541,7 +541,8 @@ static int read_item(struct reader *reader, struct items *items, cJSON *object)
 	if (read_keys(reader, &text, &keys) < 0)
 		return -1;
 	value_at = text.len;
-	reader->path = path = path_of(reader, &keys, &is_omitted);
+	path = path_of(reader, &keys, &is_omitted);
+	reader->path = path;
 	status = read_value(reader, &text, &value);
 	reader->path = outer;
 	if (status < 0)
