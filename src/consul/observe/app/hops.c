@@ -70,12 +70,15 @@ static void take_result(struct app_hops *hops, struct connection_test *test)
 {
 	const char *bracket = strchr(test->host, ':') ? "[" : "";
 
-	for (enum app_hop_id id = HOP_POD; id < APP_HOPS; id++)
-		if (str_equal(test->to, hop_names[id]))
-			hops->of[id] = (struct app_hop){ .address = xasprintf("%s%s%s:%" PRId64, bracket, test->host,
-				                                              *bracket ? "]" : "", test->port),
-				                         .failure = TAKE(test->failure),
-				                         .timed_out = test->timed_out };
+	for (enum app_hop_id id = HOP_POD; id < APP_HOPS; id++) {
+		struct app_hop *hop = &hops->of[id];
+
+		if (!str_equal(test->to, hop_names[id]))
+			continue;
+		hop->address = xasprintf("%s%s%s:%" PRId64, bracket, test->host, *bracket ? "]" : "", test->port);
+		hop->failure = TAKE(test->failure);
+		hop->timed_out = test->timed_out;
+	}
 }
 
 int app_test_hops(const struct app_observer *observer, struct err *err)
