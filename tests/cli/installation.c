@@ -373,6 +373,11 @@ Test(installation, restarts_the_certificate_manager_if_the_injector_is_not_trust
 	cli_assert_says(&result, "next kubectl rollout restart deployment/mesh-webhook-cert-manager -n consul "
 	                         "help kubectl consul explain webhook-ca");
 
+	/* The screen omits the middle of this message, which has the kind of error. */
+	script.events = REJECTION_WITH(
+	    "consul", "Post https://injector.consul.svc:443/mutate?timeout=10s: tls: failed to verify certificate: "
+	              "x509: certificate is valid for kubernetes, kubernetes.default, kubernetes.default.svc, "
+	              "kubernetes.default.svc.cluster.local, localhost, not injector.consul.svc");
 	script.ca_bundle = "Q0E=";
 	expect_fault("guess the webhook's caBundle does not match");
 	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 }, { MANAGER, .age_s = 1 });

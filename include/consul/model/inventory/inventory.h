@@ -84,8 +84,9 @@ struct inventory_pod {
 struct inventory_event {
 	char *object; /* "pod/shop-x7k2p"; NULL if no event was found */
 	char *reason;
-	char *message; /* safe to print */
+	char *message; /* safe to print, and shortened */
 	int64_t last_at;
+	bool is_tls_error; /* Set only for a failed call of a webhook. */
 };
 
 struct inventory_workload {

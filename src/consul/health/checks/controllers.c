@@ -136,7 +136,7 @@ static void explain_failed_calls(const struct diagnosis *diagnosis, const struct
 		return;
 	}
 	finding_set_lookup(finding, "kubectl describe mutatingwebhookconfiguration %s {context}", word);
-	if (strstr(webhook->event.message, "x509") || strstr(webhook->event.message, "tls: "))
+	if (webhook->event.is_tls_error)
 		explain_distrust(diagnosis, webhook, finding);
 	else
 		finding_suspect(finding, CURE_WEBHOOK_BLOCKED,

@@ -150,6 +150,7 @@ static void add_rejection(struct rejections *rejections, const cJSON *event)
 		return;
 	inventory_event_release(&found->event);
 	found->event = event_of(event, xasprintf("%s/%s", kube_workload_word(kind), found->name));
+	found->event.is_tls_error = str_has_any(json_string_or(event, "message", ""), WORDS("x509", "tls: "));
 }
 
 void rejections_find(const cJSON *list, const struct inventory_webhook *webhook, int64_t now_s,
