@@ -155,6 +155,17 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 }
 
 /*
+ * Returns whether the printed command removes an obstacle that both the spec and the error show. The entry point can
+ * have several obstacles, so a rollback could undo the repair of the previous one.
+ */
+static bool repairs_entry_point(const struct cluster_state *state, const struct spec_lookup *lookup)
+{
+	if (statefulset_is_ours(&state->set) || state->owner.kind != OWNER_NONE || lookup->is_guess)
+		return false;
+	return lookup->fix == SPEC_FIX_PERMISSIONS || lookup->fix == SPEC_FIX_CONFIG_DIR;
+}
+
+/*
  * Searches the pod's spec for facts that explain an error that one of the server's containers has printed, and adds the
  * result to the finding. `words` is NULL for the excerpt from the log of the Consul container.
  */
@@ -197,7 +208,8 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 		remedy_edit_object(diagnosis, lookup.object, finding);
 	else if (lookup.fix == SPEC_FIX_TEMPLATE)
 		remedy_edit_set(diagnosis, "the corrected arguments or volumes", finding);
-	finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
+	/* A rollback can replace a tentative command. */
+	finding->is_lookup = !repairs_entry_point(diagnosis->state, &lookup);
 }
 
 /* Returns whether a probe failed shortly before the container exited. Consul's last error is then not the cause. */
