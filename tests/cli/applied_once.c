@@ -54,3 +54,18 @@ Test(applied_once_cli, an_unread_entry_is_no_difference)
 	cli_assert_says(&result, "the config entry proxy-defaults/global (the ACL token lacks read permission");
 	cr_expect(!cli_says(&result, "CON560"), "%s", result.output);
 }
+
+Test(applied_once_cli, says_that_settings_in_an_unread_object_were_not_compared)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "*/configmaps/settings",
+		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no access to settings") } },
+		{ 0 },
+	};
+
+	cluster =
+	    cluster_start(&(struct cluster_options){ .count = 3, .config_map = "settings", .api.routes = routes });
+	cli_run_on(cluster, RUN_ARGV("health", "--deep", "-o", "wide"), &result);
+	cli_assert_verdict(&result, "HEALTHY", 0);
+	cli_assert_says(&result, "the configured values of one-time settings (");
+}

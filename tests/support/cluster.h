@@ -110,6 +110,7 @@ struct cluster_options {
 	bool unlabelled;       /* no labels that tell of Consul */
 	bool not_consul;       /* and neither image nor command */
 	const char *flag;       /* one more flag of the agent; NULL: none */
+	const char *config_map; /* the pods mount it at /consul/config; NULL: none */
 	bool no_budget;
 	bool old_policy;        /* policy/v1beta1 only, as in 1.20 */
 	bool no_min_quorum;     /* autopilot does not have that setting */

@@ -48,6 +48,21 @@ static cJSON *set_uid(const char *set)
 
 /* ------------------------------------------------------------------------------------------ containers */
 
+static cJSON *config_mount(const struct cluster_state *state)
+{
+	if (!state->options->config_map)
+		return NULL;
+	return json_object("name", json_string("config"), "mountPath", json_string("/consul/config"), NULL);
+}
+
+static cJSON *config_volume(const struct cluster_state *state)
+{
+	if (!state->options->config_map)
+		return NULL;
+	return json_object("name", json_string("config"), "configMap",
+	                   json_object("name", json_string(state->options->config_map), NULL), NULL);
+}
+
 static cJSON *container(const struct cluster_state *state, const struct cluster_server *server)
 {
 	bool https = state->options->https;
@@ -66,7 +81,9 @@ static cJSON *container(const struct cluster_state *state, const struct cluster_
 	    "name", json_string(state->container), "image", json_stringf(IMAGE, cluster_version(server)), "args",
 	    json_array(json_string("agent"), json_string("-server"), json_string(state->options->flag)), "ports", ports,
 	    "volumeMounts",
-	    json_array(json_object("name", json_string("data"), "mountPath", json_string("/consul/data"), NULL)), NULL);
+	    json_array(json_object("name", json_string("data"), "mountPath", json_string("/consul/data"), NULL),
+	               config_mount(state)),
+	    NULL);
 }
 
 static cJSON *extra_container(const struct cluster_server *server)
@@ -190,9 +207,9 @@ static cJSON *pod_spec(const struct cluster_state *state, size_t index)
 		cJSON_Delete(node);
 		node = NULL;
 	}
-	return json_object("nodeName", node, "containers",
-	                   json_array(extra_container(server), container(state, server)), "volumes", json_array(volume),
-	                   "terminationGracePeriodSeconds", json_int(60), NULL);
+	return json_object(
+	    "nodeName", node, "containers", json_array(extra_container(server), container(state, server)), "volumes",
+	    json_array(volume, config_volume(state)), "terminationGracePeriodSeconds", json_int(60), NULL);
 }
 
 cJSON *cluster_pod(const struct cluster_state *state, size_t index)

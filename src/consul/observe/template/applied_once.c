@@ -53,6 +53,11 @@ int applied_once_read(const struct consul_cluster *cluster, struct cluster_state
 		return 0;
 	if (settings_read_of_pod(&batch, &leader->pod, leader->container, &list, err) < 0)
 		return -1;
+	/* An object that does not exist has no settings. */
+	for (size_t i = 0; i < batch.count; i++)
+		if (batch.calls[i]->err.kind != ERR_NOT_FOUND)
+			gaps_add(&state->gaps, GAP_CAUSES, "the configured values of one-time settings",
+			         &batch.calls[i]->err, NULL);
 	questions = applied_once_questions(state, leader, &list);
 	return questions.count > 0 ? ask(cluster, leader, &questions, state, err) : 0;
 }
