@@ -255,6 +255,21 @@ Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_
 	cr_expect(str_ends_with(find("pod-crashing")->command, "pod consul-2 -n ns --ignore-not-found --wait=false"));
 }
 
+Test(evidence, a_rollback_does_not_replace_the_fix_for_an_entry_point_if_no_server_works)
+{
+	change_template(0);
+	for (size_t i = 0; i < state.server_count; i++) {
+		struct kube_container *container = &state.servers[i].pod.containers[0];
+
+		replace_string(&state.servers[i].pod.revision, xstrdup(state.set.update_revision));
+		strv_add(&container->args, "consul");
+		strv_add(&container->args, "agent");
+		crash(i, "su-exec: setgroups(1000): Operation not permitted");
+	}
+	cr_expect(str_starts_with(find("pod-crashing")->command, "kubectl set env statefulset/consul"), "%s",
+	          find("pod-crashing")->command);
+}
+
 Test(evidence, a_template_is_not_blamed_for_a_crash_that_the_previous_pod_had)
 {
 	struct server_event *event = ARRAY_PUSH(investigation->former_events, investigation->former_event_count);
