@@ -38,11 +38,22 @@ static void add_random_segment(struct buf *key, uint64_t *state, uint64_t choice
 		buf_addf(key, "%08x", (unsigned int)(choice * 2654435761u));
 }
 
+/*
+ * Allocates the whole list at once. strv_add reallocates for each item, and AddressSanitizer copies the list on every
+ * reallocation, which takes minutes for 100,000 keys.
+ */
+static void allocate_keys(struct strv *keys, size_t count)
+{
+	keys->items = xcalloc(count + 1, sizeof(*keys->items));
+	keys->count = count;
+}
+
 static void make_keys(uint64_t seed, struct strv *keys)
 {
 	uint64_t state = seed;
 	const uint64_t count = next_random(&state) % (seed % 20 == 0 ? 20000 : 600), depth_max = 1 + seed % 7;
 
+	allocate_keys(keys, count);
 	for (uint64_t i = 0; i < count; i++) {
 		const uint64_t depth = 1 + next_random(&state) % depth_max;
 		struct buf key = BUF_TEXT;
@@ -52,7 +63,7 @@ static void make_keys(uint64_t seed, struct strv *keys)
 			if (level + 1 < depth || next_random(&state) % 50 == 0)
 				buf_addc(&key, next_random(&state) % 8 ? '/' : SEPARATORS[next_random(&state) % 5]);
 		}
-		strv_take(keys, buf_detach(&key));
+		keys->items[i] = buf_detach(&key);
 	}
 	strv_sort(keys);
 }
@@ -198,10 +209,11 @@ Test(top_prefixes, generated_names_become_one_row)
 	_cleanup_strv_ struct strv keys = STRV_INIT;
 	_cleanup_free_ char *all = NULL, *inside = NULL, *none = NULL;
 
+	allocate_keys(&keys, 60000 + 40000);
 	for (unsigned int i = 0; i < 60000; i++)
-		strv_addf(&keys, "vault/sys/expire/id/login/h%08x", i * 2654435761u);
+		keys.items[i] = xasprintf("vault/sys/expire/id/login/h%08x", i * 2654435761u);
 	for (unsigned int i = 0; i < 40000; i++)
-		strv_addf(&keys, "runs/%08x-1f0c/log/%u", 1 + i % 20, i);
+		keys.items[60000 + i] = xasprintf("runs/%08x-1f0c/log/%u", 1 + i % 20, i);
 	strv_sort(&keys);
 	all = paths_of(&keys, "");
 	inside = paths_of(&keys, "vault/s");
