@@ -33,15 +33,12 @@ struct query_target {
 	 */
 	uint16_t plain_port;
 	/*
-	 * Whether to read the service mesh's root CAs into view.mesh. They are needed only if the server is the leader
-	 * and the service mesh is enabled.
+	 * Whether the queries are for a diagnosis. The service mesh's root CAs are read only then, and a slow leader gets
+	 * more time.
 	 */
-	bool wants_mesh;
-	/*
-	 * Whether the service mesh is probably enabled. If so, query_mesh can be sent before the server has reported
-	 * that the mesh is enabled.
-	 */
-	bool expects_mesh;
+	bool is_diagnosis;
+	/* Whether the feature is probably enabled. See struct query_follow_up. */
+	bool expects_mesh, expects_peering;
 	/* The view is the output. Each of its parts (members, peers, self) is either known or has an err. */
 	struct agent_view *view;
 	/* The remaining fields are internal. */

@@ -39,21 +39,26 @@ enum { QUERY_MEMBERS, QUERY_RAFT, QUERY_SELF, QUERY_QUESTIONS };
 extern const struct query_question query_questions[QUERY_QUESTIONS];
 
 /*
- * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
- * and its version supports the query (query_has_autopilot). If the target has `in_one_trip` set, the query is sent to
- * every server without waiting to learn which one is the leader. This saves a round trip.
+ * A follow-up is a query that applies only to some servers, such as the leader, and that can be sent only through a
+ * tunnel. It is normally sent after the server has reported its own state. If the target has `in_one_trip` set, it may be
+ * sent to every server at once, which saves a round trip. Consul logs an error if it is asked about a disabled feature,
+ * so such a query is sent early only if the feature is expected.
  */
-extern const struct query_question query_autopilot;
-bool query_has_autopilot(const struct agent_view *view);
+struct query_follow_up {
+	struct query_question question;
+	bool (*applies)(const struct query_target *target); /* According to the server's own state. */
+	bool (*is_expected)(const struct query_target *target);
+};
 
-/*
- * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
- * and has the service mesh enabled (query_has_mesh). Consul logs an error for this query if the mesh is disabled, so
- * the query normally waits until the server has reported that the mesh is enabled. With `expects_mesh` set in the
- * target, it may be sent earlier.
- */
-extern const struct query_question query_mesh;
+enum { QUERY_AUTOPILOT, QUERY_MESH, QUERY_PEERINGS, QUERY_WAN, QUERY_FOLLOW_UPS };
+extern const struct query_follow_up query_follow_ups[QUERY_FOLLOW_UPS];
+
+/* These functions return whether the server is the leader, and has the feature. */
+bool query_has_autopilot(const struct agent_view *view);
 bool query_has_mesh(const struct agent_view *view);
+
+/* Returns whether the server reports that its datacenter is federated. */
+bool query_is_federated(const struct agent_view *view);
 
 struct err *query_question_err(const struct query_question *question, struct agent_view *view);
 bool query_question_is_known(const struct query_question *question, const struct agent_view *view);

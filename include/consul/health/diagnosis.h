@@ -105,6 +105,7 @@ extern const struct diagnosis_check data_checks[];
 extern const struct diagnosis_check lost_data_checks[];
 extern const struct diagnosis_check capacity_checks[];
 extern const struct diagnosis_check commit_checks[];
+extern const struct diagnosis_check datacenter_checks[];
 extern const struct diagnosis_check certificate_checks[];
 extern const struct diagnosis_check ca_holder_checks[];
 extern const struct diagnosis_check agent_certificate_checks[];

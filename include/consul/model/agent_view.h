@@ -91,13 +91,13 @@ struct self {
 	char *cert_files[TLS_PORTS]; /* Paths in the container. NULL if unset or unknown. */
 	char *ca_files[TLS_PORTS];   /* Like cert_files, but each path may be a file or a directory. */
 	bool has_mesh;               /* The service mesh, which has its own CA, is enabled. */
+	bool has_peering;            /* Cluster peering is enabled, which is the default since Consul 1.14. */
 	/* Prometheus metrics are enabled, and their names start with "consul_" and omit the host name. */
 	bool has_metrics;
 	int64_t connections_max;     /* http_max_conns_per_client, or 0 if unlimited or unknown. */
 	char *primary_datacenter;    /* NULL if unknown. */
 	int64_t datacenters;         /* The number of known datacenters, including unreachable ones. */
 	int64_t event_time;          /* Gossip's event clock. It starts at 1, and each new leader or user event adds 1. */
-	int64_t wan_failed;          /* The number of servers that the WAN gossip pool lists as failed. */
 	struct agent_network network;
 	bool started_without_ca;     /* The server's gossip tags show that it had no CA for RPC when it started. */
 	/* DebugConfig, or NULL if it is unknown or the cluster is very large. A reload replaces it with the files' values. */
@@ -127,14 +127,11 @@ struct autopilot_view {
 	struct err err; /* Why the query failed, if it was sent. */
 };
 
-/*
- * This struct holds the root CAs of the service mesh, as the leader reports them. They are read only on request, and
- * only through a tunnel.
- */
-struct mesh_view {
+/* This struct holds a response that is read only through a tunnel, and that another module decodes. */
+struct kept_response {
 	bool known;
-	char *roots; /* JSON */
-	struct err err;
+	char *json;
+	struct err err; /* Why the query failed, if it was sent. */
 };
 
 /*
@@ -179,7 +176,9 @@ struct agent_view {
 	struct err self_err;
 
 	struct autopilot_view autopilot; /* Known only for the leader. */
-	struct mesh_view mesh;
+	struct kept_response mesh;       /* The root CAs of the service mesh. Used only for the leader. */
+	struct kept_response peerings;   /* Used only for the leader. */
+	struct kept_response wan;        /* The members of the WAN gossip pool. */
 	struct status_view status;       /* Ignored by agent_view_answered. */
 
 	struct certificate certificate; /* The certificate that the server's HTTPS port presented, if any. */
@@ -223,6 +222,9 @@ void agent_view_move_peers(struct agent_view *view, struct agent_view *from, enu
 
 /* Returns true if the server responded, that is, if at least one of self, members and peers is known. */
 bool agent_view_answered(const struct agent_view *view);
+
+/* Returns true if the agent belongs to a secondary datacenter of a WAN federation. */
+bool self_is_secondary(const struct self *self);
 
 /* Returns true if the server reports that it has no Raft data. */
 bool agent_view_is_empty(const struct agent_view *view);

@@ -136,19 +136,12 @@ struct certificates {
 	bool mesh_lacks_root; /* The service mesh is enabled, but has no active root CA. */
 };
 
-struct federation {
-	/*
-	 * The other datacenters that have no live server. A datacenter whose servers have all left is omitted, because
-	 * they may have left on purpose. The primary datacenter is listed even then, because it is required.
-	 */
-	struct strv lost;
+struct acl_replication {
+	bool known;           /* This is a secondary datacenter that replicates ACLs. */
+	bool fails;
+	int64_t succeeded_at; /* The time of the last successful replication, or 0. */
+	char *words;          /* Consul's last replication error, or NULL if this version does not report it. */
 	struct err err;
-
-	bool replication_known;  /* this is a secondary datacenter that replicates ACLs */
-	bool replication_fails;
-	int64_t replicated_at;   /* The time of the last successful replication, or 0. */
-	char *replication_words; /* Consul's last replication error, or NULL if this version does not report it. */
-	struct err replication_err;
 };
 
 struct service_port {
@@ -231,7 +224,7 @@ struct diagnostics {
 	struct network_policies policies; /* Read only with OBSERVE_NEEDS. */
 	struct stall stall;
 	struct certificates certs;
-	struct federation federation;
+	struct acl_replication replication;
 	struct client_access clients;
 	/* These counts are read with OBSERVE_CLIENTS and OBSERVE_DEEP together, or by cluster_investigate_clients. */
 	struct instance_counts instances;
@@ -241,6 +234,7 @@ struct diagnostics {
 	/* The Kubernetes cluster has one node. Read only if the servers share a node, or a single server needs its own. */
 	bool has_one_node;
 	int64_t restored_at; /* When a server's recent log last reported the restore of a snapshot, or 0. */
+	bool is_read; /* The observation included OBSERVE_DIAGNOSTICS. */
 	bool is_deep; /* The containers' resource usage was queried, for OBSERVE_DEEP or by cluster_investigate. */
 };
 

@@ -51,6 +51,9 @@ bool parse_is_ip(const char *host);
  */
 char *parse_version(const char *text);
 
+/* Returns the tag of an image without a leading "v", as a new string. Returns NULL if `image` is NULL or has no tag. */
+char *parse_image_version(const char *image);
+
 /*
  * Returns the minor number M of a version 1.M. Returns INT64_MAX for a later major version, 0 for an earlier major
  * version, and -1 if the text is not a version.

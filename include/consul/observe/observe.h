@@ -45,7 +45,7 @@ enum observe_wants {
 	OBSERVE_STORES = 1 << 7,  /* Whether each voter stores the entries that the leader commits. */
 	OBSERVE_COMMITS = 1 << 8, /* Whether writes are committed. */
 	OBSERVE_STATUS = 1 << 9,  /* The leader and peers of servers whose ACLs deny the other queries (view.status). */
-	OBSERVE_DIAGNOSTICS = 1 << 10, /* Recent logs, certificates and other datacenters. */
+	OBSERVE_DIAGNOSTICS = 1 << 10, /* Recent logs, certificates and ACL replication. */
 	OBSERVE_DEEP = 1 << 11,   /* With OBSERVE_DIAGNOSTICS: checks that need exec or an additional round trip. */
 	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the pod template's objects exist and are loaded. */
 	/*

@@ -289,6 +289,7 @@ static void fill_diagnostics(const cJSON *json, struct self *self)
 	fill_files(config, self);
 	fill_network(config, &self->network);
 	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);
+	self->has_peering = json_bool_at(config, "PeeringEnabled", false);
 	self->connections_max = json_int_at(config, "HTTPMaxConnsPerClient", 0);
 	self->primary_datacenter = parse_text_or_null(json_string_at(config, "PrimaryDatacenter"));
 	self->event_time = decode_number(json_string_at(json, "Stats.serf_lan.event_time"));
@@ -328,7 +329,6 @@ void decode_stats(const cJSON *stats, struct self *self)
 	self->gossip_known = json_string_at(stats, "serf_lan.encrypted") != NULL;
 	self->gossip_encrypted = str_equal(json_string_at(stats, "serf_lan.encrypted"), "true");
 	self->datacenters = decode_number(json_string_at(stats, "consul.known_datacenters"));
-	self->wan_failed = decode_number(json_string_at(stats, "serf_wan.failed"));
 }
 
 static void fill_self(const cJSON *json, struct self *self)

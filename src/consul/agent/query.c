@@ -6,7 +6,6 @@
 
 #include "consul/agent/query_transport.h"
 #include "consul/model/node_addresses.h"
-#include "consul/model/parse.h"
 #include "decode.h"
 #include "query_cache.h"
 #include "util/clock.h"
@@ -50,45 +49,6 @@ const struct query_question query_questions[QUERY_QUESTIONS] = {
 	    .known_offset = offsetof(struct agent_view, self_known),
 	},
 };
-
-const struct query_question query_autopilot = {
-	.name = "autopilot",
-	.path = "/v1/operator/autopilot/state",
-	.decode_json = decode_autopilot_json,
-	.needs_leader = true,
-	.err_offset = offsetof(struct agent_view, autopilot.err),
-	.known_offset = offsetof(struct agent_view, autopilot.known),
-};
-
-/* The autopilot query requires Consul 1.10 or later. */
-enum { AUTOPILOT_MINOR = 10 };
-
-bool query_has_autopilot(const struct agent_view *view)
-{
-	return view->self_known && view->self.role == RAFT_LEADER && view->self.version &&
-	       parse_version_minor(view->self.version) >= AUTOPILOT_MINOR;
-}
-
-static int keep_roots(const char *text, size_t length, struct agent_view *view, struct err *err)
-{
-	(void)err;
-	replace_string(&view->mesh.roots, xstrndup(text, length));
-	view->mesh.known = true;
-	return 0;
-}
-
-const struct query_question query_mesh = {
-	.name = "mesh",
-	.path = "/v1/connect/ca/roots?stale",
-	.decode_json = keep_roots,
-	.err_offset = offsetof(struct agent_view, mesh.err),
-	.known_offset = offsetof(struct agent_view, mesh.known),
-};
-
-bool query_has_mesh(const struct agent_view *view)
-{
-	return view->self_known && view->self.role == RAFT_LEADER && view->self.has_mesh;
-}
 
 struct err *query_question_err(const struct query_question *question, struct agent_view *view)
 {

@@ -42,8 +42,7 @@ struct query_tunnel {
 	bool are_members_filtered;
 	struct kube_tunnel *tunnel;
 	struct question_call calls[QUERY_QUESTIONS];
-	struct question_call autopilot; /* The result is used only if the server is the leader. */
-	struct question_call mesh;      /* The result is used only if the server is the leader. */
+	struct question_call follow_ups[QUERY_FOLLOW_UPS];
 	struct kube_tunnel_call handshake;
 	bool is_shaking;
 	/* A second tunnel, to fetch the certificate if the server reports an HTTPS port other than the expected one. */
@@ -97,10 +96,9 @@ static void open_tunnel(struct query_tunnel *query, struct agent_endpoint endpoi
 	query->tunnel = kube_tunnel_open(query->client, &options);
 	ask_those(query, false);
 	ask_those(query, true);
-	if (target->in_one_trip)
-		ask(query, &query_autopilot, &query->autopilot);
-	if (target->in_one_trip && target->wants_mesh && target->expects_mesh)
-		ask(query, &query_mesh, &query->mesh);
+	for (size_t i = 0; target->in_one_trip && i < QUERY_FOLLOW_UPS; i++)
+		if (query_follow_ups[i].is_expected(target))
+			ask(query, &query_follow_ups[i].question, &query->follow_ups[i]);
 	if (!endpoint.https && target->agent->https_port > 0)
 		shake_hands(query, query->tunnel, target->agent->https_port, &query->handshake);
 }
@@ -111,12 +109,13 @@ static void close_tunnel(struct query_tunnel *query)
 	kube_tunnel_free(TAKE(query->beside));
 	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
 		kube_tunnel_call_release(&query->calls[i].call);
-	kube_tunnel_call_release(&query->autopilot.call);
-	kube_tunnel_call_release(&query->mesh.call);
+	ARRAY_FOR_EACH (asked, query->follow_ups, QUERY_FOLLOW_UPS) {
+		kube_tunnel_call_release(&asked->call);
+		asked->question = NULL;
+	}
 	kube_tunnel_call_release(&query->handshake);
 	kube_tunnel_call_release(&query->beside_handshake);
 	loop_timer_set(query->held, CLOCK_NEVER);
-	query->autopilot.question = query->mesh.question = NULL;
 	query->is_shaking = query->is_held = false;
 }
 
@@ -126,10 +125,9 @@ static void ask_more(struct query_tunnel *query)
 	const struct agent_view *view = query->target->view;
 	const int64_t port = view->self.https_port;
 
-	if (!query->autopilot.question && query_has_autopilot(view))
-		ask(query, &query_autopilot, &query->autopilot);
-	if (!query->mesh.question && query->target->wants_mesh && query_has_mesh(view))
-		ask(query, &query_mesh, &query->mesh);
+	for (size_t i = 0; i < QUERY_FOLLOW_UPS; i++)
+		if (!query->follow_ups[i].question && query_follow_ups[i].applies(query->target))
+			ask(query, &query_follow_ups[i].question, &query->follow_ups[i]);
 	if (!query->endpoint.https && !query->beside && view->self_known && port > 0 &&
 	    port != query->handshake.handshake_port) {
 		const struct kube_tunnel_options options =
@@ -196,20 +194,21 @@ static void give_up_the_rest(struct query_tunnel *query, const char *why)
 	}
 }
 
-static bool awaits_leaders_responses(const struct query_tunnel *query)
+static bool awaits_follow_ups(const struct query_tunnel *query)
 {
-	const struct agent_view *view = query->target->view;
-
-	return (query_has_autopilot(view) && !query->autopilot.answered) ||
-	       (query->mesh.question && query_has_mesh(view) && !query->mesh.answered);
+	for (size_t i = 0; i < QUERY_FOLLOW_UPS; i++)
+		if (query_follow_ups[i].applies(query->target) && !query->follow_ups[i].answered)
+			return true;
+	return false;
 }
 
 static void on_held(void *context)
 {
 	struct query_tunnel *query = context;
+	const bool is_leader = query->target->view->self.role == RAFT_LEADER;
 
 	/* The verdict depends on the leader's remaining responses, so a diagnosis waits for them until the deadline. */
-	if (query->target->wants_mesh && awaits_leaders_responses(query) && !query->is_shaking)
+	if (query->target->is_diagnosis && is_leader && awaits_follow_ups(query) && !query->is_shaking)
 		return;
 	give_up_the_rest(query, "within 2 s");
 	finish(query);
@@ -236,7 +235,7 @@ static void proceed(struct query_tunnel *query)
 		give_up_the_rest(query, "because it has no leader");
 	else if (query_token_is_unknown(view))
 		give_up_the_rest(query, "because it does not recognize the ACL token");
-	if (is_answered(query, true) && !query->is_shaking && !awaits_leaders_responses(query)) {
+	if (is_answered(query, true) && !query->is_shaking && !awaits_follow_ups(query)) {
 		finish(query);
 	} else if (!query->is_held && (suffices || is_answered(query, true))) {
 		query->is_held = true;

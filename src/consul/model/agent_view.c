@@ -211,6 +211,17 @@ void self_take_last(struct self *self, uint64_t index, uint64_t term)
 	self->last_log_term = term;
 }
 
+bool self_is_secondary(const struct self *self)
+{
+	return self->primary_datacenter && self->datacenter && !str_equal(self->primary_datacenter, self->datacenter);
+}
+
+static void kept_response_release(struct kept_response *response)
+{
+	free(response->json);
+	err_release(&response->err);
+}
+
 void agent_view_release(struct agent_view *view)
 {
 	agent_view_clear_members(view);
@@ -220,8 +231,9 @@ void agent_view_release(struct agent_view *view)
 	err_release(&view->peers_err);
 	err_release(&view->self_err);
 	autopilot_view_release(&view->autopilot);
-	free(view->mesh.roots);
-	err_release(&view->mesh.err);
+	kept_response_release(&view->mesh);
+	kept_response_release(&view->peerings);
+	kept_response_release(&view->wan);
 	free(view->status.leader_address);
 	strv_release(&view->status.peers);
 	certificate_release(&view->certificate);

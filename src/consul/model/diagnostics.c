@@ -159,9 +159,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	err_release(&diagnostics->certs.unusable);
 	early_expiry_release(&diagnostics->certs.early_expiry);
 	err_release(&diagnostics->certs.mesh_err);
-	strv_release(&diagnostics->federation.lost);
-	err_release(&diagnostics->federation.err);
-	free(diagnostics->federation.replication_words);
-	err_release(&diagnostics->federation.replication_err);
+	free(diagnostics->replication.words);
+	err_release(&diagnostics->replication.err);
 	*diagnostics = (struct diagnostics){ 0 };
 }

@@ -139,6 +139,16 @@ char *parse_version(const char *text)
 	return xstrndup(text, length < PARSE_MAX ? length : PARSE_MAX);
 }
 
+char *parse_image_version(const char *image)
+{
+	_cleanup_free_ char *name = image ? xstrndup(image, strcspn(image, "@")) : NULL;
+	const char *colon = name ? strrchr(name, ':') : NULL;
+
+	if (!colon || strchr(colon, '/'))
+		return NULL;
+	return xstrdup(colon + 1 + (colon[1] == 'v'));
+}
+
 int64_t parse_version_minor(const char *version)
 {
 	_cleanup_free_ char *major_text = xstrndup(version, strcspn(version, "."));

@@ -117,7 +117,7 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
 		{ OBSERVE_STATUS, REQUEST_VERDICT, diagnostics_ask_status },
 		{ OBSERVE_COMMITS, REQUEST_VERDICT, diagnostics_watch_commits },
 		{ OBSERVE_STORES, REQUEST_VERDICT, diagnostics_watch_stores },
-		{ OBSERVE_DIAGNOSTICS, REQUEST_VERDICT, diagnostics_ask_federation },
+		{ OBSERVE_DIAGNOSTICS, REQUEST_VERDICT, diagnostics_ask_replication },
 		{ OBSERVE_PROXIES, REQUEST_VERDICT, applications_read_proxies },
 	};
 

@@ -32,6 +32,7 @@
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "consul/observe/template/pod_references.h"
 #include "consul/observe/cronjob.h"
+#include "consul/observe/inventory/datacenters.h"
 #include "inventory/inventory_run.h"
 #include "kube/objects/scheduling.h"
 #include "kube/rest/batch.h"
@@ -581,8 +582,9 @@ static struct query_target *targets_of(const struct observe_run *run, size_t fir
 			                   .container = server->container,
 			                   .agent = &server->agent,
 			                   .plain_port = plain_port_of(state, server),
-			                   .wants_mesh = run->options->wants & OBSERVE_DIAGNOSTICS,
+			                   .is_diagnosis = run->options->wants & OBSERVE_DIAGNOSTICS,
 			                   .expects_mesh = diagnostics_expects_mesh(state, server),
+			                   .expects_peering = datacenters_expect_peering(server),
 			                   .view = &server->view };
 	}
 	return targets;
@@ -823,6 +825,7 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	client_logs_take(&run->client_logs, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
+	state->diagnostics.is_read = true;
 	return issuer_read_schedule(run->diagnostics.client, state->namespace_name,
 	                            kube_deadline(run->client, REQUEST_OPTIONAL, CLOCK_NEVER),
 	                            &state->diagnostics.certs.early_expiry, err);
@@ -944,6 +947,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	    kube_batch_wait(&run->batch, err) < 0)
 		return -1;
 	continue_inventory(run);
+	datacenters_take(state);
 	if (run->records)
 		inventory_take_machines(state, run->records);
 	if (((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||

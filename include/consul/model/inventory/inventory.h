@@ -1,8 +1,8 @@
 /*
  * consul/model/inventory/inventory.h - everything that belongs to a Consul installation besides its servers: client agents,
- * the controllers of HashiCorp's chart and their webhook, mesh pods, applications, and machines. Plain data, and a part of the
- * cluster state. consul/observe/inventory/inventory.h fills it, and `health` and the plans read it. All zeros means
- * "not read".
+ * the controllers of HashiCorp's chart and their webhook, mesh pods, applications, machines, and other datacenters. Plain
+ * data, and a part of the cluster state. consul/observe/inventory/inventory.h fills it, and `health` and the plans read it.
+ * All zeros means "not read".
  */
 #ifndef CONSUL_MODEL_INVENTORY_H
 #define CONSUL_MODEL_INVENTORY_H
@@ -19,6 +19,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
+#include "consul/model/inventory/datacenters.h"
 #include "consul/model/inventory/machines.h"
 #include "consul/model/owners/owner.h"
 #include "kube/config/printed_command.h"
@@ -168,6 +169,7 @@ struct inventory {
 	struct strv neighbors;        /* the Helm releases and Services of other Consul servers in the namespace */
 	struct client_pods inspected; /* Details and logs of a few client pods, both healthy and faulty. */
 	struct machines machines;     /* The machines that `client machine` has recorded. */
+	struct datacenters datacenters; /* Read by every observation, regardless of is_read. */
 
 	/*
 	 * This flag is true if inventory_read_holders has searched the other namespaces for clients. Until then, the
@@ -250,6 +252,12 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 
 /* Returns whether `kubectl rollout restart` accepts the workload. */
 bool inventory_can_restart(const struct inventory_workload *workload);
+
+/*
+ * Returns whether the dialing side of an established peering may know only the addresses of the accepting side's pods.
+ * This is a guess, because Consul does not report the addresses in a token.
+ */
+bool inventory_peering_may_use_pods(const struct inventory *inventory, const struct peering *peering);
 
 /* Calls gaps_add for `subject`, a part of the installation. */
 struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);

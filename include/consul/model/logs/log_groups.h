@@ -106,6 +106,13 @@ struct machine_lines {
 	struct log_times times;
 };
 
+/* This struct summarizes the errors of one peering. These lines are not counted in any struct log_group. */
+struct peering_lines {
+	char *id;
+	char *error; /* The error in the last line, safe to print. */
+	struct log_times times;
+};
+
 struct recent_log {
 	struct log_error_count of[LOG_ERROR_KINDS];
 	struct log_group *groups;
@@ -114,6 +121,8 @@ struct recent_log {
 	size_t stay_count;
 	struct machine_lines *machines;
 	size_t machine_count;
+	struct peering_lines *peerings;
+	size_t peering_count;
 	int64_t begins_at; /* The time from which the log was read, or 0 if that is unknown. */
 	bool known;
 	struct err err;
@@ -130,6 +139,7 @@ struct log_context {
 	const struct strv *agents;
 	const char *primary_datacenter; /* NULL if unknown. */
 	const struct strv *machines;    /* the names of the known machines outside Kubernetes, or NULL */
+	const struct strv *peerings;    /* The IDs of the known peerings, or NULL. */
 };
 
 /* Parses the log text into ret_log, which must be zeroed. */
@@ -141,6 +151,9 @@ int64_t log_restored_at(const char *text);
 
 /* Returns the joins and failures of a member, or NULL if the log shows none. */
 struct member_stay *recent_log_stay(const struct recent_log *log, const char *name);
+
+/* Returns the errors of the peering with this ID, or NULL if the log shows none. */
+struct peering_lines *recent_log_peering(const struct recent_log *log, const char *id);
 
 /* Counts one line. The lines must be added in the order of their times. */
 void log_times_add(struct log_times *times, int64_t at);

@@ -56,11 +56,8 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 int diagnostics_watch_stores(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Reads the state of the other datacenters and of ACL replication. This is done only in a secondary datacenter, or if a
- * member of the WAN pool has failed.
- */
-int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
+/* Reads the state of ACL replication. This is done only in a secondary datacenter. */
+int diagnostics_ask_replication(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
@@ -85,12 +82,10 @@ bool diagnostics_may_stall(const struct cluster_state *state);
 bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server);
 
 /*
- * diagnostics_take_wan parses the response to /v1/agent/members?wan=1. diagnostics_take_replication parses the response
- * to /v1/acl/replication. diagnostics_take_mesh parses the response to /v1/connect/ca/roots. Each function stores its
- * errors in the err fields of its result.
+ * diagnostics_take_replication parses the response to /v1/acl/replication. diagnostics_take_mesh parses the response to
+ * /v1/connect/ca/roots. Each function stores its errors in the err fields of its result.
  */
-void diagnostics_take_wan(const struct agent_view *view, const char *text, size_t length, struct federation *federation);
-void diagnostics_take_replication(const char *text, size_t length, struct federation *federation);
+void diagnostics_take_replication(const char *text, size_t length, struct acl_replication *replication);
 void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs);
 
 /* Returns whether the server probably has the service mesh enabled, according to its pod spec. */

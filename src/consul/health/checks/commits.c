@@ -1,6 +1,6 @@
 /*
- * These checks determine whether a cluster that has a leader works correctly: whether writes commit, whether the leader
- * is stable, and whether other datacenters are reachable.
+ * These checks determine whether a cluster that has a leader works correctly: whether writes commit, and whether the
+ * leader is stable.
  */
 #include "consul/health/diagnosis.h"
 
@@ -137,58 +137,9 @@ static void check_repeated_errors(struct diagnosis *diagnosis)
 	condition_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
 }
 
-/* ---------------------------------------------------------------------------------------------- others */
-
-static void check_datacenters(struct diagnosis *diagnosis)
-{
-	const struct strv *lost = &diagnosis->state->diagnostics.federation.lost;
-	_cleanup_free_ char *list = list_names(lost);
-	const char *primary = NULL;
-	struct finding *finding;
-
-	if (lost->count == 0)
-		return;
-	FOR_EACH_SERVER (info, diagnosis)
-		if (!primary && info->server->view.self.primary_datacenter &&
-		    strv_contains(lost, info->server->view.self.primary_datacenter))
-			primary = info->server->view.self.primary_datacenter;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_DATACENTER_LOST, NULL, "datacenter%s %s %s lost: no server there is alive",
-	                  PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
-	finding_guess(finding, "the servers there are down, or are unreachable on port 8302%s%s%s", primary ? "; " : "",
-	              primary ? primary : "",
-	              primary ? " is the primary datacenter, which is the source of ACLs and config entries" : "");
-	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
-}
-
-/*
- * Reports failing ACL replication. It reports nothing if the primary datacenter is lost, because the failure is then
- * only a consequence.
- */
-static void check_replication(struct diagnosis *diagnosis)
-{
-	const struct federation *federation = &diagnosis->state->diagnostics.federation;
-	const struct server *leader = diagnosis->assessment->leader;
-	_cleanup_free_ char *age = NULL;
-	struct finding *finding;
-
-	if (!federation->replication_fails || !leader ||
-	    strv_contains(&federation->lost, leader->view.self.primary_datacenter))
-		return;
-	age = clock_format_age(diagnosis->state->taken_at - federation->replicated_at);
-	finding = diagnosis_add(diagnosis, FINDING_ACL_REPLICATION, NULL, "ACL replication from %s fails%s%s%s",
-	                        leader->view.self.primary_datacenter,
-	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
-	                        federation->replicated_at > 0 ? age : "", federation->replicated_at > 0 ? " ago" : "");
-	if (federation->replication_words)
-		finding_set_cause(finding, "Consul reports: %s", federation->replication_words);
-	else
-		finding_guess(finding, "the replication token is missing or was deleted, or the primary datacenter is "
-		                       "unreachable on port 8300");
-	remedy_errors(finding);
-}
-
 const struct diagnosis_check commit_checks[] = {
-	{ .cluster = check_stalled },     { .cluster = check_elections },   { .cluster = check_repeated_errors },
-	{ .cluster = check_datacenters }, { .cluster = check_replication }, { 0 },
+	{ .cluster = check_stalled },
+	{ .cluster = check_elections },
+	{ .cluster = check_repeated_errors },
+	{ 0 },
 };

@@ -54,8 +54,7 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 	if (!err_is_transient(&diagnostics->certs.err))
 		gaps_add(gaps, GAP_CERTIFICATES, "certificate authorities", &diagnostics->certs.err, NULL);
 	gaps_add(gaps, GAP_CERTIFICATES, "the service mesh CA", &diagnostics->certs.mesh_err, NULL);
-	gaps_add(gaps, GAP_FEDERATION, "other datacenters", &diagnostics->federation.err, NULL);
-	gaps_add(gaps, GAP_FEDERATION, "ACL replication", &diagnostics->federation.replication_err, NULL);
+	gaps_add(gaps, GAP_FEDERATION, "ACL replication", &diagnostics->replication.err, NULL);
 }
 
 static void add_client_gaps(const struct cluster_state *state, struct gaps *gaps)
@@ -76,6 +75,18 @@ static void add_client_gaps(const struct cluster_state *state, struct gaps *gaps
 	gaps_add(gaps, GAP_CLIENTS, "the logs of some client agents", &skipped, NULL);
 }
 
+static void add_datacenter_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
+{
+	const struct datacenters *datacenters = &diagnosis->state->inventory.datacenters;
+
+	if (!diagnosis->state->diagnostics.is_read)
+		return;
+	gaps_add(gaps, GAP_FEDERATION, "other datacenters", &datacenters->federated_err, NULL);
+	/* Without a leader, a finding already says why nothing else can be read. */
+	if (cluster_state_claimed_leader(diagnosis->state))
+		gaps_add(gaps, GAP_FEDERATION, "peerings", &datacenters->peerings_err, NULL);
+}
+
 static void collect_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -94,6 +105,7 @@ static void collect_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
 	ARRAY_FOR_EACH (gap, state->blockers.gaps.items, state->blockers.gaps.count)
 		gaps_add_failure(gaps, GAP_POD_START, "the objects that the servers' pods need", &gap->err);
 	add_diagnostic_gaps(&state->diagnostics, gaps);
+	add_datacenter_gaps(diagnosis, gaps);
 	add_client_gaps(state, gaps);
 }
 

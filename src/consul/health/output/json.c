@@ -310,13 +310,13 @@ static cJSON *names_json(const struct strv *names)
 	return names->count > 0 ? json_strings(names) : NULL;
 }
 
-static cJSON *replication_json(const struct federation *federation)
+static cJSON *replication_json(const struct acl_replication *replication)
 {
-	if (!federation->replication_known)
+	if (!replication->known)
 		return NULL;
-	return json_object("works", json_bool(!federation->replication_fails),
-			   "lastSuccessAt", time_json(federation->replicated_at),
-			   "error", federation->replication_fails ? json_string(federation->replication_words) : NULL,
+	return json_object("works", json_bool(!replication->fails),
+			   "lastSuccessAt", time_json(replication->succeeded_at),
+			   "error", replication->fails ? json_string(replication->words) : NULL,
 			   NULL);
 }
 
@@ -501,8 +501,8 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "failedClients", failed_clients_json(assessment),
 			   "clients", clients_json(state, assessment),
 			   "serviceInstances", instances_json(&state->diagnostics.instances),
-			   "lostDatacenters", names_json(&state->diagnostics.federation.lost),
-			   "aclReplication", replication_json(&state->diagnostics.federation),
+			   "lostDatacenters", names_json(&state->inventory.datacenters.lost),
+			   "aclReplication", replication_json(&state->diagnostics.replication),
 			   "encryption", encryption_json(state),
 			   "certificates", certificates_json(state),
 			   "snapshots", schedule_json(&state->schedule, state->taken_at),

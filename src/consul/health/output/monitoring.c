@@ -83,7 +83,8 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 	const struct cluster_state *state = metrics->state;
 	const struct assessment *assessment = metrics->assessment;
 	const struct quorum *quorum = &assessment->quorum;
-	const struct federation *federation = &state->diagnostics.federation;
+	const struct datacenters *datacenters = &state->inventory.datacenters;
+	const struct acl_replication *replication = &state->diagnostics.replication;
 	const struct instance_counts *instances = &state->diagnostics.instances;
 	const struct log_error_count *elections = condition_elections(state);
 	int64_t commits = condition_writes_commit(state, assessment);
@@ -101,9 +102,9 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 		[FAILED_CLIENTS] =
 		    when(assessment->members_of != NULL, (int64_t)condition_count_failed_clients(assessment)),
 		[CLIENT_FAULTS] = (double)findings_count_client_faults(&assessment->findings),
-		[LOST_DATACENTERS] =
-		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
-		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
+		[LOST_DATACENTERS] = when(assessment->members_of && !err_is_set(&datacenters->federated_err),
+		                          (int64_t)datacenters->lost.count),
+		[REPLICATES] = when(replication->known, !replication->fails),
 		[SNAPSHOT_SAVED] = when(state->schedule.saved_at > 0, state->schedule.saved_at),
 		[SNAPSHOT_COPIED] = when(state->schedule.copied_at > 0, state->schedule.copied_at),
 		[DEAD_PASSING] = when(instances->known, (int64_t)instances->dead_passing),

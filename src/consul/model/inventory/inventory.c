@@ -164,6 +164,19 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 	return printed_text(target, "kubectl rollout restart %s {namespace}", word);
 }
 
+bool inventory_peering_may_use_pods(const struct inventory *inventory, const struct peering *peering)
+{
+	if (!peering_is_established(peering) || peering->address)
+		return false;
+	if (!peering->acceptor_id)
+		return !inventory_first(inventory, COMPONENT_GATEWAY);
+	/* Mesh gateways do not listen on the servers' gRPC ports. */
+	ARRAY_FOR_EACH (address, peering->server_addresses.items, peering->server_addresses.count)
+		if (str_ends_with(*address, ":8502") || str_ends_with(*address, ":8503"))
+			return true;
+	return false;
+}
+
 struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason)
 {
 	return gaps_add(&inventory->gaps, GAP_CLIENTS, subject, reason, "permission denied");
@@ -235,6 +248,7 @@ void inventory_release(struct inventory *inventory)
 	gaps_release(&inventory->gaps);
 	client_pods_release(&inventory->inspected);
 	machines_release(&inventory->machines);
+	datacenters_release(&inventory->datacenters);
 	json_free_secret(inventory->secrets);
 	strv_release(&inventory->copied_cas);
 	ca_copies_release(&inventory->ca);

@@ -364,6 +364,37 @@ static bool read_machine_line(const char *line, int64_t at, const struct log_con
 	return true;
 }
 
+struct peering_lines *recent_log_peering(const struct recent_log *log, const char *id)
+{
+	ARRAY_FOR_EACH (lines, log->peerings, log->peering_count)
+		if (str_equal(lines->id, id))
+			return lines;
+	return NULL;
+}
+
+/* Records a warning or an error about a known peering. Returns false for any other line. */
+static bool read_peering_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
+{
+	_cleanup_free_ char *words = NULL, *id = NULL, *error = NULL;
+	struct peering_lines *lines;
+
+	if (!context->peerings || !strstr(line, "peer_id"))
+		return false;
+	words = log_line_words(line);
+	id = words ? log_words_field(words, "peer_id") : NULL;
+	if (!id || !strv_contains(context->peerings, id))
+		return false;
+	lines = recent_log_peering(log, id);
+	if (!lines) {
+		lines = ARRAY_PUSH(log->peerings, log->peering_count);
+		lines->id = TAKE(id);
+	}
+	error = log_words_field(words, "error");
+	replace_string(&lines->error, redact_quote(error ? error : words));
+	log_times_add(&lines->times, at);
+	return true;
+}
+
 /*
  * Makes the group's text safe to print, which may shorten it. For a failed request, the text is first reduced to the
  * request and its error, so that the error survives the shortening.
@@ -398,7 +429,9 @@ void recent_log_read(const char *text, const struct log_context *context, struct
 		if (!rest)
 			continue;
 		*rest++ = '\0';
-		if (clock_parse_rfc3339(line, &at) == 0 && !read_machine_line(rest, at, context, ret_log))
+		if (clock_parse_rfc3339(line, &at) < 0)
+			continue;
+		if (!read_machine_line(rest, at, context, ret_log) && !read_peering_line(rest, at, context, ret_log))
 			read_line(rest, at, context, ret_log);
 	}
 	for (size_t i = 0; i < ret_log->group_count; i++)
@@ -442,6 +475,11 @@ void recent_log_release(struct recent_log *log)
 		free(lines->words);
 	}
 	free(log->machines);
+	ARRAY_FOR_EACH (lines, log->peerings, log->peering_count) {
+		free(lines->id);
+		free(lines->error);
+	}
+	free(log->peerings);
 	err_release(&log->err);
 	*log = (struct recent_log){ 0 };
 }

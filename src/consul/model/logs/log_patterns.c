@@ -132,6 +132,9 @@ static const struct log_pattern signs[] = {
 	ROUTINE("rejecting pre-vote request since we have a leader", ""),
 	ROUTINE("new leader elected, stepping down", ""),
 	ROUTINE("addrConn.createTransport failed", "operation was canceled"),
+	/* The dialing side of a peering logs the same failure again, with the ID of the peering. */
+	ROUTINE("addrConn.createTransport failed", ".peering."),
+	ROUTINE("did not find peer in stream tracker", ""), /* A request has listed a peering that is not connected. */
 	ROUTINE("Changes to your configuration were detected", ""),
 	ROUTINE("UpdateConfig called but configuration has not changed", ""),
 	ROUTINE("Error receiving new DeltaDiscoveryRequest", "context canceled"),

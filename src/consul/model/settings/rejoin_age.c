@@ -14,14 +14,12 @@ enum { FIRST_MINOR = 15, FIRST_FIX = 3 };
 
 bool rejoin_age_is_supported(const char *image)
 {
-	_cleanup_free_ char *name = image ? xstrndup(image, strcspn(image, "@")) : NULL;
-	const char *colon = name ? strrchr(name, ':') : NULL;
-	const char *version, *dot;
+	_cleanup_free_ char *version = parse_image_version(image);
+	const char *dot;
 	int64_t minor;
 
-	if (!colon || strchr(colon, '/'))
+	if (!version)
 		return false;
-	version = colon + 1 + (colon[1] == 'v');
 	minor = parse_version_minor(version);
 	if (minor != FIRST_MINOR)
 		return minor > FIRST_MINOR;

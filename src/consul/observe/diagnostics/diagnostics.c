@@ -52,17 +52,6 @@ static int ask_one(struct kube_client *client, const struct access *access, stru
 	return 0;
 }
 
-/* Returns the leader, or else any server that reported its state. Returns NULL if no server did. */
-static const struct server *find_speaker(const struct cluster_state *state)
-{
-	const struct server *speaker = cluster_state_claimed_leader(state);
-
-	for (size_t i = 0; !speaker && i < state->server_count; i++)
-		if (state->servers[i].view.self_known)
-			speaker = &state->servers[i];
-	return speaker;
-}
-
 /* -------------------------------------------------------------------------------- too many connections */
 
 static bool says_connection_limit(const struct err *err)
@@ -334,92 +323,37 @@ int diagnostics_watch_stores(struct kube_client *client, const struct access *ac
 	return 0;
 }
 
-/* ----------------------------------------------------------------------------------------- federation */
+/* ------------------------------------------------------------------------------------ ACL replication */
 
-static bool has_live_server(const struct agent_view *wan, const char *datacenter)
-{
-	for (size_t i = 0; i < wan->member_count; i++)
-		if (wan->members[i].status == MEMBER_ALIVE && str_equal(wan->members[i].datacenter, datacenter))
-			return true;
-	return false;
-}
-
-static bool is_secondary(const struct self *self)
-{
-	return self->primary_datacenter && self->datacenter && !str_equal(self->primary_datacenter, self->datacenter);
-}
-
-/*
- * Returns whether a WAN member is one of this datacenter's own servers. The node IDs are compared, because a server
- * that once ran with a different datacenter name also remains in the WAN pool under that old name.
- */
-static bool is_own_server(const struct agent_view *lan, const struct member *of_wan)
-{
-	ARRAY_FOR_EACH (member, lan->members, lan->member_count)
-		if (member->status == MEMBER_ALIVE && member->id && str_equal(member->id, of_wan->id))
-			return true;
-	return false;
-}
-
-void diagnostics_take_wan(const struct agent_view *view, const char *text, size_t length, struct federation *federation)
-{
-	const struct self *self = &view->self;
-	_cleanup_(agent_view_release) struct agent_view wan = AGENT_VIEW_INIT;
-
-	if (query_questions[QUERY_MEMBERS].decode_json(text, length, &wan, &federation->err) < 0)
-		return;
-	for (size_t i = 0; i < wan.member_count; i++) {
-		const char *datacenter = wan.members[i].datacenter;
-
-		if (wan.members[i].status == MEMBER_FAILED && datacenter && !str_equal(datacenter, self->datacenter) &&
-		    !has_live_server(&wan, datacenter) && !is_own_server(view, &wan.members[i]))
-			strv_add_once(&federation->lost, datacenter);
-	}
-	/*
-	 * The loop above ignores datacenters that have left, because they may have done so on purpose. The primary
-	 * datacenter is required, however, so it counts as lost even if it has left or is no longer listed.
-	 */
-	if (is_secondary(self) && !has_live_server(&wan, self->primary_datacenter))
-		strv_add_once(&federation->lost, self->primary_datacenter);
-	strv_sort(&federation->lost);
-}
-
-void diagnostics_take_replication(const char *text, size_t length, struct federation *federation)
+void diagnostics_take_replication(const char *text, size_t length, struct acl_replication *replication)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	const char *words;
 
-	if (json_parse(text, length, &json, &federation->replication_err) < 0 || !json_bool_at(json, "Enabled", false))
+	if (json_parse(text, length, &json, &replication->err) < 0 || !json_bool_at(json, "Enabled", false))
 		return;
 	words = json_string_at(json, "LastErrorMessage");
-	federation->replication_known = true;
-	federation->replicated_at = json_time_at(json, "LastSuccess");
-	federation->replication_fails = json_time_at(json, "LastError") > federation->replicated_at;
-	federation->replication_words = str_is_empty(words) ? NULL : str_visible(words, AGENT_SHOWN_BYTES);
+	replication->known = true;
+	replication->succeeded_at = json_time_at(json, "LastSuccess");
+	replication->fails = json_time_at(json, "LastError") > replication->succeeded_at;
+	replication->words = str_is_empty(words) ? NULL : str_visible(words, AGENT_SHOWN_BYTES);
 }
 
-int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
-                               int64_t deadline_ms, struct err *err)
+int diagnostics_ask_replication(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                                int64_t deadline_ms, struct err *err)
 {
-	const struct server *server = find_speaker(state);
-	const struct self *self = server ? &server->view.self : NULL;
-	struct federation *federation = &state->diagnostics.federation;
-	struct agent_call calls[] = { { .server = server, .path = "/v1/agent/members?wan=1" }, { .server = server } };
-	struct agent_call *wan = &calls[0], *replication = &calls[1];
-	int status;
+	const struct server *leader = cluster_state_claimed_leader(state);
+	struct acl_replication *replication = &state->diagnostics.replication;
+	_cleanup_agent_call_ struct agent_call call = { .server = leader, .path = "/v1/acl/replication" };
 
-	if (!self || (!is_secondary(self) && !(self->wan_failed > 0 && self->datacenters > 1)))
-		return 0;
 	/* Only the leader replicates ACLs. If ACLs are disabled, this query makes Consul log an error. */
-	if (is_secondary(self) && self->acls_enabled == 1 && self->role == RAFT_LEADER)
-		replication->path = "/v1/acl/replication";
-	status = ask_one(client, access, calls, ARRAY_SIZE(calls), deadline_ms, err);
-	if (status == 0 && check_answer(wan, &federation->err) == 0)
-		diagnostics_take_wan(&server->view, buf_text(&wan->answer), wan->answer.len, federation);
-	if (status == 0 && replication->path && check_answer(replication, &federation->replication_err) == 0)
-		diagnostics_take_replication(buf_text(&replication->answer), replication->answer.len, federation);
-	agent_calls_release(calls, ARRAY_SIZE(calls));
-	return status;
+	if (!leader || !self_is_secondary(&leader->view.self) || leader->view.self.acls_enabled != 1)
+		return 0;
+	if (ask_one(client, access, &call, 1, deadline_ms, err) < 0)
+		return -1;
+	if (check_answer(&call, &replication->err) == 0)
+		diagnostics_take_replication(buf_text(&call.answer), call.answer.len, replication);
+	return 0;
 }
 
 /* --------------------------------------------------------------------------------------- service mesh */
@@ -482,11 +416,11 @@ static bool has_mesh_ca(const struct cluster_state *state, const struct server *
 void diagnostics_take_leaders_mesh(struct cluster_state *state)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
-	const struct mesh_view *mesh = leader && has_mesh_ca(state, leader) ? &leader->view.mesh : NULL;
+	const struct kept_response *mesh = leader && has_mesh_ca(state, leader) ? &leader->view.mesh : NULL;
 	struct certificates *certs = &state->diagnostics.certs;
 
 	if (mesh && mesh->known)
-		diagnostics_take_mesh(mesh->roots, strlen(mesh->roots), state->taken_at, certs);
+		diagnostics_take_mesh(mesh->json, strlen(mesh->json), state->taken_at, certs);
 	else if (mesh && err_is_set(&mesh->err))
 		err_copy(&certs->mesh_err, &mesh->err);
 	else if (mesh && leader->view.via != VIA_TUNNEL)

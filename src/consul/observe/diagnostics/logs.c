@@ -113,8 +113,9 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 
 void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state)
 {
-	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT;
-	struct log_context context = { .agents = &agents, .machines = &machines };
+	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT, peerings = STRV_INIT;
+	struct log_context context = { .agents = &agents, .machines = &machines, .peerings = &peerings };
+	const struct datacenters *datacenters = &state->inventory.datacenters;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct kube_call *call = log_of(batch, server, state->taken_at);
@@ -126,6 +127,8 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 	context.settled_at = settled_at(state);
 	list_agents(state, pods, &agents);
 	machines_add_names(&state->inventory.machines, &machines);
+	ARRAY_FOR_EACH (peering, datacenters->peerings.items, datacenters->peerings.count)
+		strv_add(&peerings, peering->id);
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct kube_call *call = log_of(batch, &state->servers[i], state->taken_at);
 		struct recent_log *log = &state->servers[i].diagnostics.log;

@@ -470,43 +470,6 @@ Test(conditions, a_mesh_that_only_the_pod_spec_shows_is_listed_as_not_checked)
 
 /* --------------------------------------------------------------------------------------------- others */
 
-#define WAN(name_, datacenter_, status_)                                                                               \
-	"{\"Name\":\"" name_ "\",\"Addr\":\"10.1.0.1\",\"Status\":" #status_ ",\"Tags\":{\"dc\":\"" datacenter_ "\"}}"
-
-static void federate(struct cluster_state *snapshot, const char *wan, const char *replication)
-{
-	struct self *self;
-
-	sample_init(snapshot, 3);
-	self = &snapshot->servers[0].view.self;
-	replace_string(&self->datacenter, xstrdup("dc2"));
-	self->primary_datacenter = xstrdup("dc1");
-	diagnostics_take_wan(&snapshot->servers[0].view, wan, strlen(wan), &snapshot->diagnostics.federation);
-	diagnostics_take_replication(replication, strlen(replication), &snapshot->diagnostics.federation);
-}
-
-Test(conditions, a_datacenter_is_lost_when_none_of_its_servers_lives)
-{
-	static const char works[] = "{\"Enabled\":true,\"LastSuccess\":\"2023-11-14T22:00:00Z\","
-	                            "\"LastError\":\"0001-01-01T00:00:00Z\"}";
-	static const char fails[] = "{\"Enabled\":true,\"LastSuccess\":\"2023-11-14T22:00:00Z\","
-	                            "\"LastError\":\"2023-11-14T22:10:00Z\",\"LastErrorMessage\":\"ACL not found\"}";
-	struct cluster_state snapshot;
-
-	federate(&snapshot,
-	         "[" WAN("a", "dc1", 4) "," WAN("b", "dc1", 1) "," WAN("c", "dc2", 4) "," WAN("d", "dc3", 3) "]",
-	         works);
-	sample_expect(&snapshot, "HEALTHY");
-
-	federate(&snapshot, "[" WAN("c", "dc2", 1) "," WAN("d", "dc3", 4) "]", fails);
-	expect_finding(&snapshot, "datacenter-lost", "datacenters dc1 and dc3 are lost", "members -wan");
-	sample_expect(&snapshot, "DEGRADED datacenter-lost");
-
-	federate(&snapshot, "[" WAN("b", "dc1", 1) "]", fails);
-	expect_finding(&snapshot, "acl-replication", "Consul reports: ACL not found", "logs --errors");
-	sample_expect(&snapshot, "DEGRADED acl-replication");
-}
-
 Test(conditions, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 {
 	struct cluster_state snapshot;
