@@ -112,6 +112,42 @@ Test(far, a_cluster_of_deploy_takes_five_round_trips)
 	}
 }
 
+static void get_connected_self(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct cluster *own = *(struct cluster **)context;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+	_cleanup_json_ cJSON *self = NULL;
+
+	cluster_agent_answer(&own->state, (size_t)cluster_find(&own->state, request->pod), request->path, &text);
+	self = cJSON_Parse(buf_text(&text));
+	json_set(json_member(self, "DebugConfig"), "PeeringEnabled", json_bool(true));
+	json_set(json_member(json_member(self, "Stats"), "consul"), "known_datacenters", json_string("2"));
+	scripted_answer(answer, self);
+}
+
+Test(far, other_datacenters_add_no_round_trip)
+{
+	static const struct apiserver_route others[] = {
+		{ .pod = "*", .path = "/v1/agent/self", .make = get_connected_self, .context = &cluster },
+		{ .pod = "*",
+		  .path = "/v1/peerings",
+		  .answer = { .body = "[{\"ID\":\"p1\",\"Name\":\"west\",\"State\":\"ACTIVE\"}]" } },
+		{ .pod = "*",
+		  .path = "/v1/agent/members",
+		  .query = "wan",
+		  .answer = { .body =
+		                  "[{\"Name\":\"a\",\"Addr\":\"10.1.0.1\",\"Status\":1,\"Tags\":{\"dc\":\"dc2\"}}]" } },
+		{ 0 },
+	};
+
+	start(3, true);
+	apiserver_add(cluster_api(cluster), own_set, NULL, plain_port);
+	apiserver_add(cluster_api(cluster), others, NULL, NULL);
+	assert_trips(5);
+	cli_expect_on(cluster, RUN_ARGV("health"), 0, "west (peer, active)");
+	cli_expect_on(cluster, RUN_ARGV("health"), 0, "dc2 (federated)");
+}
+
 Test(far, agents_and_controllers_add_one_round_trip)
 {
 	static const struct scripted_workload workloads[] = {

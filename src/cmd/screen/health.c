@@ -46,6 +46,34 @@ static void add_clients_line(const struct assessment *assessment, const struct t
 	term_add_line(out, term, buf_text(&line), "    ");
 }
 
+/* Consul calls a connection active until it has been silent for two minutes, and pending after each change of leader.
+ */
+static const char *describe_peering(const struct peering *peering, int64_t now)
+{
+	if (peering_is_established(peering) && !peering_works(peering, now))
+		return "disconnected";
+	return peering_state_name(peering->state);
+}
+
+/* Adds "datacenters  west (peer, active) · dc2 (federated)" with a newline, unless there are none. */
+static void add_datacenters_line(const struct cluster_state *state, const struct term *term, struct buf *out)
+{
+	const struct datacenters *datacenters = &state->inventory.datacenters;
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *shown = NULL, *line = NULL;
+
+	ARRAY_FOR_EACH (peering, datacenters->peerings.items, datacenters->peerings.count)
+		strv_addf(&parts, "%s (peer, %s)", peering->name, describe_peering(peering, state->taken_at));
+	ARRAY_FOR_EACH (name, datacenters->federated.items, datacenters->federated.count)
+		strv_addf(&parts, "%s (federated%s)", *name, strv_contains(&datacenters->lost, *name) ? ", lost" : "");
+	if (parts.count == 0)
+		return;
+	list = strv_join(&parts, " \xc2\xb7 ", " \xc2\xb7 ");
+	shown = term_visible(term, list);
+	line = xasprintf("datacenters  %s", shown);
+	term_add_line(out, term, line, "    ");
+}
+
 /* ------------------------------------------------------------------------------------- server table */
 
 static const struct table_column server_columns[] = {
@@ -257,6 +285,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 
 	health_screen_verdict(state, assessment, term, &text);
 	add_clients_line(assessment, term, &text);
+	add_datacenters_line(state, term, &text);
 	if (options->shows_past)
 		add_past(state, assessment, term, &text);
 	buf_addc(&text, '\n');

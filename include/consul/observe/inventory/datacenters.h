@@ -1,6 +1,6 @@
 /*
  * consul/observe/inventory/datacenters.h - fills in the other datacenters (consul/model/inventory/datacenters.h) from
- * the servers' responses. Sends no requests of its own.
+ * the servers' responses. Sends no requests.
  */
 #ifndef CONSUL_OBSERVE_DATACENTERS_H
 #define CONSUL_OBSERVE_DATACENTERS_H

@@ -1,6 +1,6 @@
 /*
- * These checks report the connections to other datacenters. They run only for a diagnosis, so that the result of a
- * change does not depend on another cluster.
+ * These checks report the connections to other datacenters. They run only for a diagnosis, because a brief interruption
+ * cannot be told from a fault without the leader's log.
  */
 #include "consul/health/diagnosis.h"
 

@@ -310,6 +310,23 @@ static cJSON *names_json(const struct strv *names)
 	return names->count > 0 ? json_strings(names) : NULL;
 }
 
+static cJSON *peerings_json(const struct peerings *peerings, int64_t now_s)
+{
+	cJSON *list = peerings->count > 0 ? cJSON_CreateArray() : NULL;
+
+	ARRAY_FOR_EACH (peering, peerings->items, peerings->count)
+		cJSON_AddItemToArray(list, json_object(
+			"id", json_string(peering->id),
+			"name", json_string(peering->name),
+			"datacenter", peering->datacenter ? json_string(peering->datacenter) : NULL,
+			"state", json_string(peering_state_name(peering->state)),
+			"works", json_bool(peering_works(peering, now_s)),
+			"dials", json_bool(peering->acceptor_id != NULL),
+			"lastHeartbeatAt", time_json(peering->heartbeat_at),
+			NULL));
+	return list;
+}
+
 static cJSON *replication_json(const struct acl_replication *replication)
 {
 	if (!replication->known)
@@ -501,6 +518,8 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "failedClients", failed_clients_json(assessment),
 			   "clients", clients_json(state, assessment),
 			   "serviceInstances", instances_json(&state->diagnostics.instances),
+			   "peerings", peerings_json(&state->inventory.datacenters.peerings, state->taken_at),
+			   "federatedDatacenters", names_json(&state->inventory.datacenters.federated),
 			   "lostDatacenters", names_json(&state->inventory.datacenters.lost),
 			   "aclReplication", replication_json(&state->diagnostics.replication),
 			   "encryption", encryption_json(state),

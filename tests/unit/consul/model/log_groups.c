@@ -36,7 +36,8 @@ static const struct recent_log *read_log(int64_t settled_at)
 
 	strv_add(&agents, "10.0.0.1");
 	server_diagnostics_release(&diagnostics);
-	recent_log_read(buf_text(&text), &(struct log_context){ settled_at, &agents, "main", NULL }, &diagnostics.log);
+	recent_log_read(buf_text(&text), &(struct log_context){ settled_at, &agents, "main", NULL, NULL },
+	                &diagnostics.log);
 	buf_clear(&text);
 	return &diagnostics.log;
 }
