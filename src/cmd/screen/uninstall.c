@@ -3,6 +3,7 @@
 #include "cmd/cmd.h"
 #include "consul/deploy/read/claim_retention.h"
 #include "consul/model/tls/client_copy.h"
+#include "consul/plan/datacenters.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -106,6 +107,28 @@ static void add_machines(const struct uninstall_plan *plan, const struct term *t
 	                  : "To join a new cluster, each agent needs new configuration files from `client machine`.");
 }
 
+static void add_datacenters(const struct uninstall_request *request, const struct datacenters *datacenters,
+                            const struct term *term, struct buf *out)
+{
+	const struct command_target target = { request->connection, request->namespace_name, request->name, true };
+	_cleanup_free_ char *federated = list_names(&datacenters->federated);
+
+	ARRAY_FOR_EACH (peering, datacenters->peerings.items, datacenters->peerings.count) {
+		_cleanup_free_ char *command = datacenters_remove_command(peering, target);
+
+		if (!peering_is_established(peering))
+			continue;
+		cmd_add_linef(
+		    out, term, "",
+		    "Peer %s will be cut off, and will keep this cluster's instances with their last health. To "
+		    "end the peering, first run:",
+		    peering->name);
+		cmd_add_linef(out, term, "      ", "    %s", command);
+	}
+	if (datacenters->federated.count > 0)
+		cmd_add_linef(out, term, "", "These federated datacenters will be cut off: %s.", federated);
+}
+
 /* Returns whether the plan deletes the servers' PVCs, and none of their volumes is known to remain. */
 static bool erases_data(const struct uninstall_plan *plan)
 {
@@ -158,5 +181,6 @@ void uninstall_screen(const struct uninstall_plan *plan, const struct inventory 
 	add_clients(&plan->request, inventory, term, out);
 	add_agents(&plan->request, inventory, term, out);
 	add_machines(plan, term, out);
+	add_datacenters(&plan->request, &inventory->datacenters, term, out);
 	add_fate_of_data(plan, term, out);
 }

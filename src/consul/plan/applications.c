@@ -1,6 +1,7 @@
 #include "consul/plan/applications.h"
 
 #include "consul/model/settings/data_volume.h"
+#include "consul/plan/datacenters.h"
 #include "consul/plan/planner.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -167,6 +168,7 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
                         struct strv *advice)
 {
 	const size_t before = notes->count;
+	_cleanup_promises_ struct promises risks = { 0 };
 
 	for (size_t i = 0; i < state->server_count; i++) {
 		if (fates[i] == AGENT_STAYS)
@@ -184,18 +186,27 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 	for (size_t i = 0; i < state->server_count; i++)
 		if (fates[i] != AGENT_STAYS)
 			applications_note_locks_gap(&state->servers[i].registrations, notes);
+	datacenters_plan_stops(state, fates, notes, &risks);
+}
+
+/* Returns a new array with one entry for each server. */
+static enum agent_fate *fates_of(const struct cluster_state *state, const struct goal *goal)
+{
+	enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
+
+	for (size_t i = 0; i < state->server_count; i++)
+		fates[i] = goal_fate_of(goal, state, &state->servers[i]);
+	return fates;
 }
 
 void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes,
                              struct strv *advice)
 {
-	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
+	_cleanup_free_ enum agent_fate *fates = fates_of(state, goal);
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		_cleanup_free_ char *age = clock_format_age(state->taken_at - server->registrations.copied_at);
 
-		fates[i] = goal_fate_of(goal, state, server);
 		if (server->registrations.copy_waits)
 			strv_addf(notes,
 			          "the services and checks of %s have not been restored yet; a command saved a copy of "
@@ -230,14 +241,18 @@ static void add_server_risks(const struct server *server, enum agent_fate fate, 
 
 void applications_risks(const struct cluster_state *state, const enum agent_fate *fates, struct promises *risks)
 {
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+
 	for (size_t i = 0; i < state->server_count; i++)
 		add_server_risks(&state->servers[i], fates[i], risks);
+	datacenters_plan_stops(state, fates, &notes, risks);
 }
 
 void applications_goal_risks(const struct cluster_state *state, const struct goal *goal, struct promises *risks)
 {
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		add_server_risks(server, goal_fate_of(goal, state, server), risks);
+	_cleanup_free_ enum agent_fate *fates = fates_of(state, goal);
+
+	applications_risks(state, fates, risks);
 }
 
 void applications_list(const struct cluster_state *state, const struct goal *goal, struct strv *services)

@@ -1,5 +1,6 @@
 #include "chart_checks.h"
 
+#include "consul/model/inventory/federation.h"
 #include "consul/model/owners/rotation_steps.h"
 #include "util/mem.h"
 
@@ -13,13 +14,14 @@ static int refuse(const char *what, const struct strv *steps, struct err *err)
 }
 
 /* Federated datacenters share the keyring and the CA, but each has its own Secrets. */
-static int check_one_datacenter(const struct cluster_state *state, const char *what, struct err *err)
+int rotation_check_one_datacenter(const struct cluster_state *state, const char *what, struct err *err)
 {
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (server->view.self_known && server->view.self.datacenters > 1)
-			return err_set(err, ERR_REFUSED,
-			               "other datacenters share %s, and the plugin cannot update their copies", what);
-	return 0;
+	_cleanup_free_ char *names = federation_text(state);
+
+	if (!names)
+		return 0;
+	return err_set(err, ERR_REFUSED, "%s is shared with %s, and the plugin cannot update the copies there", what,
+	               names);
 }
 
 int chart_check_gossip_key(const struct cluster_state *state, const struct chart_secrets *secrets, struct err *err)
@@ -31,7 +33,7 @@ int chart_check_gossip_key(const struct cluster_state *state, const struct chart
 		               "statefulset.apps/%s does not encrypt gossip: there is no key to change",
 		               state->set.name);
 	if (chart_secret_check_writable(&secrets->gossip_key, err) == 0 &&
-	    check_one_datacenter(state, "the key", err) == 0)
+	    rotation_check_one_datacenter(state, "the key", err) == 0)
 		return 0;
 	rotation_steps_gossip_key(state, secrets, &steps);
 	return refuse("the gossip key", &steps, err);
@@ -103,7 +105,7 @@ int chart_check_ca(const struct cluster_state *state, const struct chart_secrets
 {
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
-	if (check_ca_secrets(secrets, err) == 0 && check_one_datacenter(state, "the CA", err) == 0)
+	if (check_ca_secrets(secrets, err) == 0 && rotation_check_one_datacenter(state, "the CA", err) == 0)
 		return 0;
 	strv_add(&steps, ROTATION_CA_ADVICE);
 	return refuse("the CA", &steps, err);

@@ -26,4 +26,8 @@ int chart_check_ca(const struct cluster_state *state, const struct chart_secrets
 /* Refuses to finish a CA rotation while an agent of the chart has not restarted. */
 int chart_check_agents(const struct ca_holders *holders, struct err *err) __attribute__((warn_unused_result));
 
+/* Fails with ERR_REFUSED if the cluster is federated. `what` is the shared secret, such as "the key". */
+int rotation_check_one_datacenter(const struct cluster_state *state, const char *what, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

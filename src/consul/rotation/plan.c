@@ -4,6 +4,7 @@
 
 #include "chart_checks.h"
 #include "consul/model/inventory/ca_steps.h"
+#include "consul/model/inventory/federation.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/encryption.h"
 #include "util/clock.h"
@@ -127,6 +128,17 @@ int rotation_check_chart(const struct rotation_request *request, const struct ro
 	return request->gossip_key ? chart_check_gossip_key(state, chart, err) : 0;
 }
 
+/* Consul would change the key in all datacenters, but their new pods would start with the old key from their Secrets.
+ */
+static int check_unfederated_key(const struct cluster_state *state, struct err *err)
+{
+	if (unfinished_has(&state->unfinished, UNFINISHED_GOSSIP_KEY) ||
+	    rotation_check_one_datacenter(state, "the key", err) == 0)
+		return 0;
+	err_wrap(err, "the gossip key was not changed");
+	return err_hint(err, "rotate the key with `consul keyring`, and update the Secret in every datacenter");
+}
+
 int rotation_check_servers(const struct rotation_request *request, const struct rotation_observed *observed,
                            struct err *err)
 {
@@ -140,6 +152,8 @@ int rotation_check_servers(const struct rotation_request *request, const struct 
 		return -1;
 	if (rotation_changes_tls(request))
 		return renew_check_servers(state, err);
+	if (check_unfederated_key(state, err) < 0)
+		return -1;
 	return keyring_check(state, err) < 0 ? err_wrap(err, "the gossip key was not changed") : 0;
 }
 
@@ -176,11 +190,15 @@ static void warn_of_cut_off_clients(const struct ca_holders *holders, bool can_p
 {
 	const struct cluster_state *state = holders->state;
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ char *list = NULL, *federated = federation_text(state);
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (ca_holder_is_outdated(ca_holder_of(holders, workload)))
 			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
+	if (federated)
+		strv_addf(&plan->warnings,
+		          "%s will be cut off until the servers there trust the new CA and have certificates from it",
+		          federated);
 	if (names.count == 0 && !can_pause)
 		return;
 	list = strv_join(&names, ", ", " and ");
@@ -193,7 +211,11 @@ static void warn_of_cut_off_clients(const struct ca_holders *holders, bool can_p
 static void add_cut_off_risks(const struct ca_holders *holders, struct rotation_plan *plan)
 {
 	const struct cluster_state *state = holders->state;
+	_cleanup_free_ char *federated = federation_text(state);
 
+	/* The plugin cannot see which CAs another datacenter has, and the servers there also need new certificates. */
+	if (federated)
+		promises_add(&plan->promises, RISK_CUTS_OFF, "federation", "%s may be cut off", federated);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		_cleanup_free_ char *name = inventory_workload_text(workload, state->namespace_name);
 

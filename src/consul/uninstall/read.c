@@ -81,6 +81,9 @@ int uninstall_read_clients(struct consul_cluster *cluster, const struct uninstal
 	inventory_add_gap(&ret_state->inventory, "client agents and applications", &failure);
 	if (status < 0)
 		return 0;
+	inventory_add_gap(&ret_state->inventory, "peers", &ret_state->inventory.datacenters.peerings_err);
+	inventory_add_gap(&ret_state->inventory, "federated datacenters",
+	                  &ret_state->inventory.datacenters.federated_err);
 	return inventory_read_holders(cluster->client, ret_state, true, cluster_deadline(cluster, REQUEST_VERDICT),
 	                              err);
 }

@@ -429,6 +429,7 @@ int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *obse
 	list_promises(&planner);
 	if (plan_clients(&planner, &clients, err) < 0)
 		return -1;
+	plan_peers(&planner);
 	check_exposure(&planner);
 	check_waiting(&planner);
 	check_kept_claims(&planner);

@@ -94,6 +94,9 @@ int plan_object_stages(struct stage_planner *planner, struct err *err) __attribu
 int plan_clients(struct stage_planner *planner, const struct client_modes *clients, struct err *err)
     __attribute__((warn_unused_result));
 
+/* Refuses to disable the mesh or TLS while a peering needs it. Defined in peers.c. */
+void plan_peers(struct stage_planner *planner);
+
 /*
  * Adds a warning and a question for each Service of another application that would begin to select the server pods.
  * Adds only a warning if the Services could not be listed.

@@ -1,6 +1,7 @@
 #include "consul/model/inventory/ca_steps.h"
 
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/inventory/federation.h"
 #include "util/format.h"
 
 /*
@@ -169,6 +170,17 @@ static void add_other_agents(const struct ca_holders *holders, struct restart_st
 	strv_take(&step->notes, printed_command(cluster_state_target(state), "exec -- members"));
 }
 
+static void add_datacenters(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const char *title = "the plugin cannot update federated datacenters, so give their agents the new CA yourself; "
+	                    "their servers also need certificates signed by the new CA";
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	federation_add_names(holders->state, &names);
+	if (names.count > 0)
+		strv_add_all(&restart_steps_titled(steps, title)->notes, &names);
+}
+
 static bool needs_restart(const struct inventory_workload *workload, const void *context)
 {
 	return !workload->is_ours && !ca_holder_has_literal(workload) &&
@@ -235,6 +247,7 @@ void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, stru
 	add_own_agents(holders, &steps);
 	add_machines(holders, &steps);
 	add_other_agents(holders, &steps);
+	add_datacenters(holders, &steps);
 	add_restarts(holders, restarts_first, &steps);
 	add_gateways(holders, &steps);
 	add_literals(holders, &steps);

@@ -2,6 +2,7 @@
 
 #include "consul/model/inventory/ca_holders.h"
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/model/inventory/federation.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
 #include "util/json.h"
@@ -160,6 +161,16 @@ static void add_machines(const struct cluster_state *state, struct client_modes 
 		add_client(clients, CLIENT_OTHER, xasprintf("client agent %s", *name));
 }
 
+/* The servers of federated datacenters send RPCs and forward requests, like client agents. */
+static void add_datacenters(const struct cluster_state *state, struct client_modes *clients)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	federation_add_names(state, &names);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		add_client(clients, CLIENT_OTHER, xstrdup(*name));
+}
+
 struct client_modes client_modes_of(const struct cluster_state *state)
 {
 	struct client_modes clients = { 0 };
@@ -169,6 +180,7 @@ struct client_modes client_modes_of(const struct cluster_state *state)
 	if (state->schedule.exists)
 		add_schedule(state, &clients);
 	add_machines(state, &clients);
+	add_datacenters(state, &clients);
 	return clients;
 }
 

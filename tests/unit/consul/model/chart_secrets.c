@@ -140,15 +140,12 @@ Test(chart_secrets, refuses_a_gossip_key_that_each_upgrade_recreates)
 
 Test(chart_secrets, refuses_a_gossip_key_that_other_datacenters_share)
 {
-	static struct server server = { .view = { .self_known = true, .self.datacenters = 1 } };
-
-	state.servers = &server;
-	state.server_count = 1;
 	locate(TEMPLATE(""));
 	take(&secrets.gossip_key, "{}", "key");
 	cr_assert_eq(chart_check_gossip_key(&state, &secrets, &err), 0);
-	server.view.self.datacenters = 2;
-	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "other datacenters");
+	strv_add(&state.inventory.datacenters.federated, "dc2");
+	expect_refusal(chart_check_gossip_key(&state, &secrets, &err), "shared with datacenter dc2");
+	strv_release(&state.inventory.datacenters.federated);
 }
 
 static void expect_ca_refusal(const char *words)
@@ -161,7 +158,6 @@ static void expect_ca_refusal(const char *words)
 
 Test(chart_secrets, replaces_the_ca_only_if_it_can_update_all_secrets)
 {
-	static struct server server = { .view = { .self_known = true, .self.datacenters = 2 } };
 	struct chart_secret *const all[] = { &secrets.certificate, &secrets.ca, &secrets.ca_key };
 	_cleanup_(key_pair_release) struct key_pair ca = KEY_PAIR_INIT;
 
@@ -176,9 +172,9 @@ Test(chart_secrets, replaces_the_ca_only_if_it_can_update_all_secrets)
 		expect_ca_refusal("cert-manager manages");
 		free(TAKE(all[i]->owner));
 	}
-	state.servers = &server;
-	state.server_count = 1;
-	expect_ca_refusal("other datacenters");
+	err_set(&state.inventory.datacenters.federated_err, ERR_TIMEOUT, "not read");
+	expect_ca_refusal("shared with another datacenter");
+	err_release(&state.inventory.datacenters.federated_err);
 	secrets.ca.source.is_fixed = true;
 	expect_ca_refusal("subPath");
 }

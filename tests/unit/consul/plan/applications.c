@@ -109,3 +109,20 @@ Test(applications, a_copy_waits_for_a_leader)
 	sample_no_leader(&state);
 	plan_expect(&state, &restart, "refuse *no leader*");
 }
+
+Test(applications, a_rollout_cuts_off_only_a_peer_that_cannot_learn_the_new_addresses)
+{
+	static const char json[] = "[{\"ID\":\"p1\",\"Name\":\"west\",\"State\":\"ACTIVE\"}]";
+	struct peerings *peerings = &state.inventory.datacenters.peerings;
+	_cleanup_promises_ struct promises risks = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(peerings_decode(json, strlen(json), peerings, &err), 0);
+	cr_expect(says(&restart, "peer west pause") && says(&shrink, "peer west pause"));
+	cr_expect_not(says(&restart, "cut off") || says(&(struct goal){ .kind = GOAL_SCALE, .replicas = 7 }, "west"));
+	peerings->items[0].state = PEERING_FAILING;
+	cr_expect(says(&restart, "peer west may be cut off"));
+	cr_expect_not(says(&replace, "cut off"));
+	applications_goal_risks(&state, &restart, &risks);
+	cr_expect(promises_have(&risks, RISK_INTERRUPTS, "p1"));
+}
