@@ -86,6 +86,7 @@ static const char *const changes[] = {
 	"client app web --remove",
 	"client dns",
 	"client machine vm1 --remove",
+	"client peer --to-namespace west",
 	"client prometheus",
 	"client token ci",
 	"ui --create-token",

@@ -136,6 +136,8 @@ static cJSON *self_of(const struct live *live, size_t index)
 
 	json_set(config, "DNSDomain", json_string("consul."));
 	json_set(config, "ConnectEnabled", json_bool(json_bool_at(settings, "connect.enabled", false)));
+	json_set(config, "PeeringEnabled", json_copy_at(settings, "connect.enabled"));
+	json_set(config, "GRPCTLSPort", json_copy_at(settings, "ports.grpc_tls"));
 	if (json_get(settings, "telemetry"))
 		json_set(
 		    config, "Telemetry",
@@ -265,6 +267,8 @@ void live_answer_consul(void *context, const struct apiserver_request *request, 
 		live_answer_json(answer, 200, live_members(live, index));
 	else if (str_equal(path, "/v1/connect/ca/roots"))
 		live_answer_text(answer, 200, "{\"Roots\":[]}");
+	else if (str_equal(path, "/v1/peerings"))
+		live_answer_text(answer, 200, "[]");
 	else if (str_equal(path, "/v1/agent/services") && json_get(live->runtime, "services"))
 		live_answer_json(answer, 200, json_copy_at(live->runtime, "services"));
 	else if (str_equal(path, "/v1/agent/reload"))

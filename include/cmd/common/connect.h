@@ -25,6 +25,25 @@ int connect_open(const struct cmd_context *context, struct consul_cluster **ret_
  */
 struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name);
 
+/* Selects a second cluster. All pointers are borrowed. */
+struct connect_other {
+	const char *context;        /* If NULL, this is set to own_context. */
+	const char *namespace_name; /* NULL means the namespace of the first cluster. */
+
+	/* These members are the result. */
+	struct consul_cluster *cluster;
+	const char *own_context; /* The context of the first cluster, or NULL. */
+	bool shares_api_server;  /* Both contexts have the same URL. */
+};
+
+/*
+ * Opens the handle for a second cluster, which shares the event loop. The user's ACL token is never sent to that cluster.
+ * Another context also gets none of kubectl's options for servers and credentials. Call connect_open first, and call this
+ * function only once.
+ */
+int connect_open_other(const struct cmd_context *context, struct connect_other *other, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Tells the user on context->messages what the plugin has discovered. If --name was omitted, prints the name of the
  * workload that runs the servers, except when they all belong to the default StatefulSet. If the ACL token comes from a

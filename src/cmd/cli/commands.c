@@ -8,7 +8,7 @@
 	each(diff) each(top) each(failover) each(recover) each(restart) each(replace) \
 	each(upgrade) each(rotate) each(uninstall) \
 	each(client) each(client_app) each(client_token) each(client_list) each(client_dns) each(client_prometheus) \
-	each(client_agent) each(client_machine) each(client_dataplane) each(client_helm) \
+	each(client_agent) each(client_machine) each(client_dataplane) each(client_helm) each(client_peer) \
 	each(ui) each(exec) each(shell) each(logs) each(history) each(report) \
 	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_verify) each(snapshot_restore) \
 	each(snapshot_schedule) each(snapshot_list) each(snapshot_fetch) each(snapshot_get) \

@@ -2,6 +2,7 @@
 #include "consul/clients/list_json.h"
 #include "run.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/table.h"
 
@@ -24,7 +25,7 @@ static const struct table_column columns[] = {
 	{ .title = "PERMISSIONS" },
 };
 
-enum { PERMISSIONS_WIDTH_MIN = 16, ONE_LINE_MAX = 400 };
+enum { PERMISSIONS_WIDTH_MIN = 16, ONE_LINE_MAX = 400, SERVICES_SHOWN_MAX = 5 };
 
 /* Adds the cells before the permissions. Only the row for requests without a token has no kind. */
 static void add_leading_cells(struct table *table, const cJSON *item, int64_t now_s)
@@ -149,19 +150,57 @@ static void print_others(const struct client_run *run, const cJSON *others)
 	fputs(buf_text(&out), run->context->output);
 }
 
+static void add_services(struct table *table, const cJSON *names)
+{
+	_cleanup_strv_ struct strv list = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	JSON_FOR_EACH (name, names)
+		strv_add(&list, name->valuestring);
+	text = list_first(&list, SERVICES_SHOWN_MAX, ",", ",");
+	table_add(table, names ? text : "<unknown>");
+}
+
+static void print_peers(const struct client_run *run, const cJSON *peers)
+{
+	static const struct table_column peer_columns[] = {
+		{ .title = "PEER" },     { .title = "DATACENTER" }, { .title = "STATE" },
+		{ .title = "IMPORTED" }, { .title = "EXPORTED" },   { .title = "ADDRESS", .wide_only = true },
+	};
+	_cleanup_table_ struct table *table = table_new(peer_columns, ARRAY_SIZE(peer_columns));
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	table_set_wide(table, run->options->detail == CMD_WIDE);
+	JSON_FOR_EACH (peer, peers) {
+		const char *state = json_string_at(peer, "state");
+
+		table_add(table, json_string_at(peer, "name"));
+		table_add(table, json_string_at(peer, "datacenter"));
+		table_add(table,
+		          json_get(peer, "imported") && !json_bool_at(peer, "connected", false) ? "silent" : state);
+		add_services(table, json_get(peer, "imported"));
+		add_services(table, json_get(peer, "exported"));
+		table_add(table, json_string_at(peer, "address"));
+	}
+	table_render(table, &run->context->output_term, true, &out);
+	fprintf(run->context->output, "\n%s", buf_text(&out));
+}
+
 static void print_table(const struct client_run *run, const struct client_list *list, const cJSON *json)
 {
 	const struct cmd_context *context = run->context;
 	const bool is_wide = run->options->detail == CMD_WIDE;
 
 	print_clients(run, json);
-	if (list->count == 0)
+	if (list->count == 0 && !json_get(json, "peers"))
 		cmd_print(context, "Found no client that the plugin has set up.");
 	if (run->secret.has_token)
 		cmd_print(context, "Tokens that others created: %d (%zu from logins)",
 		          (int)json_int_at(json, "otherTokens", 0), list->login_tokens);
 	if (is_wide && json_first(json_get(json, "others")))
 		print_others(run, json_get(json, "others"));
+	if (json_get(json, "peers"))
+		print_peers(run, json_get(json, "peers"));
 	fflush(context->output);
 	if (run->self && (!run->self->acls_enabled || run->self->acls_allow == 1))
 		client_tell_rights(run, "Each client has only the listed permissions.");

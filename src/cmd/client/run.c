@@ -60,7 +60,7 @@ static int open_without_servers(struct client_run *run, struct err *err)
 }
 
 /* The namespace becomes a part of the client's key. */
-static int check_namespace(const char *name, struct err *err)
+int client_check_namespace(const char *name, struct err *err)
 {
 	_cleanup_free_ char *key = client_key(CLIENT_KIND_UI, NULL, name);
 
@@ -78,7 +78,7 @@ int client_open(struct client_run *run, struct err *err)
 	if (!run->options)
 		run->options = context->options;
 	run->state = (struct cluster_state)CLUSTER_STATE_INIT;
-	if (run->options->namespace_name && check_namespace(run->options->namespace_name, err) < 0)
+	if (run->options->namespace_name && client_check_namespace(run->options->namespace_name, err) < 0)
 		return -1;
 	if (connect_open(context, &run->cluster, err) < 0)
 		return -1;

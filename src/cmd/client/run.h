@@ -83,6 +83,9 @@ struct client_run {
 int client_open(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 void client_release(struct client_run *run);
 
+/* Fails with ERR_USAGE if the value of --to-namespace is invalid. */
+int client_check_namespace(const char *name, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Calls client_access_give for run->secret, and sets run->grants and run->token. `given` and `texts` may be NULL. So may
  * ret_changed, which tells whether an existing Secret has changed.

@@ -22,6 +22,7 @@ struct connection {
 	char *options, *as_options, *plugin_options, *helm_options; /* The strings in client_options.connection. */
 	char *token;                                                /* The user's ACL token, which is a secret. */
 	struct loop *loop;
+	struct connection *other;   /* The connection of connect_open_other, which borrows `loop`, or NULL. */
 	struct kube_client *client; /* NULL until the connection is opened. */
 	struct consul_cluster **clusters;
 	size_t cluster_count;
@@ -156,7 +157,7 @@ static int open_client(const struct cmd_context *context, struct connection *con
 
 	global_config_inputs(global, context->environment, &inputs);
 	inputs.stdin_is_terminal = cmd_environment_term(context->environment, context->input_fd).is_tty;
-	if (take_token(context, connection, err) < 0 || kube_config_load(&inputs, &connection->config, err) < 0)
+	if (kube_config_load(&inputs, &connection->config, err) < 0)
 		return -1;
 	connection->options = kubectl_options(global);
 	connection->as_options = as_options(global);
@@ -173,7 +174,8 @@ static int open_client(const struct cmd_context *context, struct connection *con
 		                connection->plugin_options, connection->helm_options,
 		                global->cluster || global->user || global->client_certificate },
 	};
-	connection->loop = loop_new();
+	if (!connection->loop)
+		connection->loop = loop_new();
 	loop_set_interrupt(connection->loop, context->interrupt_fd);
 	return kube_client_new(connection->loop, &connection->config, &connection->client_options, &connection->client,
 	                       err);
@@ -199,7 +201,7 @@ int connect_open(const struct cmd_context *context, struct consul_cluster **ret_
 	struct connection *connection = context->connection;
 
 	if (connection->cluster_count == 0) {
-		if (open_client(context, connection, err) < 0)
+		if (take_token(context, connection, err) < 0 || open_client(context, connection, err) < 0)
 			return -1;
 		add_handle(context, option_was_given(context->words, "name") ? context->global->name : NULL);
 	}
@@ -215,6 +217,38 @@ struct consul_cluster *connect_set(const struct cmd_context *context, const char
 		if (str_equal(connection->clusters[i]->name, set_name))
 			return connection->clusters[i];
 	return add_handle(context, set_name);
+}
+
+int connect_open_other(const struct cmd_context *context, struct connect_other *other, struct err *err)
+{
+	struct connection *own = context->connection;
+	const struct global_options *given = context->global;
+	struct global_options global = {
+		.kubeconfig = given->kubeconfig,
+		.context = other->context,
+		.disable_compression = given->disable_compression,
+		.request_timeout_ms = given->request_timeout_ms,
+		.verbosity = given->verbosity,
+		.via = given->via,
+		.timeout_ms = given->timeout_ms,
+	};
+	struct cmd_context second = *context;
+
+	other->own_context = own->config.context;
+	if (!other->context || str_equal(other->context, other->own_context)) {
+		other->context = other->own_context;
+		global = *given;
+		global.token_file = NULL;
+	}
+	global.namespace_name = other->namespace_name ? other->namespace_name : own->config.namespace_name;
+	second.global = &global;
+	second.connection = own->other = connect_new();
+	own->other->loop = own->loop;
+	if (open_client(&second, own->other, err) < 0)
+		return -1;
+	other->cluster = add_handle(&second, NULL);
+	other->shares_api_server = str_equal(own->config.server, own->other->config.server);
+	return 0;
 }
 
 static void notify_workload(const struct cmd_context *context, const struct cluster_state *state)
@@ -275,7 +309,8 @@ void connect_name_failure(const struct connection *connection, struct err *err)
 		err_add_hint(err, "this request failed repeatedly, and may be the cause", request);
 }
 
-void connect_free(const struct cmd_context *context, struct connection *connection, enum err_kind failure)
+/* Frees everything except the event loop. */
+static void free_connection(const struct cmd_context *context, struct connection *connection, enum err_kind failure)
 {
 	for (size_t i = 0; i < connection->cluster_count; i++) {
 		cluster_close_journal(connection->clusters[i], failure);
@@ -284,7 +319,6 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	}
 	connect_print_warnings(context, connection);
 	kube_client_free(connection->client);
-	loop_free(connection->loop);
 	kube_config_release(&connection->config);
 	free_secret(connection->token);
 	free(connection->options);
@@ -293,6 +327,16 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	free(connection->helm_options);
 	free(connection->clusters);
 	free(connection);
+}
+
+void connect_free(const struct cmd_context *context, struct connection *connection, enum err_kind failure)
+{
+	struct loop *loop = connection->loop;
+
+	if (connection->other)
+		free_connection(context, connection->other, failure);
+	free_connection(context, connection, failure);
+	loop_free(loop);
 }
 
 /* ------------------------------------------------------------------------------------------ the Lease */

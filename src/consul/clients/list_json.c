@@ -243,6 +243,32 @@ static int describe_others(struct client_list *list, cJSON *json, struct err *er
 	return 0;
 }
 
+static cJSON *describe_peer(const struct peering *peering, int64_t now)
+{
+	const bool is_active = peering->state == PEERING_ACTIVE;
+
+	return json_object("name", json_string(peering->name), "id", json_string(peering->id), "state",
+	                   json_string(peering_state_name(peering->state)), "connected",
+	                   json_bool(peering_works(peering, now)), "role",
+	                   json_string(peering->acceptor_id ? "dialer" : "acceptor"), "datacenter",
+	                   json_string(peering->datacenter), "address", json_string(peering->address), "context",
+	                   json_string(peering->peer_context), "namespace", json_string(peering->peer_namespace),
+	                   "imported", is_active ? json_strings(&peering->imported) : NULL, "exported",
+	                   is_active ? json_strings(&peering->exported) : NULL, NULL);
+}
+
+static void describe_peers(struct client_list *list, cJSON *json)
+{
+	const struct cluster_state *state = list->client->state;
+	const struct datacenters *datacenters = &state->inventory.datacenters;
+	cJSON *peers = datacenters->peerings.count > 0 ? cJSON_AddArrayToObject(json, "peers") : NULL;
+
+	ARRAY_FOR_EACH (peering, datacenters->peerings.items, datacenters->peerings.count)
+		cJSON_AddItemToArray(peers, describe_peer(peering, state->taken_at));
+	if (err_is_set(&datacenters->peerings_err))
+		strv_addf(&list->notes, "the peers: %s", datacenters->peerings_err.message);
+}
+
 int client_list_describe(struct client_list *list, cJSON **ret_json, struct err *err)
 {
 	const struct client_secret *client = list->client;
@@ -260,6 +286,7 @@ int client_list_describe(struct client_list *list, cJSON **ret_json, struct err 
 	json_set(json, "anonymous", anonymous);
 	if (client->has_token && describe_others(list, json, err) < 0)
 		return -1;
+	describe_peers(list, json);
 	json_set(json, "notChecked", json_strings(&list->notes));
 	*ret_json = TAKE(json);
 	return 0;

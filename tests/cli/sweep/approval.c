@@ -114,7 +114,10 @@ static bool has_scenario(const struct command *command)
 	return false;
 }
 
-/* `exec` and `shell` run what the user types, and the pods of the commands for stored snapshots are temporary. */
+/*
+ * `exec` and `shell` run what the user types, and the pods of the commands for stored snapshots are temporary. `client
+ * peer` needs two clusters, so tests/cli/peer.c covers its approval and its interruptions.
+ */
 Test(scenarios, every_command_has_a_scenario_or_only_reads)
 {
 	const char *const *readers =
@@ -123,6 +126,7 @@ Test(scenarios, every_command_has_a_scenario_or_only_reads)
 	          "snapshot fetch", "snapshot get", "explain", "version", "completion", "options", "help");
 
 	for (const struct command *const *command = cmd_commands; *command; command++)
-		cr_expect(str_is_one_of((*command)->name, readers) || has_scenario(*command),
+		cr_expect(str_is_one_of((*command)->name, readers) || has_scenario(*command) ||
+		              str_equal((*command)->name, "client peer"),
 		          "add a scenario for \"%s\" to scenarios.c", (*command)->name);
 }
