@@ -166,6 +166,19 @@ Test(backup_content, services_belong_to_an_agent_if_their_node_has_its_check)
 	strv_release(&services.external);
 }
 
+Test(backup_content, imported_records_give_neither_the_datacenter_nor_a_service_name)
+{
+	static const char state[] =
+	    HEADER "\000\203\252Datacenter\244west\250PeerName\241p\247Service\201\247Service\243sql"
+	           "\000\202\252Datacenter\244east\250PeerName\240" SERVICE("web");
+	struct snapshot_services services = { 0 };
+	const struct snapshot_info info = inspect(state, sizeof(state) - 1, 1, &services);
+
+	cr_expect_str_eq(info.datacenter, "east");
+	cr_expect(services.external.count == 1 && strv_contains(&services.external, "web"));
+	snapshot_services_release(&services);
+}
+
 Test(backup_content, only_the_types_64_to_127_are_enterprise_records)
 {
 	char state[] = HEADER "?\x80\x02\x80";
