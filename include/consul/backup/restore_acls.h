@@ -25,7 +25,7 @@ struct acl_facts {
 };
 
 enum acl_way {
-	ACLS_ABSENT, /* Neither side has ACLs, so the snapshot is uploaded as it is. */
+	ACLS_ABSENT, /* Neither side has ACLs, so there is nothing to choose. */
 	ACLS_KEPT,
 	ACLS_RESTORED, /* See consul/model/tokens/acl_merge.h. */
 	ACLS_UNDECIDED,

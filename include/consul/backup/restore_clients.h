@@ -20,6 +20,7 @@ struct restore_clients {
 	 * restore_clients_check replaces it with a later one.
 	 */
 	const struct cluster_state *state;
+	const struct cluster_state *earlier_state; /* For restore_clients_conclude, the state from before the restore. */
 	bool needs_acl_job; /* Whether the tokens that the chart's ACL job creates may be missing. */
 	struct mesh_ca mesh;
 	struct restore_ca ca;

@@ -9,6 +9,7 @@
 #define CONSUL_BACKUP_RESTORE_PLAN_H
 
 #include "consul/backup/restore_acls.h"
+#include "consul/backup/restore_peers.h"
 #include "consul/model/tokens/acl_changes.h"
 #include "consul/plan/promise.h"
 #include "consul/plan/undo.h"
@@ -36,6 +37,7 @@ struct restore_plan {
 	/* While target->lacks_token is set, the data must be counted and the plan be made again before the upload. */
 	enum undo_way undo;
 	struct acl_choice acls;
+	enum peering_way peerings;
 	const struct journal_restore *unfinished; /* The interrupted restore of any snapshot, or NULL. */
 	bool only_finishes;                       /* That restore has uploaded this snapshot, so nothing is uploaded. */
 	const char *source;   /* The request's stored_name. */

@@ -17,10 +17,21 @@
 #include "consul/snapshot/reader.h"
 #include "util/buf.h"
 
-/*
- * Returns whether a record decides who has access. These records are the tokens, policies, roles, binding rules and
- * auth methods, their indexes, the legacy ACLs and their bootstrap marker, and the servers' own management token.
- */
+enum splice_part {
+	SPLICE_DATA,
+	/*
+	 * The tokens, policies, roles, binding rules and auth methods, their indexes, the legacy ACLs and their bootstrap
+	 * marker, and the servers' own management token.
+	 */
+	SPLICE_ACL,
+	SPLICE_PEERING,
+	SPLICE_OF_PEER, /* A peering's secrets and trust bundle, and the imported nodes, services and checks. */
+	SPLICE_EXPORTS, /* An exported-services config entry. */
+};
+
+enum splice_part splice_part_of(unsigned char type, struct msgpack value);
+
+/* Returns whether a record decides who has access, which is true for every part other than SPLICE_DATA. */
 bool splice_is_access(unsigned char type, struct msgpack value);
 
 /* Returns whether splice_is_access can be true for a record of this type. */

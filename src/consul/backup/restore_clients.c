@@ -1,5 +1,6 @@
 #include "consul/backup/restore_clients.h"
 
+#include "consul/backup/restore_peers.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/tokens/record.h"
 #include "consul/observe/inventory/token_holders.h"
@@ -378,6 +379,8 @@ void restore_clients_conclude(const struct restore_clients *clients, struct strv
 	conclude_ca(clients, &steps);
 	conclude_agents(clients, &steps);
 	conclude_mesh(clients, &steps);
+	restore_peers_steps(clients->earlier_state, clients->mesh.is_replaced, clients->mesh.stale_servers.count > 0,
+	                    &steps);
 	add_restarts(clients, needs_later_restart, "Restart these workloads in this order:", &steps);
 	add_unchecked(clients, lines);
 	if (steps.count == 0)

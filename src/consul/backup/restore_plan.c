@@ -129,6 +129,7 @@ struct restore_plan restore_plan(const struct cluster_state *state, const struct
 		return plan;
 	}
 	plan.acls = restore_acls_choose(state, &target->acls);
+	plan.peerings = restore_peers_choose(state, request->snapshot, target->lacks_token);
 	plan.undo = choose_undo(state, target, request, &plan.acls);
 	/* Without a loss, more data is normal: the user wants to go back. */
 	if (request->is_latest && state->lineage.loss.evidence &&
@@ -177,6 +178,7 @@ void restore_plan_promises(const struct restore_plan *plan, const struct cluster
 	if (plan->last_run)
 		promises_add(ret, RISK_REPLACES, plan->last_run, "the result of another restore is replaced");
 	add_clients(&state->inventory, ret);
+	restore_peers_promises(plan->peerings, &state->inventory.datacenters, ret);
 }
 
 void restore_plan_access_risks(const struct acl_changes *changes, struct promises *ret)

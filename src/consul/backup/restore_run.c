@@ -256,6 +256,9 @@ int restore_run_describe(struct restore_run *run, struct strv *notes, struct err
 	if (open)
 		strv_add(notes, open);
 	restore_clients_describe(&clients, &run->file.credentials, notes);
+	restore_peers_describe(run->plan.peerings, &run->state.inventory.datacenters, &run->file.credentials.peers,
+	                       notes);
+	restore_peers_steps(&run->state, clients.mesh.is_replaced, false, notes);
 	return 0;
 }
 
@@ -283,6 +286,11 @@ int restore_run_revive_token(struct restore_run *run, const struct progress *pro
 		return err_wrap(err, "nothing was restored");
 	if (run->plan.acls.way != approved.acls.way || run->plan.only_finishes != approved.only_finishes) {
 		err_set(err, ERR_REFUSED, "nothing was restored: the cluster's ACLs differ from what the plan assumed");
+		return err_hint(err, "run this command again to see the new plan");
+	}
+	if (run->plan.peerings != approved.peerings) {
+		err_set(err, ERR_REFUSED,
+		        "nothing was restored: the cluster's peerings differ from what the plan assumed");
 		return err_hint(err, "run this command again to see the new plan");
 	}
 	if (approved.undo == UNDO_STORAGE && run->plan.undo == UNDO_NEEDLESS)
@@ -362,7 +370,7 @@ int restore_run_finish(struct restore_run *run, const struct progress *progress,
 {
 	struct journal_restore *record = &run->cluster->journal.run.restore;
 
-	run->clients.state = &run->state;
+	run->clients.state = run->clients.earlier_state = &run->state;
 	run->clients.needs_acl_job = record->needs_acl_job;
 	run->clients.mesh.is_enabled = run->leader->view.self.has_mesh;
 	run->clients.mesh.is_replaced = record->replaces_mesh_ca;

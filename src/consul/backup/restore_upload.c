@@ -80,7 +80,7 @@ static int store_copy(struct upload *upload, struct err *err)
 	return 0;
 }
 
-/* Without `path`, only the ACLs of the copy are kept. */
+/* Without `path`, only the ACLs and peerings of the copy are kept. */
 static int download_copy(struct upload *upload, const char *path, struct err *err)
 {
 	const struct restore_run *run = upload->run;
@@ -138,6 +138,21 @@ static int merge_acls(const struct upload *upload, struct err *err)
 	return err_hint(err, "run this command again to see the new plan");
 }
 
+static int add_peerings(const struct upload *upload, struct buf *records, struct err *err)
+{
+	const enum peering_way way = upload->run->plan.peerings;
+	const struct snapshot_credentials *saved = &upload->run->file.credentials, *current = &upload->copy.credentials;
+	const struct buf *peerings = way == PEERINGS_RESTORED ? &saved->peerings : &current->peerings;
+	const struct buf *exports = way == PEERINGS_KEPT ? &current->exports : &saved->exports;
+	const bool is_cut = saved->are_peerings_cut || current->are_peerings_cut;
+
+	if (is_cut || buf_add(records, buf_text(peerings), peerings->len) < 0 ||
+	    buf_add(records, buf_text(exports), exports->len) < 0)
+		return err_set(err, ERR_TOO_LARGE, "the ACLs and the imported services have more than %zu bytes",
+		               ACL_RECORDS_MAX);
+	return 0;
+}
+
 static int build_archive(struct upload *upload, struct err *err)
 {
 	const struct restore_run *run = upload->run;
@@ -152,6 +167,8 @@ static int build_archive(struct upload *upload, struct err *err)
 		return -1;
 	if (acl_set_encode(merges ? &run->access.merged : &upload->copy.credentials.acls, &records) < 0)
 		return err_set(err, ERR_TOO_LARGE, "the ACLs have more than %zu bytes", ACL_RECORDS_MAX);
+	if (add_peerings(upload, &records, err) < 0)
+		return -1;
 	return splice_finish(upload->splice, &records, &upload->progress->lease, run->interrupt_fd, &upload->fd,
 	                     &upload->size, err);
 }
@@ -189,6 +206,13 @@ static int check_acls(struct upload *upload, bool *ret_is_current, struct err *e
 
 /* ---------------------------------------------------------------------------------------------- the upload */
 
+static bool needs_splice(const struct restore_run *run)
+{
+	if (run->plan.acls.way != ACLS_ABSENT || run->plan.peerings == PEERINGS_KEPT)
+		return true;
+	return run->plan.peerings == PEERINGS_NONE && run->file.credentials.peers.count > 0;
+}
+
 /* Does everything that can be done before the copy. */
 static int prepare(struct upload *upload, struct err *err)
 {
@@ -200,7 +224,7 @@ static int prepare(struct upload *upload, struct err *err)
 	if (run->plan.undo == UNDO_STORAGE &&
 	    undo_store_open(&upload->store, run->cluster, &upload->request, upload->progress, err) < 0)
 		return fail_to_store(err);
-	if (run->plan.acls.way != ACLS_ABSENT &&
+	if (needs_splice(run) &&
 	    splice_begin(&run->file, &upload->progress->lease, run->interrupt_fd, &upload->splice, err) < 0)
 		return -1;
 	if (run->plan.acls.way == ACLS_RESTORED && run->target.acls.are_enabled &&

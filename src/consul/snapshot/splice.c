@@ -19,15 +19,20 @@
 
 /* These are values of Consul's structs.MessageType. */
 enum {
+	TYPE_REGISTRATION = 0,
 	TYPE_LEGACY_ACL = 4,
 	TYPE_LEGACY_BOOTSTRAP = 11,
 	TYPE_INDEX = 16,
 	TYPE_TOKEN = 17,
 	TYPE_POLICY = 19,
+	TYPE_CONFIG_ENTRY = 22,
 	TYPE_ROLE = 23,
 	TYPE_BINDING_RULE = 25,
 	TYPE_AUTH_METHOD = 27,
 	TYPE_SYSTEM_METADATA = 31,
+	TYPE_PEERING = 35,
+	TYPE_TRUST_BUNDLE = 38,
+	TYPE_PEERING_SECRETS = 40,
 };
 
 #define ACL_INDEX_PREFIX "acl-"
@@ -52,9 +57,10 @@ static bool is_acl_type(unsigned char type)
 	return memchr(types, type, sizeof(types)) != NULL;
 }
 
-static bool depends_on_key(unsigned char type)
+static bool depends_on_value(unsigned char type)
 {
-	return type == TYPE_INDEX || type == TYPE_SYSTEM_METADATA;
+	return type == TYPE_INDEX || type == TYPE_SYSTEM_METADATA || type == TYPE_REGISTRATION ||
+	       type == TYPE_CONFIG_ENTRY;
 }
 
 static bool is_acl_index(struct msgpack index)
@@ -65,7 +71,7 @@ static bool is_acl_index(struct msgpack index)
 	return key.length >= length && memcmp(key.data, ACL_INDEX_PREFIX, length) == 0;
 }
 
-bool splice_is_access(unsigned char type, struct msgpack value)
+static bool is_acl(unsigned char type, struct msgpack value)
 {
 	if (type == TYPE_INDEX)
 		return is_acl_index(value);
@@ -74,9 +80,28 @@ bool splice_is_access(unsigned char type, struct msgpack value)
 	return is_acl_type(type);
 }
 
+enum splice_part splice_part_of(unsigned char type, struct msgpack value)
+{
+	if (type == TYPE_PEERING)
+		return SPLICE_PEERING;
+	if (type == TYPE_TRUST_BUNDLE || type == TYPE_PEERING_SECRETS)
+		return SPLICE_OF_PEER;
+	if (type == TYPE_REGISTRATION && msgpack_bytes(msgpack_member(value, "PeerName")).length > 0)
+		return SPLICE_OF_PEER;
+	/* The record is a string that starts with the entry's kind. See ConfigEntryRequest.MarshalBinary. */
+	if (type == TYPE_CONFIG_ENTRY && msgpack_is_text(msgpack_bytes(value), "exported-services"))
+		return SPLICE_EXPORTS;
+	return is_acl(type, value) ? SPLICE_ACL : SPLICE_DATA;
+}
+
+bool splice_is_access(unsigned char type, struct msgpack value)
+{
+	return splice_part_of(type, value) != SPLICE_DATA;
+}
+
 bool splice_may_be_access(unsigned char type)
 {
-	return is_acl_type(type) || depends_on_key(type);
+	return depends_on_value(type) || splice_is_access(type, (struct msgpack){ 0 });
 }
 
 /* ---------------------------------------------------------------------------------- copying the data */
@@ -110,7 +135,7 @@ static int copy_data(struct splice *splice, const struct snapshot_file *source, 
                      int interrupt_fd, struct err *err)
 {
 	const struct snapshot_check_options options = {
-		.filter = { .needs_value = depends_on_key,
+		.filter = { .needs_value = depends_on_value,
 		            .drops = splice_is_access,
 		            .sink = copy_bytes,
 		            .context = splice },

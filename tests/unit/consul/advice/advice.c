@@ -172,7 +172,7 @@ Test(advice, new_settings_wait_for_a_paused_change_of_tls)
 /* Returns the steps after a restore that has left the first server with the previous mesh CA. */
 static char *steps_after_restore(void)
 {
-	struct restore_clients clients = { .state = state };
+	struct restore_clients clients = { .state = state, .earlier_state = state };
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 
 	strv_add(&clients.mesh.stale_servers, "consul-0");

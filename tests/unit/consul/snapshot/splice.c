@@ -190,6 +190,7 @@ static bool add_record(struct random *random, struct buf *out)
 	const int type = random_type(random);
 	bool is_access = type == 4 || type == 11 || type == 17 || type == 19 || type == 23 || type == 25 || type == 27;
 
+	is_access |= type == 35 || type == 38 || type == 40;
 	add_number(out, (uint64_t)type, 1);
 	if (random_chance(random, 600))
 		is_access |= add_keyed_value(random, out, type);
