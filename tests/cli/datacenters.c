@@ -138,8 +138,21 @@ Test(datacenters, deploy_keeps_the_mesh_and_tls_while_a_peer_needs_them)
 	       "peer west, because its peering needs the service mesh");
 	expect(&stage, by_pods, "deploy --no-tls --pause=false --yes", REFUSED, "-- peering delete -name west");
 	cr_expect(cJSON_Compare(before, json_get(json_get(stage.live->objects, LIVE_SET), "spec"), true));
+	expect(&stage, by_address, "deploy --set-config log_level=\"debug\" --yes", 0, "all servers are updated");
 	expect(&stage, dialing, "deploy --no-tls --mesh=false --dry-run", 0, "west");
 	expect(&stage, ended, "deploy --mesh=false --dry-run", 0, "consul-0");
+}
+
+Test(datacenters, deploy_names_a_peer_whose_route_it_may_close)
+{
+	_cleanup_stage_ struct stage stage = stage_with_mesh();
+
+	stage_write(&stage, "open.yaml", "service: {type: NodePort}\n");
+	stage_write(&stage, "closed.yaml", "service: {type: ClusterIP}\n");
+	stage_write(&stage, "policy.yaml", "service: {type: NodePort}\nnetworkPolicy: {}\n");
+	stage_run(&stage, "deploy --values DIR/open.yaml --yes");
+	expect(&stage, by_address, "deploy --values DIR/closed.yaml", 1, "the new service.type can cut off peer west");
+	expect(&stage, by_address, "deploy --values DIR/policy.yaml", 1, "the NetworkPolicy can cut off peer west");
 }
 
 Test(datacenters, a_change_of_tls_pauses_for_a_federated_datacenter)
@@ -178,5 +191,7 @@ Test(datacenters, uninstall_names_them_and_the_command_that_ends_a_peering)
 
 	expect(&stage, by_address, "uninstall --dry-run", 0, "Peer west will be cut off");
 	expect(&stage, by_address, "uninstall --dry-run", 0, "--to-namespace consul --remove");
+	expect(&stage, (struct others){ .peerings = ACCEPTED("\"State\":\"FAILING\"," LASTING) }, "uninstall --dry-run",
+	       0, "-- peering delete -name west");
 	expect(&stage, federated, "uninstall --dry-run", 0, "These federated datacenters will be cut off: dc2");
 }

@@ -13,7 +13,13 @@
 void datacenters_plan_stops(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes,
 			    struct promises *risks);
 
-/* Returns the command that ends the peering, as a new string. It ends both sides if the other side is recorded. */
+/* Returns whether the peering is established, and the other side opens its connection. */
+bool peering_is_dialed(const struct peering *peering);
+
+/*
+ * Returns the command that ends the peering, as a new string. It ends both sides only if the other side is recorded and
+ * connected, because that cluster may no longer exist.
+ */
 char *datacenters_remove_command(const struct peering *peering, struct command_target target)
 	__attribute__((warn_unused_result));
 

@@ -1,6 +1,7 @@
 /* This file collects the input for deploy_plan. The servers are observed only if a stage may depend on them. */
 #include "consul/deploy/execute.h"
 
+#include "consul/deploy/want/exposure.h"
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
 
@@ -103,6 +104,8 @@ static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 	if (wanted->settings.tls != manifest_tls_of(existing->config) ||
 	    wanted->settings.acls != manifest_acls_of(existing->config))
 		wants |= OBSERVE_HOLDERS | OBSERVE_PLAIN_CLIENTS | OBSERVE_SCHEDULE;
+	if (exposure_find_threat_to_peers(wanted, existing))
+		wants |= OBSERVE_STATUS;
 	if (restarts || deploy_new_size(wanted, existing) || (changes_volumes && volumes_differ(&template, &next)))
 		wants |= OBSERVE_FOR_CHANGE | OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_DEEP | OBSERVE_DAMAGE;
 	return wants;

@@ -23,13 +23,19 @@ static struct stops stops_of(const struct cluster_state *state, const enum agent
 	return stops;
 }
 
-/* A peer that is connected learns each new address during a rollout. */
+bool peering_is_dialed(const struct peering *peering)
+{
+	return !peering->acceptor_id && peering_is_established(peering);
+}
+
+/*
+ * A peer that is connected learns each new address during a rollout. Mesh gateways are no exception, because a peering
+ * uses them only if a config entry says so.
+ */
 static bool may_lose_servers(const struct cluster_state *state, const struct peering *peering,
                              const struct stops *stops)
 {
-	if (peering->acceptor_id || !stops->changes_all_addresses)
-		return false;
-	if (!inventory_peering_may_use_pods(&state->inventory, peering))
+	if (!peering_is_dialed(peering) || peering->address || !stops->changes_all_addresses)
 		return false;
 	return stops->is_single || !peering_works(peering, state->taken_at);
 }
@@ -101,7 +107,7 @@ char *datacenters_remove_command(const struct peering *peering, struct command_t
 {
 	_cleanup_free_ char *repair = peering_repair_command(peering, target), *name = shell_quote(peering->name);
 
-	if (peering->peer_namespace)
+	if (peering->peer_namespace && peering->state == PEERING_ACTIVE)
 		return xasprintf("%s --remove", repair);
 	return printed_text(target, "kubectl consul exec {set} -- peering delete -name %s", name);
 }

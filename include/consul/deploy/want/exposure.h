@@ -45,4 +45,10 @@ void exposure_describe(const struct manifest_settings *settings, const struct ex
 /* Returns whether the values make the Service NAME-client reachable from outside Kubernetes. */
 bool exposure_includes_client_service(const cJSON *values);
 
+/*
+ * Returns the change that can take the gRPC TLS port away from a peer, as a static string such as "the NetworkPolicy".
+ * Returns NULL if there is none.
+ */
+const char *exposure_find_threat_to_peers(const struct deploy_wanted *wanted, const struct deploy_existing *existing);
+
 #endif

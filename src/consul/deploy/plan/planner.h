@@ -94,7 +94,7 @@ int plan_object_stages(struct stage_planner *planner, struct err *err) __attribu
 int plan_clients(struct stage_planner *planner, const struct client_modes *clients, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Refuses to disable the mesh or TLS while a peering needs it. Defined in peers.c. */
+/* Names the peers that the change may cut off, and refuses if it certainly does. Defined in peers.c. */
 void plan_peers(struct stage_planner *planner);
 
 /*

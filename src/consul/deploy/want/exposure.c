@@ -29,6 +29,18 @@ bool exposure_includes_client_service(const cJSON *values)
 	return type && !str_equal(type, "ClusterIP");
 }
 
+const char *exposure_find_threat_to_peers(const struct deploy_wanted *wanted, const struct deploy_existing *existing)
+{
+	const char *type = json_string_at(existing->values, "service.type");
+
+	if (json_int_at(existing->config, "ports.grpc_tls", 0) <= 0)
+		return NULL;
+	if (exposure_includes_client_service(existing->values) &&
+	    !str_equal(type, json_string_at(wanted->settings.values, "service.type")))
+		return "the new service.type";
+	return wanted->adds_network_policy ? "the NetworkPolicy" : NULL;
+}
+
 /* ----------------------------------------------------------------------------------------- NetworkPolicies */
 
 static bool includes_api_port(const struct manifest_settings *settings, const cJSON *ports)

@@ -68,17 +68,13 @@ static void check_replication(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------------------- peering */
 
-/* Returns the time since which the server is known to have been the leader. */
+/* Returns the earliest time at which the server can have become the leader. The log does not show every election. */
 static int64_t leads_since(const struct server *leader)
 {
-	const struct recent_log *log = &leader->diagnostics.log;
-	int64_t since = leader->container ? leader->container->started_at : 0;
+	const int64_t started_at = leader->container ? leader->container->started_at : 0;
+	const int64_t elected_at = leader->diagnostics.log.of[LOG_ERROR_ELECTION].last_at;
 
-	if (log->begins_at > since)
-		since = log->begins_at;
-	if (log->of[LOG_ERROR_ELECTION].last_at > since)
-		since = log->of[LOG_ERROR_ELECTION].last_at;
-	return since;
+	return elected_at > started_at ? elected_at : started_at;
 }
 
 static bool is_rejection(const char *error)
@@ -122,14 +118,17 @@ static void check_connection(struct diagnosis *diagnosis, const struct peering *
 {
 	const int64_t now = diagnosis->state->taken_at;
 	const int64_t since = peering->heartbeat_at > 0 ? peering->heartbeat_at : leads_since(leader);
-	_cleanup_free_ char *age = diagnosis_age(diagnosis, since);
+	_cleanup_free_ char *age = diagnosis_age(diagnosis, since), *silence = NULL;
 	struct finding *finding;
 
 	if (!peering_is_established(peering) || peering_works(peering, now) || now - since < RECONNECT_S)
 		return;
+	if (peering->heartbeat_at > 0)
+		silence = xasprintf("for %s", age);
+	else
+		silence = xasprintf("since %s became the leader, at most %s ago", leader->name, age);
 	finding = diagnosis_add(diagnosis, FINDING_PEERING_FAILS, NULL,
-	                        "the peering with %s does not work: no heartbeat for %s%s", peering->name,
-	                        peering->heartbeat_at > 0 ? "" : "at least ", age);
+	                        "the peering with %s does not work: no heartbeat %s", peering->name, silence);
 	explain_failure(diagnosis, peering, leader, finding);
 	offer_repair(diagnosis, peering, finding);
 }

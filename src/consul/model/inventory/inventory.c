@@ -164,12 +164,20 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 	return printed_text(target, "kubectl rollout restart %s {namespace}", word);
 }
 
+static bool has_mesh_gateway(const struct inventory *inventory)
+{
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (str_equal(json_string_at(workload->template, "metadata.labels.component"), "mesh-gateway"))
+			return true;
+	return false;
+}
+
 bool inventory_peering_may_use_pods(const struct inventory *inventory, const struct peering *peering)
 {
 	if (!peering_is_established(peering) || peering->address)
 		return false;
 	if (!peering->acceptor_id)
-		return !inventory_first(inventory, COMPONENT_GATEWAY);
+		return !has_mesh_gateway(inventory);
 	/* Mesh gateways do not listen on the servers' gRPC ports. */
 	ARRAY_FOR_EACH (address, peering->server_addresses.items, peering->server_addresses.count)
 		if (str_ends_with(*address, ":8502") || str_ends_with(*address, ":8503"))

@@ -139,8 +139,11 @@ Test(health_datacenters, a_change_of_leader_has_time_to_reconnect)
 	log->of[LOG_ERROR_ELECTION].last_at = SAMPLE_NOW - 10;
 	sample_check(&state, "HEALTHY");
 	log->of[LOG_ERROR_ELECTION].last_at = SAMPLE_NOW - 60;
-	sample_check_finding(&state, "peering-fails",
-	                     "the peering with west does not work: no heartbeat for at least 60s", NULL, NULL);
+	log->begins_at = SAMPLE_NOW - 5; /* A busy log must not hide the finding. */
+	sample_check_finding(
+	    &state, "peering-fails",
+	    "the peering with west does not work: no heartbeat since consul-0 became the leader, at most 60s ago", NULL,
+	    NULL);
 }
 
 Test(health_datacenters, an_unused_token_is_no_fault_and_a_deleted_peering_is_a_warning)
@@ -159,6 +162,20 @@ Test(health_datacenters, pod_addresses_are_suspected_unless_an_address_or_a_gate
 	sample_check(&state, "HEALTHY peering-address");
 	set_peering("ACTIVE", 1, 1, "\"PeerID\":\"fd1e\",\"PeerServerAddresses\":[\"203.0.113.7:443\"]");
 	sample_check(&state, "HEALTHY");
+}
+
+Test(health_datacenters, only_a_mesh_gateway_can_stand_in_front_of_the_pods)
+{
+	struct inventory *inventory = &state.inventory;
+	struct inventory_workload *gateway = ARRAY_PUSH(inventory->workloads, inventory->count);
+
+	set_peering("ACTIVE", 1, 1, JOINED);
+	gateway->component = COMPONENT_GATEWAY;
+	gateway->template = cJSON_Parse("{\"metadata\":{\"labels\":{\"component\":\"ingress-gateway\"}}}");
+	cr_expect(inventory_peering_may_use_pods(inventory, inventory->datacenters.peerings.items));
+	json_set(json_member(json_member(gateway->template, "metadata"), "labels"), "component",
+	         json_string("mesh-gateway"));
+	cr_expect_not(inventory_peering_may_use_pods(inventory, inventory->datacenters.peerings.items));
 }
 
 Test(health_datacenters, a_malformed_list_makes_the_peerings_unknown)
