@@ -47,17 +47,21 @@ void state_bin_end_node(struct state_bin *state)
 	state->node_has_agent = false;
 }
 
+/* A record that was imported from a peer has that peer's datacenter and service names. */
+static bool is_imported(struct msgpack record)
+{
+	return msgpack_bytes(msgpack_member(record, "PeerName")).length > 0;
+}
+
 /*
  * Reads a catalog registration, and returns whether it is a node, a service or a check. A node runs an agent if it has
- * the check serfHealth, which the leader adds to every gossip member. A record that was imported from a peer has that
- * peer's datacenter and service names.
+ * the check serfHealth, which the leader adds to every gossip member.
  */
 static enum snapshot_kind read_registration(struct state_bin *state, struct msgpack record)
 {
 	const struct msgpack service = msgpack_member(record, "Service"), check = msgpack_member(record, "Check");
-	const bool is_imported = msgpack_bytes(msgpack_member(record, "PeerName")).length > 0;
 
-	if (!*state->datacenter && !is_imported) {
+	if (!*state->datacenter && !is_imported(record)) {
 		const struct msgpack name = msgpack_bytes(msgpack_member(record, "Datacenter"));
 
 		if (name.length < sizeof(state->datacenter))
@@ -66,7 +70,7 @@ static enum snapshot_kind read_registration(struct state_bin *state, struct msgp
 	if (msgpack_is_set(service)) {
 		_cleanup_free_ char *name = state->services ? msgpack_text(msgpack_member(service, "Service")) : NULL;
 
-		if (!str_is_empty(name) && !is_imported)
+		if (!str_is_empty(name) && !is_imported(record))
 			add_service(state->services, &state->node_services, name);
 		return SNAPSHOT_SERVICES;
 	}
