@@ -102,9 +102,9 @@ static void add_restart(const struct cluster_state *state, struct strv *lines)
 }
 
 /*
- * A leader that dials reconnects after a restore. A leader that is dialed keeps the connection, which continues to
- * watch the replaced data in a busy loop (syncViaBlockingQuery in agent/grpc-external/services/peerstream). A new token
- * does not close that connection.
+ * A leader that is dialed keeps the connection, which continues to watch the replaced data in a busy loop
+ * (syncViaBlockingQuery in agent/grpc-external/services/peerstream). A new token does not close that connection. A
+ * leader that dials reconnects by itself, but its peer can still keep a service's health from before the restore.
  */
 static void add_reconnection(const struct cluster_state *state, struct strv *lines)
 {
@@ -113,7 +113,7 @@ static void add_reconnection(const struct cluster_state *state, struct strv *lin
 	_cleanup_free_ char *list = NULL;
 
 	ARRAY_FOR_EACH (peering, peerings->items, peerings->count)
-		if (is_dialed(peering) && peering->state == PEERING_ACTIVE)
+		if (peering->state == PEERING_ACTIVE)
 			strv_add(&names, peering->name);
 	if (names.count == 0)
 		return;

@@ -30,7 +30,7 @@ look_up() {
 
 start_clients() {
 	: >"$scratch/lookups"
-	until_true "$E2E_SECONDS" look_up &
+	until_true 86400 look_up &
 	at_exit "kill $!"
 }
 
@@ -99,15 +99,10 @@ restore_site() { # SITE FILE
 	given eventually imports "$other" "${exported[$site]}" warning
 	given eventually imports "$site" "${exported[$other]}" warning
 	plugin_at "$site" snapshot restore "$scratch/$site-$2" --yes
-	expect_success "$step: the plan names the peer" "exports and imports: $other"
+	expect_success "$step: the plan names the peer" "exports and imports: $other" "these peers reconnect: $other"
 	steps=$(steps_of_restore)
 	check "$step: the imported instance is still current" eventually imports "$site" "${exported[$other]}" warning
-	if [ "$site" = east ]; then
-		expect_success "$step: the plan announces a restart" 'these peers reconnect: west'
-		check "$step: the printed restart succeeds" follow_steps "$steps"
-	else
-		check "$step: the dialing side needs no step" test -z "$steps"
-	fi
+	check "$step: the printed restart succeeds" follow_steps "$steps"
 	check "$step: the peer sees the restored state" eventually imports "$other" "${exported[$site]}" passing
 	check_peering "$step"
 }

@@ -86,13 +86,14 @@ Test(restore_peers, each_established_peer_and_each_federated_datacenter_is_a_ris
 	cr_expect(str_ends_with(lines.items[1], ": dc2."), "%s", lines.items[1]);
 }
 
-Test(restore_peers, only_an_open_connection_from_a_peer_needs_a_restart)
+Test(restore_peers, only_an_open_connection_needs_a_restart)
 {
 	_cleanup_free_ char *steps = NULL, *none = NULL;
 
 	add_peerings();
 	steps = list_steps(false, false);
-	cr_expect(strstr(steps, "reconnect: dials-us.") && strstr(steps, "kubectl consul restart -n ns"), "%s", steps);
+	cr_expect(strstr(steps, "reconnect: dials-us and is-dialed.") && strstr(steps, "kubectl consul restart -n ns"),
+	          "%s", steps);
 	cr_expect_not(strstr(steps, "client peer"), "%s", steps);
 	none = list_steps(false, true);
 	cr_expect_str_empty(none);
@@ -109,5 +110,5 @@ Test(restore_peers, another_mesh_ca_needs_a_new_token_for_each_peer_that_dials_a
 	cr_assert(restart, "%s", steps);
 	cr_expect(strstr(restart, "--to-context far --to-namespace there") && strstr(restart, "Peer is-down"), "%s",
 	          steps);
-	cr_expect_not(strstr(steps, "is-dialed") || strstr(steps, "was-ended"), "%s", steps);
+	cr_expect_not(strstr(restart, "is-dialed") || strstr(steps, "was-ended"), "%s", steps);
 }
