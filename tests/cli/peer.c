@@ -389,6 +389,9 @@ Test(peer, leaves_the_first_cluster_unchanged_if_the_second_refuses)
 	_cleanup_world_ struct world *world = world_new(&stage);
 	struct site *east = &world->sites[EAST], *west = &world->sites[WEST];
 
+	west->refused_path = "/v1/agent/self";
+	expect(world, PEER " --via tunnel", 1, "west/consul: found no leader: ");
+	west->refused_path = NULL;
 	west->denies_mesh = true;
 	expect(world, PEER " --export web", 1, "west/consul: the ACL token is denied the permission mesh:write");
 	west->denies_mesh = false;

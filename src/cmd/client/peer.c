@@ -107,7 +107,7 @@ static void print_queries(const struct cmd_context *context, const struct peer_s
 	_cleanup_free_ char *command = printed_command(cluster_state_target(&side->state), "client dns");
 
 	cmd_print(context, "Applications in %s can use these queries:", side->title);
-	cmd_print(context, "  DNS:  %s.service.%s.peer.%.*s", service, peer,
+	cmd_print(context, "  DNS: %s.service.%s.peer.%.*s", service, peer,
 	          (int)strlen(domain) - str_ends_with(domain, "."), domain);
 	cmd_print(context, "  HTTP: /v1/health/service/%s?peer=%s", service, peer);
 	if (self->acls_enabled != 1 || self->acls_allow == 1)

@@ -30,8 +30,7 @@ static bool targets_grpc_tls(const struct peer_side *side, const cJSON *port)
 	return false;
 }
 
-/* Only the leader accepts the stream. The dialer connects again until it reaches the leader, which affinity prevents.
- */
+/* The dialer reconnects until it reaches the leader, which session affinity would prevent. */
 static const cJSON *find_port(const struct peer_side *side, const cJSON *service)
 {
 	const cJSON *selector = json_at(service, "spec.selector");
@@ -97,8 +96,7 @@ static const char *find_service_of_type(const struct peer_sites *sites, size_t i
 	return NULL;
 }
 
-/* Fills the empty list `addresses`, and returns the name of the Service. Returns NULL if the side has no such Service.
- */
+/* Fills the empty list `addresses`, and returns the name of the Service. Returns NULL if there is none. */
 static const char *find_service(const struct peer_sites *sites, size_t i, struct strv *addresses)
 {
 	static const char *const types[] = { "ClusterIP", "LoadBalancer", "NodePort" };

@@ -35,6 +35,21 @@ static int refuse_connected(const struct peer_side *side, const struct peering *
 	                     "cluster has just stopped, repeat the command in two minutes.");
 }
 
+static int refuse_unproven(const struct peer_side *side, const struct peering *peering, const struct peer_side *other,
+                           bool remove, struct err *err)
+{
+	_cleanup_free_ char *name = shell_quote(peering->name);
+
+	err_set(err, ERR_REFUSED, "%s has a peering named %s (%s), and nothing proves that it belongs to %s",
+	        side->title, peering->name, peering_state_name(peering->state), other->title);
+	if (peering_works(peering, side->listed_at))
+		return err_hint(err, "to create a second peering, pass another name as the operand NAME");
+	return printed_hint(err, cluster_state_target(&side->state),
+	                    "%s the peering is no longer needed, delete it:\n"
+	                    "  kubectl consul exec {set} -- peering delete -name %s",
+	                    remove ? "if" : "pass another name as the operand NAME. If", name);
+}
+
 /* ----------------------------------------------------------------------------------------------- pairs */
 
 static void find_pair(const struct peer_sites *sites, const char *name, struct peer_plan *plan)
@@ -88,15 +103,15 @@ static enum evidence evidence_for(const struct peer_side *side, const struct pee
 	return UNRELATED;
 }
 
-static int find_half(const struct peer_sites *sites, const char *name, size_t i, struct peer_plan *plan,
-                     struct err *err)
+static int find_half(const struct peer_sites *sites, const struct peer_request *request, size_t i,
+                     struct peer_plan *plan, struct err *err)
 {
 	const struct peer_side *side = &sites->sides[i], *other = &sites->sides[!i];
 	const struct peering *found = NULL;
 	enum evidence best = UNRELATED;
 
 	ARRAY_FOR_EACH (peering, side->peerings.items, side->peerings.count) {
-		const enum evidence evidence = evidence_for(side, peering, other, name);
+		const enum evidence evidence = evidence_for(side, peering, other, request->name);
 
 		if (evidence > best) {
 			best = evidence;
@@ -105,6 +120,8 @@ static int find_half(const struct peer_sites *sites, const char *name, size_t i,
 	}
 	if (found && peering_works(found, side->listed_at))
 		return refuse_connected(side, found, other, err);
+	if (best == PRESUMED && request->remove)
+		return refuse_unproven(side, found, other, true, err);
 	if (best == PRESUMED)
 		promises_add(
 		    &plan->promises, RISK_REPLACES, found->id,
@@ -133,21 +150,6 @@ static const char *choose_name(const struct peer_sites *sites, const char *name,
 	return opposite ? opposite->name : NULL;
 }
 
-static int refuse_taken(const struct peer_side *side, const struct peering *taken, const struct peer_side *other,
-                        struct err *err)
-{
-	_cleanup_free_ char *name = shell_quote(taken->name);
-
-	err_set(err, ERR_REFUSED, "%s has a peering named %s (%s), and nothing shows that it belongs to %s",
-	        side->title, taken->name, peering_state_name(taken->state), other->title);
-	if (peering_works(taken, side->listed_at))
-		return err_hint(err, "to create a second peering, pass another name as the operand NAME");
-	return printed_hint(err, cluster_state_target(&side->state),
-	                    "pass another name as the operand NAME. If the peering is no longer needed, delete it:\n"
-	                    "  kubectl consul exec {set} -- peering delete -name %s",
-	                    name);
-}
-
 static int name_end(const struct peer_sites *sites, const struct peer_request *request, size_t i,
                     struct peer_plan *plan, struct err *err)
 {
@@ -163,8 +165,9 @@ static int name_end(const struct peer_sites *sites, const struct peer_request *r
 	}
 	if (peer_request_check(&named, err) < 0)
 		return -1;
+	/* The exports under this name then belong to the other peering. */
 	if (taken && taken->state != PEERING_DELETING)
-		return refuse_taken(side, taken, &sites->sides[!i], err);
+		return request->remove ? 0 : refuse_unproven(side, taken, &sites->sides[!i], false, err);
 	if (taken)
 		plan->ends[i].peering = taken;
 	plan->ends[i].name = xstrdup(name);
@@ -180,8 +183,8 @@ int peer_match(const struct peer_sites *sites, const struct peer_request *reques
 	if (here->peering) {
 		if (check_pair(sites, plan, err) < 0)
 			return -1;
-	} else if (find_half(sites, request->name, PEER_HERE, plan, err) < 0 ||
-	           find_half(sites, request->name, PEER_THERE, plan, err) < 0) {
+	} else if (find_half(sites, request, PEER_HERE, plan, err) < 0 ||
+	           find_half(sites, request, PEER_THERE, plan, err) < 0) {
 		return -1;
 	}
 	if (request->remove && !here->peering && !there->peering)
@@ -191,6 +194,6 @@ int peer_match(const struct peer_sites *sites, const struct peer_request *reques
 	if (!request->name || str_equal(request->name, here->name) || str_equal(request->name, there->name))
 		return 0;
 	err_set(err, ERR_REFUSED, "%s already has a peering with %s, which is named %s", sites->sides[PEER_HERE].title,
-	        sites->sides[PEER_THERE].title, here->name);
+	        sites->sides[PEER_THERE].title, here->name ? here->name : there->name);
 	return err_hint(err, "omit the operand NAME to use that peering");
 }

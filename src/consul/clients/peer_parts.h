@@ -11,7 +11,7 @@ const char *peer_meta(const struct peer_side *side, const struct peering *peerin
 bool peer_points_to(const struct peering *peering, const struct peer_side *other);
 
 /*
- * Sets the peering and the name of both ends. The name is NULL if there is nothing to remove. Refuses a peering that may
+ * Sets the peering and the name of both ends. A name is NULL if that side has nothing to remove. Refuses a peering that may
  * belong to a third cluster.
  */
 int peer_match(const struct peer_sites *sites, const struct peer_request *request, struct peer_plan *plan, struct err *err)

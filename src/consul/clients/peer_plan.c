@@ -234,7 +234,7 @@ static int check_ownership(const struct peer_sites *sites, const struct peer_pla
 	for (size_t i = 0; i < PEER_SIDES; i++) {
 		const struct peer_side *side = &sites->sides[i];
 
-		if (strv_contains(&side->managed, plan->ends[i].name)) {
+		if (plan->ends[i].name && strv_contains(&side->managed, plan->ends[i].name)) {
 			err_set(err, ERR_REFUSED, "HashiCorp's controller manages the peering %s in %s",
 			        plan->ends[i].name, side->title);
 			return err_hint(err, "change its PeeringAcceptor or PeeringDialer resource instead");
@@ -279,8 +279,7 @@ static void add_connection_steps(const struct peer_sites *sites, const char *add
 		    &plan->promises, RISK_INTERRUPTS, accepting->id,
 		    "the peering is created again to record its address, so lookups of imported services fail until "
 		    "it is connected");
-	/* An open connection survives a token that does not work, so the address is tried before anything is deleted.
-	 */
+	/* An open connection survives a token that does not work, so the address is tried first. */
 	if (replaces_acceptor && both_work(sites, plan)) {
 		add_connection(sites, "test the connection from", plan);
 		promises_add(&plan->promises, RISK_REPLACES, address,
@@ -297,6 +296,17 @@ static void add_connection_steps(const struct peer_sites *sites, const char *add
 	add_connection(sites, "connect", plan);
 }
 
+/* A restore can replace the accepting side's mesh CA. The open connection survives, but the next one would fail. */
+static bool has_current_token(const struct peer_sites *sites, const struct peer_plan *plan, const char *address)
+{
+	const struct peering *accepting = plan->ends[plan->acceptor].peering,
+	                     *dialing = plan->ends[!plan->acceptor].peering;
+	const char *trusted = peer_meta(&sites->sides[!plan->acceptor], dialing, PEER_META_CLUSTER);
+
+	return str_equal(accepting->address, address) && str_equal(dialing->address, address) &&
+	       str_equal(trusted, sites->sides[plan->acceptor].cluster_id);
+}
+
 static int plan_connection(const struct peer_sites *sites, const struct peer_request *request, struct peer_plan *plan,
                            struct err *err)
 {
@@ -307,8 +317,7 @@ static int plan_connection(const struct peer_sites *sites, const struct peer_req
 	if (peer_choose_address(sites, request, plan, err) < 0)
 		return -1;
 	address = strv_join(&plan->addresses, ",", ",");
-	if (both_work(sites, plan) && str_equal(plan->ends[PEER_HERE].peering->address, address) &&
-	    str_equal(plan->ends[PEER_THERE].peering->address, address))
+	if (both_work(sites, plan) && has_current_token(sites, plan, address))
 		return 0;
 	promises_add(&plan->promises, PROMISE_TARGET, address, "the token has the address %s", address);
 	peer_check_policies(sites, plan);
@@ -323,12 +332,10 @@ static int plan_removal(const struct peer_sites *sites, const struct peer_reques
 	const struct peering *here = plan->ends[PEER_HERE].peering;
 	const size_t first = here && here->acceptor_id ? PEER_THERE : PEER_HERE, order[] = { first, !first };
 
-	if (!plan->ends[PEER_HERE].name)
-		return 0;
 	if (check_ownership(sites, plan, true, err) < 0)
 		return -1;
 	for (size_t i = 0; i < PEER_SIDES; i++)
-		if (plan_exports(sites, request, i, plan, err) < 0)
+		if (plan->ends[i].name && plan_exports(sites, request, i, plan, err) < 0)
 			return -1;
 	ARRAY_FOR_EACH (i, order, PEER_SIDES) {
 		if (!plan->ends[*i].peering)

@@ -67,6 +67,7 @@ static int observe_side(struct peer_run *run, size_t i, struct err *err)
 	struct consul_cluster *cluster = run->clusters[i];
 	_cleanup_free_ char *title = xasprintf("%s%s%s", run->contexts[i] ? run->contexts[i] : "",
 	                                       run->contexts[i] ? "/" : "", cluster->namespace_name);
+	const struct err *cause = NULL;
 
 	side->context = run->contexts[i];
 	side->title = str_visible(title, 0);
@@ -76,7 +77,9 @@ static int observe_side(struct peer_run *run, size_t i, struct err *err)
 	side->leader = cluster_state_claimed_leader(&side->state);
 	if (side->leader && side->leader->container)
 		return 0;
-	err_set(err, ERR_UNAVAILABLE, "none of the responding servers is the leader");
+	for (size_t j = 0; j < side->state.server_count && !cause; j++)
+		cause = agent_view_first_err(&side->state.servers[j].view);
+	err_set(err, ERR_UNAVAILABLE, "found no leader%s%s", cause ? ": " : "", cause ? cause->message : "");
 	return printed_hint_command(err, cluster_target(cluster), "to see why", "health");
 }
 
