@@ -169,13 +169,15 @@ static bool is_from_real_cluster(const char *page, const char *line)
 {
 	const char *name = str_starts_with(page, "src/manual/") ? page + strlen("src/manual/") : page;
 	_cleanup_free_ char *call = xasprintf("screen %.*s '%s'", (int)strcspn(name, "."), name, line + strlen(PROMPT));
+	const char *path = "tests/e2e/support/screens/screens.sh";
 	_cleanup_buf_ struct buf script = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(
-	    file_read(str_equal(name, "top.md") ? "tests/e2e/backup/top.sh" : "tests/e2e/support/screens/screens.sh",
-	              &script, &err),
-	    0, "%s", err.message);
+	if (str_equal(name, "top.md"))
+		path = "tests/e2e/backup/top.sh";
+	if (str_equal(name, "peering.md"))
+		path = "tests/e2e/clients/peering.sh";
+	cr_assert_eq(file_read(path, &script, &err), 0, "%s", err.message);
 	return strstr(buf_text(&script), call) != NULL;
 }
 

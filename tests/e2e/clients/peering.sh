@@ -4,6 +4,7 @@
 source "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/e2e/support/peering/lib.sh
 source "$(dirname "$0")/../support/peering/lib.sh"
+src/packaging/deps packages python3-pyte python3-rich || exit 1
 
 peerings_are() { site_api "$1" GET peerings | jq -e "$2"; } # SITE CONDITION
 has_no_peering() { peerings_are east '. == []' && peerings_are west '. == []'; }
@@ -30,9 +31,19 @@ check 'the refusals have changed nothing' has_no_peering
 # ---------------------------------------------------------------------------------------------------- one command
 must_run site_api east PUT config -d '{"Kind": "exported-services", "Name": "default",
 	"Services": [{"Name": "web", "Consumers": [{"Peer": "north"}]}]}'
+# Compares the output with the manual, whose namespaces have other names.
+screen() { # PAGE COMMAND
+	mkdir -p "$scratch/bin" && ln -sf "$KUBECTL_CONSUL" "$scratch/bin/kubectl-consul"
+	PATH=$scratch/bin:$PATH NAMESPACES="consul=$east infra=$west" SCREEN_DIRECTORY=$scratch \
+		tests/tools/python tests/e2e/support/screens/screen.py "src/manual/$1.md" 0 "$2"
+}
+check 'one command peers the sites through the node port' \
+	screen peering 'client peer -n consul --to-context west --to-namespace infra --export web'
+check 'the token has the node port' peerings_are west ".[0].Meta[\"kubectl-consul-address\"] | endswith(\":$node_port\")"
+
+before=$(ids)
 peer_from east --export web
-expect 'one command peers the sites through the node port' 0 "connect west/$west to east/$east at .*:$node_port" \
-	'found 1 instance of web' 'DNS: +web.service.east.peer.consul' 'HTTP: /v1/health/service/web\?peer=east'
+expect 'a repetition has nothing to change' 0 'Nothing to change' 'found 1 instance of web'
 check 'the printed command allows DNS queries' follow_printed 'consul client dns'
 at west
 resolves() { in_pod consul-0 nslookup -type=a web.service.east.peer.consul "$(pod_field consul-0 .status.podIP):8600" | grep -F 192.0.2.7; }
@@ -45,9 +56,6 @@ application_finds_web() {
 check 'the token of an application finds the service' until_true 60 application_finds_web
 check 'a change of health arrives' health_arrives east web
 
-before=$(ids)
-peer_from east --export web
-expect 'a repetition has nothing to change' 0 'Nothing to change' 'found 1 instance of web'
 peer_from west --export db
 expect 'the other side exports through the same peering' 0 'found 1 instance of db' 'found 1 instance of web'
 check 'neither run has written the peering' test "$before" = "$(ids)"
@@ -90,7 +98,7 @@ by_hand() {
 }
 must_run site_api east POST peering/token -d '{"PeerName": "west"}' -o /dev/null
 peer_from east
-expect 'a peering that may be meant for a third cluster is refused' 4 'nothing shows that it belongs to'
+expect 'a peering that may be meant for a third cluster is refused' 4 'nothing proves that it belongs to'
 must_run follow_printed 'consul exec'
 check 'the printed command deletes that peering' until_true 120 has_no_peering
 
