@@ -53,7 +53,7 @@ check 'a deleted peering is reported on the other side' end_on_east
 plugin_at west client peer --to-context east --to-namespace "$east" --yes
 check 'CON329: the clusters are connected again' health_arrives east web
 must_run end_on_east
-plugin_at west exec -- peering delete -name east
+plugin exec --context west -n "$west" -- peering delete -name east
 check 'CON329: the remaining side is deleted' until_true 120 peerings_are west '. == []'
 
 must_run peer_by_hand
@@ -67,7 +67,7 @@ expect 'the printed deletion lets deploy disable the mesh' 0 'restart'
 must_run peer_by_hand
 plugin_at west uninstall --delete-data --delete-keys --yes
 check 'a peer that is gone is reported' until_true 300 reports east CON327
-plugin_at east exec -- peering delete -name west
+plugin exec --context east -n "$east" -- peering delete -name west
 check 'CON327: the peering of a removed cluster is deleted' until_true 120 peerings_are east '. == []'
 
 # -------------------------------------------------------------------------------------------------- WAN federation
