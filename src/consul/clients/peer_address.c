@@ -193,11 +193,14 @@ static bool has_connected(const struct peering *peering)
 	return peering->acceptor_id ? peering->state != PEERING_PENDING : peering->datacenter != NULL;
 }
 
-/* Keeps the recorded address, unless it came from a Service whose addresses have changed. */
+/*
+ * Keeps the recorded address, unless it came from a Service whose addresses have changed. The dialing side's record is
+ * the last resort, because Consul writes it even if the address does not work.
+ */
 static void take_recorded(const struct peer_sites *sites, struct peer_plan *plan, bool is_fixed)
 {
 	const struct peering *accepting = plan->ends[plan->acceptor].peering;
-	const size_t i = accepting && accepting->address ? plan->acceptor : !plan->acceptor;
+	const size_t i = accepting ? plan->acceptor : !plan->acceptor;
 	const struct peering *peering = plan->ends[i].peering;
 	const char *service = peer_meta(&sites->sides[i], peering, PEER_META_SERVICE);
 	_cleanup_strv_ struct strv recorded = STRV_INIT, gone = STRV_INIT;

@@ -103,6 +103,17 @@ static enum evidence evidence_for(const struct peer_side *side, const struct pee
 	return UNRELATED;
 }
 
+/* Contexts have local names, so another cluster ID is evidence that the peering belongs to a third cluster. */
+static int refuse_other_id(const struct peer_side *side, const struct peering *peering, const struct peer_side *other,
+                           struct err *err)
+{
+	err_set(err, ERR_REFUSED, "the peering %s in %s was created for another cluster than the one in %s",
+	        peering->name, side->title, other->title);
+	return err_hint(err,
+	                "check the context. If that cluster was rebuilt, add the operand %s to replace the peering.",
+	                peering->name);
+}
+
 static int find_half(const struct peer_sites *sites, const struct peer_request *request, size_t i,
                      struct peer_plan *plan, struct err *err)
 {
@@ -122,6 +133,13 @@ static int find_half(const struct peer_sites *sites, const struct peer_request *
 		return refuse_connected(side, found, other, err);
 	if (best == PRESUMED && request->remove)
 		return refuse_unproven(side, found, other, true, err);
+	if (best == PRESUMED && !request->name && peer_meta(side, found, PEER_META_CLUSTER))
+		return refuse_other_id(side, found, other, err);
+	/* A standby has the ID of its original. */
+	if (best == PROVEN && found->peer_namespace && !peer_points_to(found, other))
+		promises_add(&plan->promises, RISK_REPLACES, found->id,
+		             "the peering %s in %s was created for another context or namespace than %s", found->name,
+		             side->title, other->title);
 	if (best == PRESUMED)
 		promises_add(
 		    &plan->promises, RISK_REPLACES, found->id,

@@ -9,6 +9,9 @@
 	"'Meta':{'kubectl-consul-address':'" address "'," service "'kubectl-consul-peer-context':'" other "',"         \
 	"'kubectl-consul-peer-namespace':'consul','kubectl-consul-peer-cluster':'" other ".consul',"                   \
 	"'kubectl-consul-peer-alias':'old-name'}"
+#define POINTS_TO(context, cluster)                                                                                    \
+	"'Meta':{'kubectl-consul-peer-context':'" context "','kubectl-consul-peer-namespace':'consul',"                \
+	"'kubectl-consul-peer-cluster':'" cluster ".consul'}"
 #define FROM_SERVICE "'kubectl-consul-service':'np',"
 #define NODE         "10.0.0.1:30503"
 
@@ -175,6 +178,12 @@ Test(peer_plan, repairs_with_the_fewest_changes)
 		{ "keeps a given address", { ACCEPTOR("FAILING", META("nat:1", "", "west")) }, { NODE_PORT }, .steps = CONNECT("nat:1") },
 		{ "after a failed test", { OUR_ACCEPTOR("ACTIVE"), DIALER("ACTIVE", META("wrong:1", "", "east")) }, { NODE_PORT },
 		  .steps = CONNECT(NODE) },
+		{ "after a failed test of a foreign peering", { ACCEPTOR("ACTIVE", FOREIGN), DIALER("ACTIVE", META("wrong:1", "", "east")) },
+		  { NODE_PORT }, .steps = "test the connection from west to east at " NODE "; " RECREATE(NODE), .risks = 2 },
+		{ "rebuilt and named", { ACCEPTOR("FAILING", POINTS_TO("west", "former")) }, { NODE_PORT }, .operand = "west",
+		  .steps = "delete the peering west in east; " CONNECT(NODE), .risks = 2 },
+		{ "a standby asks first", { NULL, DIALER("FAILING", POINTS_TO("original", "east")) }, { NODE_PORT },
+		  .steps = CONNECT(NODE), .risks = 1 },
 		{ "another mesh CA", { OUR_ACCEPTOR("ACTIVE"), DIALER("ACTIVE", META(NODE, FROM_SERVICE, "former")) }, { NODE_PORT },
 		  .steps = CONNECT(NODE) },
 		{ "terminated acceptor", { OUR_ACCEPTOR("TERMINATED") }, { NODE_PORT },
@@ -195,6 +204,8 @@ Test(peer_plan, refuses_what_belongs_to_others_or_cannot_work)
 		{ "third cluster", { ACCEPTOR("ACTIVE", FOREIGN) }, { NODE_PORT }, .refusal = "pass another name" },
 		{ "failing third cluster", { ACCEPTOR("FAILING", FOREIGN) }, { NODE_PORT }, .refusal = "nothing proves" },
 		{ "terminated third cluster", { ACCEPTOR("TERMINATED", META(NODE, "", "north")) }, .refusal = "nothing proves" },
+		{ "another cluster in the same context", { ACCEPTOR("FAILING", POINTS_TO("west", "former")) }, { NODE_PORT },
+		  .refusal = "add the operand west" },
 		{ "removal of a third cluster", { ACCEPTOR("FAILING", FOREIGN) }, .remove = true, .steps = "" },
 		{ "removal of a presumed half", { ACCEPTOR("TERMINATED", FOREIGN) }, .remove = true,
 		  .refusal = "peering delete -name west" },
