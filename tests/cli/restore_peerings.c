@@ -149,3 +149,21 @@ Test(restore_peerings, servers_that_have_lost_their_data_get_their_peerings_back
 	trial = restore_and_expect(&stage, NULL, (struct peered){ .list = "[]" }, "ooooo");
 	cli_assert_says(&trial.result, "because the cluster has lost its own: old-peer.");
 }
+
+Test(restore_peerings, an_unread_list_does_not_cost_lost_servers_their_peerings)
+{
+	_cleanup_stage_ struct stage stage = stage_with_saved_peering("deploy");
+	_cleanup_trial_ struct trial trial = { 0 };
+
+	live_lose_data(stage.live);
+	trial = restore_and_expect(&stage, NULL, (struct peered){ 0 }, "ooooo");
+}
+
+Test(restore_peerings, a_peering_that_is_not_listed_keeps_its_current_exports)
+{
+	_cleanup_stage_ struct stage stage = stage_with_saved_peering("deploy");
+	_cleanup_trial_ struct trial trial =
+	    restore_and_expect(&stage, NULL, (struct peered){ .list = "[]", .has_records = true }, "nnnnn");
+
+	cli_assert_exit(&trial.result, 0);
+}

@@ -2,6 +2,7 @@
 
 #include "consul/model/inventory/restarts.h"
 #include "consul/model/journal/stored.h"
+#include "consul/plan/datacenters.h"
 #include "consul/plan/request.h"
 #include "util/format.h"
 
@@ -21,10 +22,12 @@ enum peering_way restore_peers_choose(const struct cluster_state *state, const s
 
 	if (datacenters->peerings.count > 0)
 		return PEERINGS_KEPT;
+	if (has_lost_data_of(state, snapshot))
+		return PEERINGS_RESTORED;
 	/* Without the token, the run plans again after it has recreated the token. */
 	if (err_is_set(&datacenters->peerings_err) && !lacks_token)
 		return PEERINGS_KEPT;
-	return has_lost_data_of(state, snapshot) ? PEERINGS_RESTORED : PEERINGS_NONE;
+	return PEERINGS_NONE;
 }
 
 void restore_peers_promises(enum peering_way way, const struct datacenters *datacenters, struct promises *ret)
@@ -84,11 +87,6 @@ void restore_peers_describe(enum peering_way way, const struct datacenters *data
 
 /* ----------------------------------------------------------------------------------------------- the steps */
 
-static bool is_dialed(const struct peering *peering)
-{
-	return !peering->acceptor_id && peering_is_established(peering);
-}
-
 static void add_restart(const struct cluster_state *state, struct strv *lines)
 {
 	_cleanup_err_ struct err refusal = ERR_INIT;
@@ -145,6 +143,6 @@ void restore_peers_steps(const struct cluster_state *state, bool replaces_mesh_c
 	if (!is_restart_advised)
 		add_reconnection(state, lines);
 	ARRAY_FOR_EACH (peering, peerings->items, peerings->count)
-		if (replaces_mesh_ca && is_dialed(peering))
+		if (replaces_mesh_ca && peering_is_dialed(peering))
 			add_new_token(state, peering, lines);
 }

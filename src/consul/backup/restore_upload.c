@@ -138,10 +138,12 @@ static int merge_acls(const struct upload *upload, struct err *err)
 	return err_hint(err, "run this command again to see the new plan");
 }
 
+/* The copy can have peerings that the plan does not know: the list may be unread, and covers only one admin partition.
+ */
 static int add_peerings(const struct upload *upload, struct buf *records, struct err *err)
 {
-	const enum peering_way way = upload->run->plan.peerings;
 	const struct snapshot_credentials *saved = &upload->run->file.credentials, *current = &upload->copy.credentials;
+	const enum peering_way way = current->peers.count > 0 ? PEERINGS_KEPT : upload->run->plan.peerings;
 	const struct buf *peerings = way == PEERINGS_RESTORED ? &saved->peerings : &current->peerings;
 	const struct buf *exports = way == PEERINGS_KEPT ? &current->exports : &saved->exports;
 	const bool is_cut = saved->are_peerings_cut || current->are_peerings_cut;
@@ -209,6 +211,8 @@ static int check_acls(struct upload *upload, bool *ret_is_current, struct err *e
 static bool needs_splice(const struct restore_run *run)
 {
 	if (run->plan.acls.way != ACLS_ABSENT || run->plan.peerings == PEERINGS_KEPT)
+		return true;
+	if (err_is_set(&run->state.inventory.datacenters.peerings_err))
 		return true;
 	return run->plan.peerings == PEERINGS_NONE && run->file.credentials.peers.count > 0;
 }

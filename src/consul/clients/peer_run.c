@@ -251,9 +251,9 @@ static int generate_token(const struct peer_run *run, char **ret_token, struct e
 	if (send_call(run, i, &call, err) < 0 ||
 	    agent_json(&call, "generate a peering token", PEERING_ACL, &json, err) < 0)
 		return -1;
-	if (str_is_empty(json_string_at(json, "PeeringToken")))
+	*ret_token = xstrdup(json_string_or(json, "PeeringToken", ""));
+	if (!**ret_token)
 		return err_set(err, ERR_PROTOCOL, "the response from %s has no peering token", call.server->name);
-	*ret_token = xstrdup(json_string_at(json, "PeeringToken"));
 	return 0;
 }
 
