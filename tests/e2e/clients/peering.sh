@@ -31,14 +31,15 @@ check 'the refusals have changed nothing' has_no_peering
 # ---------------------------------------------------------------------------------------------------- one command
 must_run site_api east PUT config -d '{"Kind": "exported-services", "Name": "default",
 	"Services": [{"Name": "web", "Consumers": [{"Peer": "north"}]}]}'
-# Compares the output with the manual, whose namespaces have other names.
+# Compares the output with the manual, in which both clusters have the namespace consul.
 screen() { # PAGE COMMAND
 	mkdir -p "$scratch/bin" && ln -sf "$KUBECTL_CONSUL" "$scratch/bin/kubectl-consul"
-	PATH=$scratch/bin:$PATH NAMESPACES="consul=$east infra=$west" SCREEN_DIRECTORY=$scratch \
+	PATH=$scratch/bin:$PATH NAMESPACES="consul=$east consul=$west" SCREEN_DIRECTORY=$scratch \
+		UNSHOWN_OPTIONS="--to-namespace $west" \
 		tests/tools/python tests/e2e/support/screens/screen.py "src/manual/$1.md" 0 "$2"
 }
 check 'one command peers the sites through the node port' \
-	screen peering 'client peer -n consul --to-context west --to-namespace infra --export web'
+	screen peering 'client peer -n consul --to-context west --export web'
 check 'the token has the node port' peerings_are west ".[0].Meta[\"kubectl-consul-address\"] | endswith(\":$node_port\")"
 
 before=$(ids)

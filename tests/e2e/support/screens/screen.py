@@ -6,7 +6,8 @@ FILE is a page with a block that starts with "$ kubectl consul COMMAND", or an S
 or the picture is written instead of compared. Every question is answered with "y".
 
 NAMESPACES has pairs such as "consul=z12345": the documentation shows the first name, and the test uses the second. Both names
-have the same length, so that the plugin wraps and aligns its lines in the same way.
+have the same length, so that the plugin wraps and aligns its lines in the same way. UNSHOWN_OPTIONS has options that only the
+test needs.
 """
 import fcntl
 import itertools
@@ -35,6 +36,7 @@ NAMESPACES = [pair.split("=") for pair in os.environ["NAMESPACES"].split()]
 def become(command):
     for shown, real in NAMESPACES:
         command = re.sub(rf"(-n|--to-namespace) {shown}\b", rf"\1 {real}", command)
+    command += " " + os.environ.get("UNSHOWN_OPTIONS", "")
     fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
     os.chdir(os.environ["SCREEN_DIRECTORY"])
     environment = dict(os.environ, TERM="xterm", LC_ALL="C.UTF-8", TZ="UTC")
