@@ -41,7 +41,7 @@ plugin_at east restart --force --yes
 expect 'the plan names the peer that it may cut off' 0 'peer west may be cut off'
 check 'the accepting side reports the broken peering' until_true 300 reports east CON327
 check 'the dialing side reports the broken peering' until_true 300 reports west CON327
-expect 'it has the age and the last error' 3 'no heartbeat for' 'consul-0 logged .* ago: '
+expect 'it has the age and the last error' 3 'no heartbeat (for|since) ' 'consul-0 logged .* ago: '
 plugin_at east client peer --to-context east --to-namespace "$west" --yes
 check 'CON327: a change of health arrives again' health_arrives east web
 check 'the finding has cleared on the accepting side' until_true 120 has_no_finding east
