@@ -34,6 +34,7 @@ NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b|(?<=\"partition\":)N\b")
 EXAMPLES = {
     "restore FILE": "restore consul.snap", "CA-KEY-FILE": "ca-key.pem", "CA-FILE": "ca.pem",
     f"client machine {NAME}": "client machine vm1", f"client app {NAME}": "client app web", "< edited.json": "< /dev/null",
+    "--to-context west": "--to-context other", "--to-context CONTEXT --to-namespace OTHER": "--to-context other --to-namespace west",
 }
 
 # The rest of these pipelines reads what only a real cluster returns, so only their first command runs here.
@@ -48,6 +49,9 @@ AFTER = re.compile(
 # Where printf's arguments are not just a name: what stands for them, once for each way to fill them in.
 ARGUMENTS = {
     "kubectl consul client app %s --to-namespace %s%s": [("web", NAME, " --read-prefix app/"), ("web", NAME, " --write-prefix app/")],
+    "kubectl consul client peer {set} --to-namespace %s": [("west",)],
+    "kubectl consul client peer {set} --to-context %s": [("other", NAME)],
+    "kubectl expose pod %s --name %s-peering": [("", NAME, NAME, "NodePort", "8503", "app=consul")],
     "kubectl set env %s --from=secret/%s": [("statefulset/" + NAME, NAME)],
     "to delete the old PVCs and add the servers": [("5", "", ""), ("4", " --force", "")],
     "kubectl logs %s {namespace}%s%s%s": [(NAME, " -c ", NAME, " --previous")],
