@@ -157,6 +157,7 @@ Test(restore_peerings, an_unread_list_does_not_cost_lost_servers_their_peerings)
 
 	live_lose_data(stage.live);
 	trial = restore_and_expect(&stage, NULL, (struct peered){ 0 }, "ooooo");
+	cli_assert_says(&trial.result, "because the cluster has lost its own: old-peer.");
 }
 
 Test(restore_peerings, a_peering_that_is_not_listed_keeps_its_current_exports)
