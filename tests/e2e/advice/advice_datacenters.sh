@@ -64,6 +64,8 @@ must_run until_true 120 peerings_are east '. == []'
 plugin_at east deploy --mesh=false --dry-run
 expect 'the printed deletion lets deploy disable the mesh' 0 'restart'
 
+must_run site_api west DELETE peering/east
+must_run until_true 120 peerings_are west '. == []'
 must_run peer_by_hand
 plugin_at west uninstall --delete-data --delete-keys --yes
 check 'a peer that is gone is reported' until_true 300 reports east CON327
