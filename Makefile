@@ -48,7 +48,7 @@ Package
   make krew-install build an archive, and install it with your krew
   make deb          a Debian package, in build/deb
   make release      all that a release publishes
-More: src/manual/development.md
+More: .github/development.md
 endef
 
 .PHONY: help

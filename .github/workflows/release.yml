@@ -1,4 +1,4 @@
-# A pushed tag vX.Y.Z becomes a release: see src/manual/release.md. `make rehearsal` runs this file with a stand-in for GitHub.
+# A pushed tag vX.Y.Z becomes a release: see .github/release.md. `make rehearsal` runs this file with a stand-in for GitHub.
 name: Release
 
 on:

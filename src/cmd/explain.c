@@ -114,15 +114,12 @@ static void add_findings(const struct term *term, struct buf *out)
 
 static void add_pages(const struct term *term, struct buf *out)
 {
-	static const char *const for_maintainers[] = { "development", "release", NULL };
 	static const struct table_column columns[] = { { .title = "PAGE" }, { .title = "CONTENT", .shortest = 20 } };
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 
 	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *title = manual_title(page);
 
-		if (str_is_one_of(page->name, for_maintainers))
-			continue;
 		table_add_styled(table, TERM_BOLD, page->name);
 		table_add(table, title);
 	}

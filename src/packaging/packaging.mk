@@ -43,7 +43,7 @@ deb: all
 	$(Q)$(MAKE) --no-print-directory install DESTDIR=$(CURDIR)/$(DEB)/root PREFIX=/usr >/dev/null
 	$(Q)src/packaging/deb/build $(VERSION) $(DEB)/root $(DEB)
 
-# build/vX.Y.Z: all that a release publishes, for the tag on this commit. See src/manual/release.md.
+# build/vX.Y.Z: all that a release publishes, for the tag on this commit. See .github/release.md.
 # The release workflow has no secret, and updates the index itself: with an empty SIGNING_KEY, there is no signature and no index.
 INDEX_URL     ?= $(HOMEPAGE).git
 SIGNING_KEY   ?= $(HOME)/.ssh/id_ed25519

@@ -59,7 +59,7 @@ check_binary_linux() { # PLATFORM FILE
 # only for them.
 check_binary_darwin() { # PLATFORM FILE
 	local oldest
-	oldest=$(sed -n 's/.*macOS \([0-9]*\) or newer.*/\1.0/p' src/manual/release.md)
+	oldest=$(sed -n 's/.*macOS \([0-9]*\) or newer.*/\1.0/p' .github/release.md)
 	check "$1: Mach-O, position-independent" "$here/macho.py" "$2" machine "${1#*-}"
 	check "$1: linked only to libraries of macOS" "$here/macho.py" "$2" libraries /usr/lib/libSystem.B.dylib,/usr/lib/libiconv.2.dylib
 	check "$1: runs on macOS $oldest" "$here/macho.py" "$2" oldest "$oldest"

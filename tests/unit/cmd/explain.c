@@ -59,9 +59,8 @@ Test(explain, lists_all_codes_without_arguments)
 		cr_expect_not_null(strstr(strstr(text, "Glossary terms"), word->name), "%s", word->name);
 	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *line = xasprintf("\n%s  ", page->name);
-		bool for_maintainers = str_equal(page->name, "development") || str_equal(page->name, "release");
 
-		cr_expect_eq(strstr(text, line) == NULL, for_maintainers, "%s", page->name);
+		cr_expect_not_null(strstr(text, line), "%s", page->name);
 	}
 	cr_expect_not_null(strstr(text, "quorum, tolerance, "));
 }

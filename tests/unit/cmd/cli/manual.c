@@ -236,6 +236,8 @@ Test(manual, links_lead_somewhere)
 	expect_links("README.md");
 	expect_links("src/README.md");
 	expect_links(".github/CONTRIBUTING.md");
+	expect_links(".github/development.md");
+	expect_links(".github/release.md");
 	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *path = xasprintf(PAGES_DIR "/%s.md", page->name);
 
