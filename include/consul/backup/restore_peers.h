@@ -2,9 +2,9 @@
  * consul/backup/restore_peers.h - decides which peerings a cluster has after a restore, and describes what the restore does
  * to other datacenters. This module sends no requests.
  *
- * A peering is access, so the cluster keeps its peerings. Consul itself would end a peering that the snapshot lacks, on both
- * sides and for good. It would also let a copy of a cluster dial the original's peers. The behavior that this module
- * describes was observed with Consul 1.14.11.
+ * A restore changes the data, not who has access, so the cluster keeps its peerings. Consul itself would end a peering that
+ * the snapshot lacks, on both sides and for good. It would also let a copy of a cluster dial the original's peers. The
+ * behavior that this module describes was observed with Consul 1.14.11.
  */
 #ifndef CONSUL_BACKUP_RESTORE_PEERS_H
 #define CONSUL_BACKUP_RESTORE_PEERS_H

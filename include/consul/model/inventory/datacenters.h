@@ -1,6 +1,6 @@
 /*
  * consul/model/inventory/datacenters.h - the other datacenters that are connected to a cluster, by cluster peering or by
- * WAN federation, including those of other tools. Plain data, and a part of the inventory.
+ * WAN federation, whichever tool has connected them. Plain data, and a part of the inventory.
  *
  * Every observation reads them in the same round trip as the leader's autopilot state. They can be read only through a
  * tunnel. The peering API is documented at https://developer.hashicorp.com/consul/api-docs/peering.
