@@ -18,7 +18,7 @@
 /* Each comment names the object, the first format that needs no migration, and what that format has. */
 enum migration {
 	MIGRATION_SPREADING,      /* StatefulSet, 2: topologySpreadConstraints */
-	MIGRATION_PROBE,          /* StatefulSet, 4: a readiness probe that asks the leader */
+	MIGRATION_PROBE,          /* StatefulSet, 10: a readiness probe that asks the leader, and awaits a promotion */
 	MIGRATION_MEMORY,         /* StatefulSet, 8: the memory request MANIFEST_MEMORY */
 	MIGRATION_SHORT_JOIN,     /* StatefulSet, 9: a retry_join without the namespace */
 	MIGRATION_REJOIN,         /* StatefulSet, 10: rejoin_after_leave, and consul/manifest/volume_guard.h */

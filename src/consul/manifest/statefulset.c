@@ -26,6 +26,9 @@
  * joinConsulServer). If there is no leader, the script sends no further requests, because Consul would block them and
  * log an error.
  *
+ * A peer without a vote keeps asking for most of the probe's period, so that it is ready soon after its promotion. A
+ * shorter period would cost CPU time for as long as the server runs.
+ *
  * The script uses plain HTTP on the loopback address. It uses curl, which the official images contain, and otherwise
  * BusyBox wget. It does not pass -T to wget, because that option crashes Debian's static build. wget accepts a header
  * only on its command line, which would expose the token. Without curl, the script therefore sends the token with nc
@@ -49,14 +52,19 @@ static const char readiness_script[] =
     "    printf 'GET /v1/%s HTTP/1.0\\r\\n%s\\r\\n\\r\\n' \"$1\" \"$(cat $token)\" | nc -w 2 127.0.0.1 8500\n"
     "  fi\n"
     "}\n"
-    "is_voter() { tr '{' '\\n' | grep -F \"\\\"Address\\\":\\\"$address\\\"\" | grep -qF '\"Voter\":true'; }\n"
+    "vote() { tr '{' '\\n' | grep -F \"\\\"Address\\\":\\\"$address\\\"\" | grep -F '\"Voter\":'; }\n"
     "case $(get status/leader) in\n"
     "\"\\\"$address\\\"\") exit 0 ;;\n"
     "*:*) ;;\n"
     "*) echo \"$address knows no leader\"; exit 1 ;;\n"
     "esac\n"
-    "get_with_token $peers | is_voter && exit 0\n"
-    "get $peers | is_voter && exit 0\n"
+    "for _ in 1 2 3 4 5 6 7 8; do\n"
+    "  case $(get_with_token $peers | vote || get $peers | vote) in\n"
+    "  *'\"Voter\":true'*) exit 0 ;;\n"
+    "  *'\"Voter\":false'*) sleep 0.3 ;;\n"
+    "  *) break ;;\n"
+    "  esac\n"
+    "done\n"
     "echo \"$address is not a voter of raft, or does not reach the leader\"\n"
     "exit 1\n";
 

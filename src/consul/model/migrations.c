@@ -44,16 +44,30 @@ static void remove_spreading(const struct migrations *migrations, cJSON *rendere
 
 /* ---------------------------------------------------------------------------------------------- probe */
 
+static const char *after_line(const char *text)
+{
+	const char *end = text ? strchr(text, '\n') : NULL;
+
+	return end ? end + 1 : NULL;
+}
+
+static unsigned long checksum_of(const char *text)
+{
+	return text ? crc32_z(0, (const Bytef *)text, strlen(text)) : 0;
+}
+
 /*
- * The two checksums belong to the standard script and to the variant for the default ACL policy "allow". A script that
- * a user has edited is not recognized, so it is preserved as the user's own setting.
+ * Formats 1 to 3 have a standard script, and a variant for the default ACL policy "allow". In formats 4 to 9, only the
+ * two lines with the address differ between clusters. A script that a user has edited is not recognized, so it is
+ * preserved as the user's own setting.
  */
 static bool has_former_probe(const cJSON *set)
 {
 	const char *script = manifest_probe_of(set);
-	const unsigned long checksum = script ? crc32_z(0, (const Bytef *)script, strlen(script)) : 0;
 
-	return checksum == 0x44fb7f60 || checksum == 0xf3cf704f;
+	if (checksum_of(script) == 0x44fb7f60 || checksum_of(script) == 0xf3cf704f)
+		return true;
+	return checksum_of(after_line(after_line(script))) == 0x7bd68e27;
 }
 
 static bool always(const cJSON *set, bool is_rendered)
@@ -63,12 +77,12 @@ static bool always(const cJSON *set, bool is_rendered)
 	return true;
 }
 
-/* The former scripts work only with the pod's own address. */
+/* A script works only with the address in its first line. */
 static void restore_probe(const struct migrations *migrations, cJSON *rendered)
 {
 	cJSON *exec = json_member(json_member(container_of(rendered), "readinessProbe"), "exec");
 
-	if (!has_host_ports(rendered))
+	if (strncmp(manifest_probe_of(rendered), migrations->probe, strcspn(migrations->probe, "\n") + 1) == 0)
 		json_set(exec, "command",
 		         json_array(json_string("/bin/sh"), json_string("-c"), json_string(migrations->probe)));
 }

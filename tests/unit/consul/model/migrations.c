@@ -59,7 +59,7 @@ Test(migrations, each_format_needs_the_migrations_of_the_later_ones)
 		const struct migrations migrations = migrations_of(set);
 		/* The recordings of formats 8 and 9 are renders, which kept the former memory request and address. */
 		const bool expected[MIGRATIONS] = { [MIGRATION_SPREADING] = format < 2,
-			                            [MIGRATION_PROBE] = format < 4,
+			                            [MIGRATION_PROBE] = true,
 			                            [MIGRATION_MEMORY] = true,
 			                            [MIGRATION_SHORT_JOIN] = true,
 			                            [MIGRATION_REJOIN] = true };
@@ -83,10 +83,12 @@ Test(migrations, what_is_held_back_is_recognized_again_whatever_the_number_says)
 {
 	for (int format = 1; format < STORED_FORMAT_CURRENT; format++) {
 		_cleanup_json_ cJSON *set = recorded_set(format);
-		const struct migrations before = migrations_of(set);
+		struct migrations before = migrations_of(set);
 		_cleanup_json_ cJSON *rendered = render(before);
 		const struct migrations after = migrations_of(rendered);
 
+		/* This recording has host ports, and the render has none, so the recorded probe would not work. */
+		before.is_pending[MIGRATION_PROBE] &= format != 6;
 		cr_expect_eq(stored_format_of(rendered), STORED_FORMAT_CURRENT);
 		expect_pending(&after, before.is_pending, format);
 	}
