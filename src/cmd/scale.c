@@ -1,4 +1,4 @@
-/* Implements `kubectl consul scale N`, which changes the number of servers, one server at a time. */
+/* Implements `kubectl consul scale N`, which changes the number of servers. */
 #include <inttypes.h>
 
 #include "cmd/cmd.h"

@@ -94,7 +94,7 @@ Test(stages, diff_lists_every_stage_in_order)
 		"2. create the ACL tokens\n",
 		"3. restart the servers to use TLS (step 2 of 3)\n",
 		"4. restart the servers to require TLS (step 3 of 3), and to set the default ACL policy to deny\n",
-		"5. add servers, one at a time: consul-3 and consul-4\n",
+		"5. add servers: consul-3 and consul-4\n",
 		"At risk:\n",
 		"stage 4: plain HTTP is refused",
 		"not checked: the DaemonSets",

@@ -75,6 +75,17 @@ void faults_pod_deleted(struct model *model, int ordinal)
 	trace(model, "fault: pod %d is stuck", ordinal);
 }
 
+void faults_peer_changed(struct model *model, int id)
+{
+	const int ordinal = agent_of_id(model, id);
+
+	if (ordinal < 0 || !model->faults_on || model->servers_spared)
+		return;
+	if (random_chance(&model->joiners, 60 * model->traits.disturbance))
+		model->servers[ordinal].agent.fails_at =
+		    model->now + random_between(&model->joiners, TICK_MS, SECONDS(4));
+}
+
 /* -------------------------------------------------------------------------------------- single faults */
 
 static void crash(struct model *model, int ordinal)
@@ -225,6 +236,19 @@ static void go_wrong(struct model *model, int ordinal)
 		model->shaken_at = model->now;
 }
 
+static void crash_joiners(struct model *model)
+{
+	for (int i = 0; i < ORDINALS; i++) {
+		struct agent *agent = &model->servers[i].agent;
+
+		if (agent->fails_at == 0 || model->now < agent->fails_at)
+			continue;
+		agent->fails_at = 0;
+		model->shaken_at = model->now;
+		crash(model, i);
+	}
+}
+
 void faults_tick(struct model *model)
 {
 	static const int permille[] = { 0, 2, 6, 14 };
@@ -236,6 +260,7 @@ void faults_tick(struct model *model)
 		trace(model, "nothing goes wrong any more");
 		return;
 	}
+	crash_joiners(model);
 	if (random_chance(&model->random, permille[model->traits.disturbance]))
 		go_wrong(model, model->traits.start + random_int(&model->random, 0, SERVERS_MAX - 1));
 }

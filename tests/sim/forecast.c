@@ -36,6 +36,7 @@ bool forecast_make(struct sim_world *sim, const struct cluster_ops *world, const
 		for (int i = 0; i < ORDINALS; i++)
 			ret->down[i] =
 			    sim->rules->seen.servers[i].pod_exists && !sim->rules->seen.servers[i].pod_running;
+		ret->peers = sim->model->committed.count;
 		ret->min_quorum_open = !snapshot.autopilot.known;
 		foreseen = last.kind == DECISION_DONE;
 		trace(sim->model, "a dry run shows %zu steps, then: %s", ret->steps.count,
@@ -100,12 +101,22 @@ static bool has_started(const struct sim_world *sim, const struct step *expected
 	       str_equal(expected->subject, step->subject);
 }
 
+static bool adds_servers(const struct sim_world *sim, const struct step *step)
+{
+	return step->kind == STEP_EXPECT || (step->kind == STEP_REPLICAS && step->number > sim->model->set.replicas);
+}
+
 void forecast_check(struct sim_world *sim, const struct step *step)
 {
 	const struct step *expected;
 
 	if (is_cleaning(step) || (step->kind == STEP_MIN_QUORUM && sim->forecast->min_quorum_open))
 		return;
+	/* Autopilot has removed a dead peer before the first step, so more servers may join together. */
+	if (sim->forecast->next == 0 && adds_servers(sim, step) && sim->model->committed.count < sim->forecast->peers) {
+		sim->forecast = NULL;
+		return;
+	}
 	expected = next_step(sim->forecast);
 	if (has_started(sim, expected, step)) {
 		sim->forecast->next--;

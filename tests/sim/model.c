@@ -144,6 +144,14 @@ static void choose_deployed_traits(struct traits *traits)
 	traits->home = HOME_CLAIM;
 }
 
+/* A user can choose any value in the settings, even the default, or another value through Consul's API. */
+static void choose_stabilization(struct model *model)
+{
+	model->joiners = (struct random){ model->seed ^ 0x57ab };
+	model->traits.chooses_stabilization = random_chance(&model->joiners, 100);
+	model->stabilization_ms = random_chance(&model->joiners, 100) ? SECONDS(8) : SECONDS(10);
+}
+
 static void init(struct model *model, uint64_t seed, int servers, bool is_deployed, bool verbose)
 {
 	static const char *const homes[] = { "claims", "claims that are being deleted", "an emptyDir", "no volume" };
@@ -159,6 +167,7 @@ static void init(struct model *model, uint64_t seed, int servers, bool is_deploy
 	if (is_deployed)
 		choose_deployed_traits(&model->traits);
 	model->min_quorum = random_chance(&model->random, 300) ? (servers + 1) / 2 : 0;
+	choose_stabilization(model);
 	found_cluster(model, servers);
 	trace(model,
 	      "seed %llu: %d servers from ordinal %d, %s, leave_on_terminate %d, cleanup %d, 1.%d, by %s, faults %d, "

@@ -51,6 +51,7 @@ struct traits {
 	bool leave_forbidden;    /* no server may be told to leave */
 	bool own_names;          /* nodes have other names than their pods */
 	bool deployed;           /* by this program: bootstrap_expect can be changed */
+	bool chooses_stabilization; /* the user's settings have a server_stabilization_time */
 	bool prompt;             /* news travel fast, as without faults */
 	int disturbance;         /* how many faults: 0 none … 3 many */
 	bool has_operator;       /* another user changes the replicas now and then */
@@ -137,6 +138,7 @@ struct agent {
 	int64_t exit_at;         /* NEVER: does not end by itself */
 	bool lingers;            /* exit_at has been put off once */
 	int64_t crash_at;        /* as the template is one whose servers do not live; NEVER */
+	int64_t fails_at;        /* by a fault of a joining server; 0: it does not */
 
 	enum role role;
 	int leader_ip;           /* 0: knows none */
@@ -279,6 +281,7 @@ struct model {
 	int ids, ips, uids;
 	uint64_t news;
 	int min_quorum;
+	int64_t stabilization_ms; /* autopilot's server_stabilization_time */
 	struct late_change late;
 	int64_t transfer_at;     /* leadership is handed over then, to transfer_to; NEVER: not */
 	int transfer_to;
@@ -304,6 +307,7 @@ struct model {
 	int patches_left;             /* of the other operator */
 	bool servers_spared;          /* faults are only between them and the tool */
 	bool wiped;                   /* one server's data was lost: no second one */
+	struct random joiners;        /* for the faults of joining servers, which then leave other faults as they are */
 	int64_t struck_at;            /* a disaster did, at last */
 
 	struct rules *rules;          /* told of what happens; may be NULL */
@@ -482,6 +486,7 @@ void faults_begin(struct model *model, int64_t milliseconds);
 int faults_api_permille(const struct model *model);
 void faults_pod_created(struct model *model, int ordinal); /* may never be scheduled, find no image, be slow */
 void faults_pod_deleted(struct model *model, int ordinal); /* may be stuck */
+void faults_peer_changed(struct model *model, int id);     /* was added or promoted, and may crash soon */
 void faults_last_until(struct model *model, int64_t time);
 
 /* ------------------------------------------------------------------------------------------- disaster.c */

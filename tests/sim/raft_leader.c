@@ -4,7 +4,6 @@
  */
 #include "model.h"
 
-#define STABLE_MS       SECONDS(10) /* server_stabilization_time */
 #define AUTOPILOT_MS    SECONDS(10)
 #define RECONCILE_MS    SECONDS(60)
 #define WRITES_PERMILLE 400 /* of the ticks have one */
@@ -209,6 +208,7 @@ static void add(struct model *model, int leader, const struct news *news)
 	config->peers[config->count++] = (struct raft_peer){ .id = news->id, .ip = news->ip };
 	model->servers[leader].agent.stable_since[news->id] = model->now;
 	change_config(model, leader, "adds", news->id);
+	faults_peer_changed(model, news->id);
 }
 
 /* True when it changed something: one at a time. */
@@ -292,11 +292,12 @@ static bool promote(struct model *model, int leader)
 	for (int i = 0; i < config->count; i++) {
 		int id = config->peers[i].id, other = agent_of_id(model, id);
 
-		if (config->peers[i].voter || model->now - server->agent.stable_since[id] < STABLE_MS || other < 0 ||
-		    server->agent.members[other].known.status != STATUS_ALIVE)
+		if (config->peers[i].voter || model->now - server->agent.stable_since[id] < model->stabilization_ms ||
+		    other < 0 || server->agent.members[other].known.status != STATUS_ALIVE)
 			continue;
 		config->peers[i].voter = true;
 		change_config(model, leader, "promotes", id);
+		faults_peer_changed(model, id);
 		return true;
 	}
 	return false;

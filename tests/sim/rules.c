@@ -43,6 +43,8 @@ void rules_look_begins(struct rules *rules)
 		seen->outdated = seen->pod_exists && rules_is_outdated(rules, i);
 		seen->sealed = server->agent.up && server->agent.sealed;
 		seen->uid = server->pod.uid;
+		seen->restarts = server->pod.restarts;
+		seen->running_ms = model->now - server->pod.started_at;
 		seen->claim_exists = server->claim.exists;
 		seen->claim_deleting = server->claim.deleting;
 		seen->claim_used_at = server->claim.used_at;
@@ -330,6 +332,7 @@ void rules_done(struct rules *rules)
 	if (rules_is_split(rules) && rules_is_lost(rules))
 		return;
 	rules_settled(rules);
+	rules_check_proven(rules, ORDER_NONE, -1);
 	check_goodbyes(rules);
 	/* While faults continue, something may have happened since the last observation. */
 	if (missing && rules->model->now > rules->model->quiet_at + SHAKEN_MS)

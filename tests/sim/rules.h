@@ -18,6 +18,8 @@ struct seen_server {
 	bool pod_stuck;           /* it will not run: no image, or it has crashed again and again */
 	bool outdated;            /* of an old template, or on a claim that shall go */
 	int uid;
+	int restarts;
+	int64_t running_ms;       /* of the container */
 	bool claim_exists, claim_deleting;
 	int64_t claim_used_at;
 	int claim_uid;
@@ -193,6 +195,14 @@ bool rules_is_outdated(const struct rules *rules, int ordinal);
 
 /* NULL: all pods are of the newest template, or on new claims. */
 const char *rules_missing_rollout(const struct rules *rules);
+
+/* ---------------------------------------------------------------------------------- rules_promotion.c */
+
+/* The tool shortens or restores autopilot's stabilization time. */
+void rules_stabilization(struct rules *rules, bool is_short);
+
+/* The tool begins a step with this order, or ends with ORDER_NONE. Its servers must have run for long enough. */
+void rules_check_proven(struct rules *rules, enum order order, int subject);
 
 /* ----------------------------------------------------------------------------------- rules_recovery.c */
 

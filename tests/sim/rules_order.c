@@ -117,14 +117,14 @@ static void check_quorum_down(struct rules *rules, int replicas)
 	rules_check_sudden(rules, ORDER_REPLICAS, without);
 }
 
-/* One more voter than now, which may die as soon as it is one; only where there is one server that cannot be had. */
-static void check_quorum_up(struct rules *rules, const struct raft_config *config)
+/* The added servers may all die as soon as they vote. A single server cannot avoid that risk for one more server. */
+static void check_quorum_up(struct rules *rules, const struct raft_config *config, int added)
 {
 	int live = live_voters(rules, config, NULL, false), voters = raft_voters(config);
 
 	check_quorum(rules, ORDER_REPLICAS, live, voters);
-	if (voters > 1)
-		check_quorum(rules, ORDER_REPLICAS, live, voters + 1);
+	if (voters > 1 || added > 1)
+		check_quorum(rules, ORDER_REPLICAS, live, voters + added);
 }
 
 /* It goes out of the peer set; before that a majority has to agree. */
@@ -215,6 +215,18 @@ void rules_check_settled(struct rules *rules, enum order order, const bool *serv
 	}
 }
 
+/* Scaling down removes it too, and it has no vote that the next step could count on. */
+static bool is_surplus(const struct rules *rules, int ordinal)
+{
+	const struct seen_server *server = &rules->seen.servers[ordinal];
+	const struct raft_config *config = leaders_config(rules);
+	const struct raft_peer *peer = config ? raft_find(config, rules->seen.ids[ordinal]) : NULL;
+
+	if (!rules->wish.scale || rules_seen_wanted(rules, ordinal, rules->wish.replicas) || server->pod_deleting)
+		return false;
+	return !server->pod_running || !peer || !peer->voter;
+}
+
 /* Every server up to that number, and nothing is being changed. */
 static void check_settled(struct rules *rules, enum order order, int replicas)
 {
@@ -222,7 +234,7 @@ static void check_settled(struct rules *rules, enum order order, int replicas)
 	bool servers[ORDINALS];
 
 	for (int i = 0; i < ORDINALS; i++)
-		servers[i] = rules_seen_wanted(rules, i, replicas);
+		servers[i] = rules_seen_wanted(rules, i, replicas) && !is_surplus(rules, i);
 	rules_check_settled(rules, order, servers);
 	for (int i = 0; i < ORDINALS; i++)
 		if (rules_seen_wanted(rules, i, seen->replicas) && seen->servers[i].outdated && !seen->on_delete)
@@ -320,13 +332,21 @@ static void check_expect(struct rules *rules, int ordinal)
 		rules_violation(rules, "5 agreement", "server %d comes, and will make a cluster of its own", ordinal);
 }
 
+/* A server bootstraps with the first servers that it finds, whether or not it can reach their Raft ports. */
+static void check_together(struct rules *rules, int added)
+{
+	if (added > 1 && added > rules->seen.expect / 2)
+		rules_violation(rules, "5 agreement", "%d servers come together, and are a majority of the expected %d",
+		                added, rules->seen.expect);
+}
+
 static void check_replicas(struct rules *rules, int replicas, const struct raft_config *config)
 {
 	int difference = replicas - rules->seen.replicas;
 
 	if (!rules->wish.scale)
 		rules_violation(rules, "9 wishes", "reap scales to %d", replicas);
-	if (difference != 1 && difference != -1)
+	if (difference == 0 || difference < -1)
 		rules_violation(rules, "2 one change", "from %d replicas to %d", rules->seen.replicas, replicas);
 	if ((difference > 0 && replicas > rules->wish.replicas) || (difference < 0 && replicas < rules->wish.replicas))
 		rules_violation(rules, "9 wishes", "to %d replicas, away from %d", replicas, rules->wish.replicas);
@@ -334,10 +354,13 @@ static void check_replicas(struct rules *rules, int replicas, const struct raft_
 	check_settled(rules, ORDER_REPLICAS, difference < 0 ? replicas : rules->seen.replicas);
 	if (difference < 0) {
 		check_quorum_down(rules, replicas);
-	} else {
-		check_quorum_up(rules, config);
-		check_old_data(rules, rules->model->traits.start + replicas - 1);
-		check_expect(rules, rules->model->traits.start + replicas - 1);
+		return;
+	}
+	check_quorum_up(rules, config, difference);
+	check_together(rules, difference);
+	for (int i = rules->seen.replicas; i < replicas; i++) {
+		check_old_data(rules, rules->model->traits.start + i);
+		check_expect(rules, rules->model->traits.start + i);
 	}
 }
 
@@ -506,6 +529,8 @@ void rules_step_begins(struct rules *rules, enum order order, int subject)
 	             (order == ORDER_RESTART || order == ORDER_LEAVE || order == ORDER_DELETE_CLAIM) &&
 	             seen->servers[subject].pod_running && !seen->servers[subject].pod_deleting;
 
+	if (stops || (order == ORDER_REPLICAS && subject > seen->replicas))
+		rules_check_proven(rules, order, stops ? subject : -1);
 	if ((stops || (order == ORDER_REPLICAS && subject > seen->replicas)) && rules->model->now < seen->barred_until)
 		rules_violation(rules, "8 comes back", "%s of %d while the namespace refuses new pods",
 		                order_names[order], subject);

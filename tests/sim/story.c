@@ -226,6 +226,15 @@ static bool needs_restart_in_place(const struct model *model)
 	return false;
 }
 
+/* Only `deploy` leaves outdated pods under the strategy OnDelete, and it must replace them before `scale` runs. */
+static bool awaits_deploy(const struct model *model)
+{
+	for (int i = 0; model->traits.deployed && model->set.on_delete && i < ORDINALS; i++)
+		if (wanted(model, i) && model->servers[i].pod.phase != PHASE_NONE && !kubernetes_is_newest(model, i))
+			return true;
+	return false;
+}
+
 /* The truth justifies this refusal or timeout. */
 static bool is_right(const struct story *story, const struct err *err)
 {
@@ -260,6 +269,8 @@ static bool is_right(const struct story *story, const struct err *err)
 		return true;
 	if (!wish->scale)
 		return false;
+	if (awaits_deploy(model))
+		return true;
 	if (!wish->force && (wish->replicas % 2 == 0 || wish->replicas < 3))
 		return true;
 	if (rules_keep_no_lasting_copy(&story->rules, wish->replicas))
@@ -301,6 +312,16 @@ void story_end_run(struct story *story, int status, const struct err *err)
 	story->totals->killed += story->sim.killed;
 }
 
+/* Even a run that fails restores the time, unless no leader is left to do so. */
+static void check_stabilization(struct story *story, const struct goal *goal, const struct reconcile_result *result)
+{
+	const bool could_restore = result->seen && result->last.autopilot.known && raft_leader(&story->model) >= 0;
+
+	if (could_restore && story->model.stabilization_ms == STABILIZATION_SHORT_MS)
+		rules_violation(&story->rules, "promotion", "goal %d ends with a short stabilization time",
+		                (int)goal->kind);
+}
+
 int story_run_act(struct story *story, const struct goal *goal, reconcile_notify *notify, void *context,
                   struct err *err)
 {
@@ -320,6 +341,8 @@ int story_run_act(struct story *story, const struct goal *goal, reconcile_notify
 	}
 	if (status == 0 && result.pending)
 		rules_violation(&story->rules, "9 wishes", "it says it is done, and is at: %s", result.pending->text);
+	if (!story->sim.killed && story_is_calm(story))
+		check_stabilization(story, goal, &result);
 	reconcile_result_release(&result);
 	return status;
 }

@@ -523,12 +523,14 @@ void view_autopilot(const struct model *model, struct cluster_state *snapshot, b
 	struct autopilot_state *autopilot = &snapshot->autopilot;
 
 	autopilot->known = known;
+	autopilot->is_stabilization_chosen = model->traits.chooses_stabilization;
 	if (!known) {
 		err_set(&autopilot->err, ERR_UNAVAILABLE, "No cluster leader");
 		return;
 	}
 	autopilot->has_min_quorum = model->traits.minor >= 8;
 	autopilot->min_quorum = model->min_quorum;
+	autopilot->stabilization_ms = model->stabilization_ms;
 	autopilot->cleans_up = model->traits.cleans_up;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "consul/model/labels.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -136,6 +137,8 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 		return view_no_set(err);
 	rules_look_begins(sim->rules);
 	view_kubernetes(sim->model, ret_snapshot);
+	if (sim->model->traits.deployed)
+		ret_snapshot->set.managed_by = xstrdup(MANIFEST_MANAGED_BY);
 	read_logs(sim->model, ret_snapshot);
 	for (size_t i = 0; i < ret_snapshot->server_count; i++) {
 		struct server *server = &ret_snapshot->servers[i];
@@ -272,6 +275,26 @@ static int world_set_expect(void *context, const struct cluster_state *seen, con
 	model->set.expect = (int)expect;
 	model->set.waives_age = step->waives_age;
 	return world_answer(sim, err);
+}
+
+/* This request is not counted as a write, because no later step depends on it. */
+static int world_set_stabilization(void *context, const struct cluster_state *seen, bool is_short, struct err *err)
+{
+	struct sim_world *sim = context;
+	struct model *model = sim->model;
+
+	(void)seen;
+	if (sim->killed)
+		return world_interrupted(err);
+	rules_stabilization(sim->rules, is_short);
+	world_pass(sim);
+	if (world_api_fails(sim))
+		return world_api_error(sim, err);
+	if (raft_leader(model) < 0)
+		return err_set(err, ERR_UNAVAILABLE, "No cluster leader");
+	model->stabilization_ms = is_short ? STABILIZATION_SHORT_MS : STABILIZATION_DEFAULT_MS;
+	trace(model, "order: server_stabilization_time %lld ms", (long long)model->stabilization_ms);
+	return world_api_fails(sim) ? world_api_error(sim, err) : 0;
 }
 
 static int world_delete_claim(void *context, const struct cluster_state *seen, const char *name, struct err *err)
@@ -454,6 +477,7 @@ void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, 
 		.check_lease = world_keep,
 		.set_replicas = world_set_replicas,
 		.set_expect = world_set_expect,
+		.set_stabilization = world_set_stabilization,
 		.send = world_tell,
 		.delete_claim = world_delete_claim,
 		.delete_pod = world_delete_pod,

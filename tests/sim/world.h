@@ -44,6 +44,7 @@ void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, 
 struct forecast {
 	struct steps steps;
 	size_t next;
+	int peers;            /* in Raft at that time */
 	bool min_quorum_open; /* it could not be read: the dry run says that it may be changed */
 	bool down[ORDINALS]; /* the container did not run then: Kubernetes restarts it at any time */
 };

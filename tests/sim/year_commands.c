@@ -46,6 +46,8 @@ static bool names_unfinished_change(const struct year *year)
 
 	if (command && str_starts_with(command, "rotate gossip-key"))
 		return year->keys.marks->child || year->keys.has_lost_record;
+	if (command && str_starts_with(command, "deploy") && year->model->set.on_delete)
+		return true;
 	return year->model->servers[0].claim.deleting;
 }
 

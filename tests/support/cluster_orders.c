@@ -153,13 +153,14 @@ static int transfer(const struct order *order)
 	return 200;
 }
 
+/* This stand-in gives a server its vote at once. */
 static void show_autopilot(const struct cluster_state *state, struct buf *out)
 {
 	buf_adds(out, "{\"CleanupDeadServers\":true,\"LastContactThreshold\":\"200ms\",\"MaxTrailingLogs\":250,");
 	if (!state->options->no_min_quorum)
 		buf_addf(out, "\"MinQuorum\":%" PRId64 ",", state->min_quorum);
 	buf_addf(out,
-	         "\"ServerStabilizationTime\":\"10s\",\"RedundancyZoneTag\":\"\",\"DisableUpgradeMigration\":false,"
+	         "\"ServerStabilizationTime\":\"0s\",\"RedundancyZoneTag\":\"\",\"DisableUpgradeMigration\":false,"
 	         "\"UpgradeVersionTag\":\"\",\"CreateIndex\":4,\"ModifyIndex\":%" PRId64 "}",
 	         state->autopilot_index);
 }

@@ -84,6 +84,7 @@ struct change_run {
 	bool saved;             /* The snapshot was saved to change->snapshot_path. */
 	bool lacks_minimum;     /* A failed request has kept `scale` from updating autopilot's min_quorum. */
 	int64_t replicas;       /* The replica count before the first step, or 0 if unknown. */
+	int64_t planned_steps;  /* The number of steps in the last plan, or 0 if unknown. */
 	struct strv copied;     /* The servers whose service registrations the plan copies. */
 	struct strv services;   /* The services expected to be registered again after the change. */
 	int64_t started_ms;     /* The time of the last call to change_begin_clock. */

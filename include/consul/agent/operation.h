@@ -26,6 +26,7 @@ enum operation_kind {
 	OPERATION_REMOVE_PEER_ADDRESS, /* Argument: the HOST:PORT of a Raft peer. */
 	OPERATION_TRANSFER_LEADER,     /* Sent to the leader. Argument: the new leader's ID, or "" for any server. */
 	OPERATION_MIN_QUORUM,          /* Argument: autopilot's min_quorum, in decimal. Other settings are kept. */
+	OPERATION_STABILIZATION,       /* Argument: autopilot's server_stabilization_time, such as "10000ms". */
 	OPERATION_STOP_MIGRATION,      /* Argument: "1" or "0" for autopilot's DisableUpgradeMigration (Enterprise). */
 	OPERATION_RELOAD,              /* No argument. The agent reloads its configuration and registrations. */
 };
@@ -95,6 +96,13 @@ int autopilot_decode_text(const char *text, size_t length, struct autopilot_stat
  */
 int operation_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
 			      struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Works like operation_edit_min_quorum, but changes ServerStabilizationTime. A value that is neither the default nor the
+ * plugin's shortened time is kept.
+ */
+int operation_edit_stabilization(const char *text, size_t length, const char *argument, char **ret_body,
+				 int64_t *ret_index, struct err *err) __attribute__((warn_unused_result));
 
 /* Works like operation_edit_min_quorum, but changes DisableUpgradeMigration. argument is "1" or "0". */
 int operation_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,

@@ -71,12 +71,18 @@ struct pdb_state {
 	struct err err;        /* Why the budgets could not be listed. */
 };
 
+/* The server_stabilization_time that `deploy` configures, and its value during a run (consul/plan/promotion.h). */
+#define STABILIZATION_DEFAULT_MS ((int64_t)10000)
+#define STABILIZATION_SHORT_MS   ((int64_t)999)
+
 /* This struct holds the autopilot settings that affect adding and removing servers. */
 struct autopilot_state {
 	bool known;
 	bool has_min_quorum;   /* This Consul version has the setting min_quorum, which was added around 1.6.2. */
 	int64_t min_quorum;    /* 0 if not set. */
 	bool cleans_up;        /* cleanup_dead_servers */
+	int64_t stabilization_ms;     /* server_stabilization_time, or 0 or less if it is unknown. */
+	bool is_stabilization_chosen; /* The settings that the user gave to `deploy` have a value for it. */
 	/*
 	 * True if upgrade migration, an autopilot feature of Consul Enterprise, is enabled. Servers with a newer
 	 * version then remain non-voters until there are enough of them to replace the current voters.

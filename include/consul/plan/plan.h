@@ -9,8 +9,9 @@
  * 6). src/manual/safety.md lists the same rules with the same numbers.
  *
  * 1. Every step must preserve the quorum: at least as many voters must be alive as the resulting peer set requires.
- * 2. Only one server changes at a time. The next step waits until every live server shows the previous change in Raft,
- *    all voters are stable, and no rolling update is in progress.
+ * 2. Only one change runs at a time, and it stops at most one server. The next step waits until every live server shows
+ *    the previous change in Raft, all voters are stable, and no rolling update is in progress. See also
+ *    consul/plan/promotion.h.
  * 3. A pod counts as deleted only when Kubernetes has removed it: its UID no longer exists, and it is not just
  *    Terminating. Pods are never force-deleted.
  * 4. A server that could return is not removed from Raft, unless the user specifies it by name. It could return if its
@@ -33,16 +34,17 @@
  * 14. A server whose Raft log is known to be damaged (consul/model/damage.h) is never restarted or made the leader.
  *     Until its data is replaced, no other working voter is stopped, and the cluster does not grow beyond three servers.
  *
- * Scaling down starts with the highest ordinal, and proceeds only while all other servers are live voters. A leader
- * first transfers leadership, if its Consul version supports that. If a server leaves on SIGTERM, and the quorum would
+ * Scaling down starts with the highest ordinal, and proceeds only while the servers that will remain are live voters. A
+ * leader first transfers leadership, if its version supports that. If a server leaves on SIGTERM, and the quorum would
  * survive its sudden failure, its replica is removed immediately. Any other server is first told to leave, and its
  * replica is removed as soon as no server lists it as a peer. If a server cannot leave, its replica is removed only if
  * the quorum survives the removal. After the pod has been deleted, any remaining entries of the server are removed from
  * gossip (force-leave) and then from Raft.
  *
- * Scaling up adds one replica, and waits until the new server is a voter in every server's peer set, has caught up with
- * the log, and has a ready pod. If other servers wrongly list a server as "left", that server is told to join again,
- * because nothing else corrects this status.
+ * Scaling up adds as many replicas at once as two limits allow: the quorum must survive if all new servers get a vote
+ * and then fail, and the new servers must be too few to form a separate cluster. It then waits until each new server is
+ * a voter in every server's peer set, has caught up with the log, and has a ready pod. If other servers wrongly list a
+ * server as "left", that server is told to join again, because nothing else corrects this status.
  *
  * A rollout restarts one server at a time. To roll out a new template, this requires the updateStrategy OnDelete. With
  * any other strategy, Kubernetes replaces the outdated pods, and the plan waits. A restart (goal.created_before) works
@@ -144,6 +146,7 @@ struct goal {
 	bool cannot_join;         /* servers cannot be told to join */
 	bool cannot_delete;       /* unblock: pods cannot be deleted */
 	bool cannot_set_minimum;  /* the autopilot configuration cannot be changed */
+	bool cannot_set_expect;   /* bootstrap_expect cannot be changed */
 };
 
 #define GOAL_INIT { 0 }
@@ -176,6 +179,7 @@ struct step {
 	bool by_address;
 	bool needs_no_quorum; /* for STEP_RESTART: the server cannot store data, so it may restart even without a quorum */
 	bool waives_age;      /* for STEP_EXPECT: the only server may start after any pause (settings/rejoin_age.h) */
+	bool is_optional;     /* for STEP_EXPECT: the goal can be reached without the step */
 	bool has_no_vote;     /* the server is in no peer set, so the step neither needs nor endangers the quorum */
 	char *through;        /* the pod whose agent receives the request, or NULL if no agent is involved */
 	char *subject;        /* the affected server as shown to users (pod, node name or address), or NULL for the cluster */

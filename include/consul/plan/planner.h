@@ -4,7 +4,7 @@
  *
  * plan.c runs the checks in an order that depends on the goal:
  *  - Scale: agreement and changes in progress (agreement.c), leftover entries of removed servers (reap.c), and then
- *    adding or removing one server (scale.c).
+ *    adding servers or removing one (scale.c).
  *  - Reap: agreement, leftover entries, and changes in progress.
  *  - Rollout: agreement, changes in progress, and then the next outdated pod (rollout.c).
  * stop_server.c decides how a server is stopped. Each check returns true if it has made a decision, which it stores in
@@ -105,7 +105,7 @@ bool plan_refuses_damage(struct planner *planner);
 /* Returns true if the goal replaces the server's pod, and the new pod starts without the server's data. */
 bool plan_erases(const struct planner *planner, const struct server *server);
 
-/* Plans adding or removing one server, and the final steps after scaling (scale.c). */
+/* Plans adding servers or removing one, and the final steps after scaling (scale.c). */
 bool plan_scale(struct planner *planner);
 
 /* Plans the replacement of pods with outdated revisions, one at a time (rollout.c). */
@@ -158,7 +158,7 @@ typedef bool plan_end(struct planner *planner, const struct stop_target *target,
 
 /*
  * Plans the next step to stop the target: a leadership transfer, a leave, or the stop itself (see consul/plan/plan.h).
- * Refuses if the step would lose the quorum (rule 1). All other servers must be live voters.
+ * Refuses if the step would lose the quorum (rule 1). The servers that remain must be live voters.
  */
 bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end);
 

@@ -68,6 +68,12 @@ struct cluster_ops {
 	 */
 	int (*set_expect)(void *context, const struct cluster_state *seen, const struct step *step, struct err *err);
 
+	/*
+	 * Shortens or restores autopilot's server_stabilization_time (consul/plan/promotion.h). It works even after an
+	 * interrupt or a timeout, and then blocks for a few seconds at most. This member may be NULL.
+	 */
+	int (*set_stabilization)(void *context, const struct cluster_state *seen, bool is_short, struct err *err);
+
 	/* Deletes the named PVC, unless the PVC has changed since it was observed. */
 	int (*delete_claim)(void *context, const struct cluster_state *seen, const char *name, struct err *err);
 

@@ -39,6 +39,7 @@ struct reconcile_event {
 	enum reconcile_event_kind kind;
 	const struct step *step; /* Set for RECONCILE_STEP and RECONCILE_DONE. */
 	int64_t number;
+	int64_t planned;         /* The number of steps in the approved plan, or 0. Only the receiver can set it. */
 	int64_t took_ms;
 	const char *text;
 	bool again;              /* For RECONCILE_WAITING, true if the text is unchanged. */

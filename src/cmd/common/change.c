@@ -16,9 +16,11 @@
 #include "consul/advice/advice.h"
 #include "consul/observe/catalog/applications.h"
 #include "consul/plan/preview.h"
+#include "consul/plan/promotion.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
+#include "consul/run/stabilization.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -302,6 +304,8 @@ void change_notify(void *context, const struct reconcile_event *numbered)
 
 	if (run->change->omits_step_numbers)
 		shown.number = 0;
+	if (live)
+		shown.planned = run->planned_steps;
 	line = change_screen_event(event);
 	switch (event->kind) {
 	case RECONCILE_STEP:
@@ -607,14 +611,20 @@ static int carry_out(struct change_run *run, const struct preview *agreed, int s
 
 /*
  * Finishes a run in which the servers need no change. An earlier run may have overridden the StatefulSet's update
- * strategy or become the field manager of `replicas`, and that must still be undone.
+ * strategy, become the field manager of `replicas`, or shortened autopilot's stabilization time, and that must still
+ * be undone.
  */
 static int finish_only(struct change_run *run, const struct preview *preview, struct err *err)
 {
 	_cleanup_strv_ struct strv notes = STRV_INIT;
+	_cleanup_err_ struct err unrestored = ERR_INIT;
+	struct stabilization stabilization = { .ops = &run->ops,
+		                               .may_be_short = promotion_is_shortened(&preview->state) };
 	int status = finish(run, preview, 0, &notes, err);
 
 	owner_print(&notes, run->context->output, &run->context->output_term);
+	if (stabilization_restore(&stabilization, &preview->state, &unrestored) < 0)
+		cmd_notify(run->context, "Warning: %s", unrestored.message);
 	return status;
 }
 
@@ -666,6 +676,7 @@ static int plan_goal(void *context, struct promises *ret, struct err *err)
 	if (read_registrations(run, &preview->state, err) < 0)
 		return -1;
 	preview_plan(preview, goal, ret);
+	run->planned_steps = preview->last.kind == DECISION_DONE ? (int64_t)preview->steps.count : 0;
 	if (preview->last.kind != DECISION_REFUSE)
 		return 0;
 	if (preview->steps.count > 0)

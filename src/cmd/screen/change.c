@@ -259,6 +259,14 @@ static const char *step_text(const struct reconcile_event *event)
 	return event->step ? event->step->text : event->text;
 }
 
+/* Appends "step 2" or "step 2 of 3". A run can need more steps than its plan had, for example after an election. */
+static void add_number(struct buf *out, const struct reconcile_event *event)
+{
+	buf_addf(out, "step %" PRId64, event->number);
+	if (event->number <= event->planned)
+		buf_addf(out, " of %" PRId64, event->planned);
+}
+
 char *change_screen_event(const struct reconcile_event *event)
 {
 	_cleanup_free_ char *took = duration(event->took_ms);
@@ -267,9 +275,10 @@ char *change_screen_event(const struct reconcile_event *event)
 	switch (event->kind) {
 	case RECONCILE_STEP:
 		if (event->number == 0)
-			buf_addf(&line, "started: %s", step_text(event));
+			buf_adds(&line, "started");
 		else
-			buf_addf(&line, "step %" PRId64 ": %s", event->number, step_text(event));
+			add_number(&line, event);
+		buf_addf(&line, ": %s", step_text(event));
 		if (event->step)
 			add_arithmetic(&line, event->step);
 		break;

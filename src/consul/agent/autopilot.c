@@ -2,12 +2,14 @@
 #include <string.h>
 
 #include "consul/agent/operation.h"
+#include "consul/model/parse.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define KEY_MIGRATION "DisableUpgradeMigration"
-#define NO_SETTINGS   "the autopilot configuration has no valid CleanupDeadServers setting"
+#define KEY_MIGRATION     "DisableUpgradeMigration"
+#define KEY_STABILIZATION "ServerStabilizationTime"
+#define NO_SETTINGS       "the autopilot configuration has no valid CleanupDeadServers setting"
 
 /* -------------------------------------------------------------------------------------------- reading */
 
@@ -24,6 +26,7 @@ static int read_json(const cJSON *json, struct autopilot_state *ret, struct err 
 	ret->has_min_quorum = min_quorum != NULL;
 	ret->min_quorum = min_quorum ? number : 0;
 	ret->migrates = cJSON_IsFalse(json_get(json, KEY_MIGRATION));
+	ret->stabilization_ms = parse_duration_ms(json_string_or(json, KEY_STABILIZATION, ""));
 	ret->known = true;
 	return 0;
 }
@@ -56,6 +59,8 @@ static int read_line(char *line, struct autopilot_state *settings, struct err *e
 		if (str_to_int64(value, &settings->min_quorum) < 0 || settings->min_quorum < 0)
 			return err_set(err, ERR_INVALID, "MinQuorum is not a number");
 		settings->has_min_quorum = true;
+	} else if (str_equal(line, KEY_STABILIZATION)) {
+		settings->stabilization_ms = parse_duration_ms(value);
 	} else if (str_equal(line, KEY_MIGRATION)) {
 		settings->migrates = str_equal(value, "false");
 	}
@@ -116,6 +121,21 @@ int operation_edit_min_quorum(const char *text, size_t length, const char *argum
 	if (str_to_int64(argument, &wanted) < 0)
 		return err_set(err, ERR_INVALID, "\"%s\" is not a number", argument);
 	return edit(text, length, "MinQuorum", json_int(wanted), ret_body, ret_index, err);
+}
+
+int operation_edit_stabilization(const char *text, size_t length, const char *argument, char **ret_body,
+                                 int64_t *ret_index, struct err *err)
+{
+	struct autopilot_state now = { 0 };
+
+	if (autopilot_decode_json(text, length, &now, err) < 0)
+		return -1;
+	/* The user may have chosen a value since the last observation. */
+	if (now.stabilization_ms != STABILIZATION_DEFAULT_MS && now.stabilization_ms != STABILIZATION_SHORT_MS) {
+		*ret_body = NULL;
+		return 0;
+	}
+	return edit(text, length, KEY_STABILIZATION, json_string(argument), ret_body, ret_index, err);
 }
 
 int operation_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,

@@ -29,6 +29,7 @@ struct operation_row {
 
 	const char *command[5]; /* The words after "consul", NULL-terminated. */
 	const char *flag;       /* The prefix of the CLI argument ("-id=" or ""), or NULL if there is no argument. */
+	bool takes_number;      /* The argument must be a whole number. */
 
 	/*
 	 * If this function is set, the operation is a read-modify-write, and the argument is not part of the URL. A GET
@@ -140,7 +141,18 @@ static const struct operation_row rows[] = {
 	    .path = AUTOPILOT_PATH,
 	    .command = { "operator", "autopilot", "set-config" },
 	    .flag = "-min-quorum=",
+	    .takes_number = true,
 	    .edit = operation_edit_min_quorum,
+	    .check = operation_check_changed,
+	},
+	[OPERATION_STABILIZATION] = {
+	    .what = "set server_stabilization_time to",
+	    .right = "operator:write",
+	    .method = KUBE_PUT,
+	    .path = AUTOPILOT_PATH,
+	    .command = { "operator", "autopilot", "set-config" },
+	    .flag = "-server-stabilization-time=",
+	    .edit = operation_edit_stabilization,
 	    .check = operation_check_changed,
 	},
 	[OPERATION_STOP_MIGRATION] = {
@@ -150,6 +162,7 @@ static const struct operation_row rows[] = {
 	    .path = AUTOPILOT_PATH,
 	    .command = { "operator", "autopilot", "set-config" },
 	    .flag = "-disable-upgrade-migration=",
+	    .takes_number = true,
 	    .edit = operation_edit_migration,
 	    .check = operation_check_changed,
 	},
@@ -562,7 +575,7 @@ static int check_argument(const struct operation_row *row, const char *argument,
 {
 	int64_t number;
 
-	if (row->edit && (str_to_int64(argument, &number) < 0 || number < 0))
+	if (row->takes_number && (str_to_int64(argument, &number) < 0 || number < 0))
 		return err_set(err, ERR_INVALID, "cannot %s a value that is not a whole number", row->what);
 	if (row->flag && !row->any_server && !*argument)
 		return err_set(err, ERR_INVALID, "cannot %s \"\": the argument is empty", row->what);

@@ -633,6 +633,14 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 	return 0;
 }
 
+static bool chooses_stabilization(const cJSON *set)
+{
+	const char *settings =
+	    json_string_or(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SETTINGS, "");
+
+	return strcasestr(settings, "server_stabilization_time") != NULL;
+}
+
 /* ---------------------------------------------------------------------------------- finding the pods */
 
 /* Lists only the pods of the StatefulSet `set`. This is needed if the pods of the namespace do not fit in one page. */
@@ -983,6 +991,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		cronjob_read_copy(run->records->json, state);
 	if (options->wants & OBSERVE_AUTOPILOT)
 		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
+	state->autopilot.is_stabilization_chosen = chooses_stabilization(run->set->json);
 	return pv_node_find(run->client, state, options->deadline_ms, err);
 }
 

@@ -568,16 +568,40 @@ bool plan_is_server_unsettled(struct planner *planner, const struct server_info 
 	return is_half_known(planner, info) || is_unstable(planner, info);
 }
 
+/*
+ * Returns true if scaling down will remove this server too, and the server has no vote to contribute. Servers that were
+ * added together can fail together, and waiting for one of them would block the way back.
+ */
+static bool is_surplus(const struct planner *planner, const struct server_info *info)
+{
+	const struct cluster_state *state = planner->state;
+	const struct server *server = info->server;
+
+	if (planner->goal->kind != GOAL_SCALE || !str_equal(state->set.pod_management, "Parallel"))
+		return false;
+	if (server->other || server->ordinal < 0 || server->pod.deleting)
+		return false;
+	if (cluster_state_would_want(state, server->ordinal, planner->goal->replicas))
+		return false;
+	return !info->running || !info->peer || !info->peer->voter;
+}
+
+static bool must_be_settled(const struct planner *planner, const struct server_info *info,
+                            const struct server_info *except)
+{
+	return info != except && info->wanted && !is_surplus(planner, info);
+}
+
 bool plan_is_unsettled(struct planner *planner, const struct server_info *except)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
 
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info != except && info->wanted && info->peer && info->peer->voter &&
+		if (must_be_settled(planner, info, except) && info->peer && info->peer->voter &&
 		    plan_is_server_unsettled(planner, info))
 			return true;
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info != except && info->wanted && plan_is_server_unsettled(planner, info))
+		if (must_be_settled(planner, info, except) && plan_is_server_unsettled(planner, info))
 			return true;
 	return is_rolling(planner);
 }

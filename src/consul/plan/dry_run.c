@@ -353,14 +353,13 @@ static void future_force_leave(struct future *future, const char *node)
 
 /* ------------------------------------------------------------------------------------------- steps */
 
-static void add_server(struct cluster_state *state, struct future *future)
+static void add_server(struct cluster_state *state, int64_t ordinal, struct future *future)
 {
 	struct server *server = ARRAY_PUSH(state->servers, state->server_count);
 
-	*server = (struct server){ .ordinal = state->set.ordinal_start + state->set.replicas - 1,
-		                   .pod = KUBE_POD_INIT,
-		                   .agent = AGENT_SETTINGS_INIT,
-		                   .view = AGENT_VIEW_INIT };
+	*server = (struct server){
+		.ordinal = ordinal, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = AGENT_VIEW_INIT
+	};
 	server->name = xasprintf("%s-%" PRId64, state->set.name, server->ordinal);
 	predicted_pod(state, server);
 	future_list_server(server, future);
@@ -429,13 +428,11 @@ static void predict_in_cluster(const struct diagnosis *diagnosis, const struct s
 
 static void predict_replicas(struct cluster_state *state, const struct step *step, struct future *future)
 {
-	bool up = step->number > state->set.replicas;
-
-	state->set.replicas = state->set.status_replicas = state->set.ready_replicas = step->number;
-	if (up)
-		add_server(state, future);
-	else
+	if (step->number < state->set.replicas)
 		predicted_no_server(state, step->subject);
+	for (int64_t i = state->set.replicas; i < step->number; i++)
+		add_server(state, state->set.ordinal_start + i, future);
+	state->set.replicas = state->set.status_replicas = state->set.ready_replicas = step->number;
 }
 
 static void predict_successor(struct cluster_state *state, const struct step *step, struct future *future)

@@ -8,6 +8,7 @@
 #include "consul/model/parse.h"
 #include "consul/plan/applications.h"
 #include "consul/plan/planner.h"
+#include "consul/plan/promotion.h"
 #include "consul/plan/start_guard.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -297,6 +298,7 @@ void plan_notes(const struct cluster_state *state, const struct goal *goal, stru
 	if (goal->kind != GOAL_REAP)
 		note_data(state, goal, list);
 	mark_risks(risks, RISK_DELETES, "data", list, &first);
+	promotion_note(state, goal, list);
 	if (!goal->servers || goal->servers->count == 0)
 		note_failed_strangers(&diagnosis, list);
 }

@@ -1,10 +1,11 @@
-/* This file plans adding or removing one server, and the handling of that server's PVCs. */
+/* This file plans adding servers or removing one, and the handling of those servers' PVCs. */
 #include <inttypes.h>
 
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/settings/rejoin_age.h"
 #include "consul/plan/planner.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 #define RESTORE_AGE "restore the limit on a server's downtime (" REJOIN_AGE_SETTING ")"
@@ -184,20 +185,6 @@ static bool prepares_claims(struct planner *planner, int64_t ordinal, const char
 
 /* --------------------------------------------------------------------------------------------- up */
 
-static bool set_replicas(struct planner *planner, int64_t replicas, const char *server, const char *what,
-                         int64_t voters, int64_t live_voters)
-{
-	const struct server_info *info = plan_server(&planner->diagnosis, server);
-	struct step *step = plan_step(planner, STEP_REPLICAS, server, "replicas %" PRId64 " -> %" PRId64 ": %s %s",
-	                              planner->state->set.replicas, replicas, server, what);
-
-	step->number = replicas;
-	if (info && info->member && !str_equal(info->member->name, server))
-		step->node = xstrdup(info->member->name);
-	plan_arithmetic(&step->after, voters, live_voters);
-	return true;
-}
-
 char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds)
 {
 	_cleanup_free_ char *rest = xasprintf("set it to 3%s; servers that already have data ignore bootstrap_expect",
@@ -276,11 +263,97 @@ static bool settles_rejoin_age(struct planner *planner)
 	return true;
 }
 
+/* Returns how many servers may get a vote and then fail, without a loss of quorum. */
+static int64_t quorum_allows(const struct quorum *quorum)
+{
+	return 2 * quorum->live_voters - 1 - quorum->voters;
+}
+
+/*
+ * Returns how many servers may start together without being able to form a separate cluster. A server without data
+ * bootstraps with the first bootstrap_expect servers that it finds, even with those whose Raft port it cannot reach.
+ * The new servers must therefore be no majority of that number.
+ */
+static int64_t expect_allows(const struct expect_state *expect)
+{
+	return expect->known ? expect->expect / 2 : 0;
+}
+
+/* Returns how many servers should start together if bootstrap_expect allows it. The result is at least 1. */
+static int64_t count_wanted_together(const struct planner *planner)
+{
+	const struct kube_statefulset *set = &planner->state->set;
+	const int64_t missing = planner->goal->replicas - set->replicas;
+	const int64_t allowed = quorum_allows(&planner->assessment.quorum);
+
+	if (allowed < 2 || !str_equal(set->pod_management, "Parallel"))
+		return 1;
+	return missing < allowed ? missing : allowed;
+}
+
+static int64_t count_joining(const struct planner *planner)
+{
+	const int64_t wanted = count_wanted_together(planner), allowed = expect_allows(&planner->state->expect);
+
+	if (allowed < 2)
+		return 1;
+	return wanted < allowed ? wanted : allowed;
+}
+
+/* A GitOps tool could revert the value while new servers start. matches_render sets it when they have joined. */
+static bool may_adapt_expect(const struct planner *planner)
+{
+	const struct cluster_state *state = planner->state;
+
+	return state->expect.can_change && !planner->goal->cannot_set_expect && !owner_syncs_render(&state->owner);
+}
+
+/* Plans a step that raises bootstrap_expect to the desired size, if more servers can then start together. */
+static bool makes_room_in_expect(struct planner *planner)
+{
+	const struct expect_state *expect = &planner->state->expect;
+	const int64_t size = planner->goal->replicas;
+	struct step *step;
+
+	if (!may_adapt_expect(planner))
+		return false;
+	if (count_joining(planner) == count_wanted_together(planner) || size / 2 <= expect_allows(expect))
+		return false;
+	step = plan_step(planner, STEP_EXPECT, NULL,
+	                 "change bootstrap_expect from %" PRId64 " to %" PRId64
+	                 ", so that the new servers cannot start a separate cluster",
+	                 expect->expect, size);
+	step->number = size;
+	step->is_optional = true;
+	return true;
+}
+
+static bool adds_servers(struct planner *planner, const char *first_server)
+{
+	const struct kube_statefulset *set = &planner->state->set;
+	const int64_t count = count_joining(planner), first = set->ordinal_start + set->replicas;
+	_cleanup_strv_ struct strv servers = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+	struct step *step;
+
+	for (int64_t i = 0; i < count; i++) {
+		strv_addf(&servers, "%s-%" PRId64, set->name, first + i);
+		if (prepares_claims(planner, first + i, servers.items[i]))
+			return true;
+	}
+	names = list_names(&servers);
+	step = plan_step(planner, STEP_REPLICAS, first_server, "replicas %" PRId64 " -> %" PRId64 ": %s %s",
+	                 set->replicas, set->replicas + count, names,
+	                 count == 1 ? "joins" : "start together, and get their votes one by one");
+	step->number = set->replicas + count;
+	plan_arithmetic(&step->after, count, count);
+	return true;
+}
+
 static bool scales_up(struct planner *planner)
 {
 	const struct kube_statefulset *set = &planner->state->set;
-	int64_t ordinal = set->ordinal_start + set->replicas;
-	_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, ordinal);
+	_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + set->replicas);
 	struct quorum after = planner->assessment.quorum;
 
 	/*
@@ -296,8 +369,7 @@ static bool scales_up(struct planner *planner)
 		return plan_hint_health(planner, "dead voters must be removed first");
 	}
 	return refuses_leftover(planner) || settles_expect(planner, server) || settles_rejoin_age(planner) ||
-	       prepares_claims(planner, ordinal, server) ||
-	       set_replicas(planner, set->replicas + 1, server, "joins", 1, 1);
+	       makes_room_in_expect(planner) || adds_servers(planner, server);
 }
 
 /* ------------------------------------------------------------------------------------------- down */
@@ -314,10 +386,36 @@ static const struct server_info *find_target(const struct planner *planner)
 
 static bool scale_away(struct planner *planner, const struct stop_target *target, const char *how, bool with_its_vote)
 {
-	bool counts = target->voter && target->info->live;
+	const struct server_info *info = target->info;
+	const int64_t replicas = planner->state->set.replicas;
+	const char *name = info->server->name;
+	struct step *step = plan_step(planner, STEP_REPLICAS, name, "replicas %" PRId64 " -> %" PRId64 ": %s %s",
+	                              replicas, replicas - 1, name, how);
 
-	return set_replicas(planner, planner->state->set.replicas - 1, target->info->server->name, how,
-	                    with_its_vote && target->voter ? -1 : 0, counts ? -1 : 0);
+	step->number = replicas - 1;
+	if (info->member && !str_equal(info->member->name, name))
+		step->node = xstrdup(info->member->name);
+	if (target->voter)
+		plan_arithmetic(&step->after, with_its_vote ? -1 : 0, info->live ? -1 : 0);
+	return true;
+}
+
+/* Plans a step that lowers bootstrap_expect, so that the remaining servers can start again after losing all data. */
+static bool lowers_expect(struct planner *planner)
+{
+	const struct expect_state *expect = &planner->state->expect;
+	const int64_t size = cluster_state_size_with(planner->state, planner->goal->replicas);
+	const int64_t wanted = size > EXPECT_OF_JOINING ? size : EXPECT_OF_JOINING;
+	struct step *step;
+
+	if (!may_adapt_expect(planner) || expect->expect <= wanted)
+		return false;
+	step = plan_step(planner, STEP_EXPECT, NULL, "change bootstrap_expect from %" PRId64 " to %" PRId64,
+	                 expect->expect, wanted);
+	step->number = wanted;
+	step->waives_age = expect->waives_age;
+	step->is_optional = true;
+	return true;
 }
 
 static bool scales_down(struct planner *planner)
@@ -330,7 +428,7 @@ static bool scales_down(struct planner *planner)
 	if (plan_is_unsettled(planner, info) || plan_check_orphan_voter(planner))
 		return true;
 	/* Another tool may have added servers to a single one. */
-	if (settles_rejoin_age(planner))
+	if (settles_rejoin_age(planner) || lowers_expect(planner))
 		return true;
 	target = plan_judge_stop(planner, info);
 	return plan_stop_server(planner, &target, scale_away);

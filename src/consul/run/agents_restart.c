@@ -388,9 +388,9 @@ static int stop_agent(struct rollout *rollout, const struct agent_step *step, st
 	locks = applications_locks_text(own);
 	if (await_services(rollout, step, &own->healthy, err) < 0 || lease_check(&progress->lease, err) < 0)
 		return -1;
-	progress_notify(progress, "step %zu: restart %s%s%s%s%s", restart->restarted + 1, step->pod,
-	                step->node ? " on " : "", step->node ? step->node : "", locks ? ", which releases " : "",
-	                locks ? locks : "");
+	progress_notify(progress, "step %zu of %zu: restart %s%s%s%s%s", restart->restarted + 1, restart->plan.count,
+	                step->pod, step->node ? " on " : "", step->node ? step->node : "",
+	                locks ? ", which releases " : "", locks ? locks : "");
 	if (kube_delete_as_seen(restart->cluster->client, path, step->uid, NULL,
 	                        cluster_deadline(restart->cluster, REQUEST_REQUIRED), &is_deleted, err) < 0)
 		return -1;

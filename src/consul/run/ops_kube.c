@@ -35,6 +35,8 @@
  * The wait is needed because kubelets cache mounted ConfigMaps, and learn about changes asynchronously through watches.
  */
 #define CONFIG_SPREADS_MS ((int64_t)3000)
+/* After an optional step, the previous content does harm only if the new servers are also cut off from the others. */
+#define OPTIONAL_CONFIG_SPREADS_MS ((int64_t)1000)
 
 static int ops_observe(void *context, struct cluster_state *ret_state, struct err *err)
 {
@@ -213,7 +215,9 @@ static int ops_set_expect(void *context, const struct cluster_state *seen, const
 	body = expect_apply(seen, step->number, step->waives_age);
 	if (kube_patch(cluster->client, &patch, cJSON_Parse(body), NULL, err) < 0)
 		return explain_expect(seen, step, err);
-	return cluster_sleep(cluster, CONFIG_SPREADS_MS, err);
+	if (step->number < seen->expect.expect)
+		return 0; /* No server is about to start. */
+	return cluster_sleep(cluster, step->is_optional ? OPTIONAL_CONFIG_SPREADS_MS : CONFIG_SPREADS_MS, err);
 }
 
 static int ops_delete_claim(void *context, const struct cluster_state *seen, const char *name, struct err *err)
@@ -334,6 +338,25 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	return leaves && problem.kind == ERR_TIMEOUT ? 0 : err_move(err, &problem);
 }
 
+static int ops_set_stabilization(void *context, const struct cluster_state *seen, bool is_short, struct err *err)
+{
+	const struct consul_cluster *cluster = context;
+	const struct server *leader = cluster_state_claimed_leader(seen);
+	_cleanup_free_ char *time =
+	    xasprintf("%" PRId64 "ms", is_short ? STABILIZATION_SHORT_MS : STABILIZATION_DEFAULT_MS);
+	const struct operation order = { OPERATION_STABILIZATION, time };
+	struct loop *loop = kube_client_loop(cluster->client);
+	int interrupt_fd, status;
+
+	if (!leader)
+		return err_set(err, ERR_UNAVAILABLE, "there is no leader");
+	interrupt_fd = loop_set_interrupt(loop, -1);
+	status = operation_send(cluster->client, leader, &order, &cluster->access,
+	                        kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER), err);
+	loop_set_interrupt(loop, interrupt_fd);
+	return status;
+}
+
 /* ----------------------------------------------------------------------------------- its containers */
 
 static int ops_crash(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count,
@@ -392,6 +415,7 @@ void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops)
 		.set_replicas = ops_set_replicas,
 		.send = ops_send,
 		.set_expect = ops_set_expect,
+		.set_stabilization = ops_set_stabilization,
 		.delete_claim = ops_delete_claim,
 		.delete_pod = ops_delete_pod,
 		.crash = ops_crash,

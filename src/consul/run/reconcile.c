@@ -9,8 +9,10 @@
 #include "consul/model/owners/owner_advice.h"
 #include "consul/plan/applications.h"
 #include "consul/plan/data_guard.h"
+#include "consul/plan/promotion.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/poller.h"
+#include "consul/run/stabilization.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -39,6 +41,10 @@
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 /* While the run waits for one pod, it observes the whole cluster only this often, to notice other problems. */
 #define POD_WAIT_MS ((int64_t)15 * 1000)
+/* This replaces POD_WAIT_MS while the promotion of a server is being watched (consul/plan/promotion.h). */
+#define PROMOTION_WAIT_MS RECONCILE_INTERVAL_MS
+/* The run continues without a step that it does not need, if the step has had no effect for this long. */
+#define OPTIONAL_STEP_MS ((int64_t)15 * 1000)
 
 /* A conflict error from Kubernetes is shown to the user only after a step has had this many conflicts. */
 #define CONFLICTS_REPORTED 5
@@ -56,6 +62,8 @@ struct run {
 	char *uid;                 /* The StatefulSet's UID in the first observation. */
 	int64_t expected_replicas; /* The last known replica count, or -1 if unknown. */
 	int64_t ordered_replicas;  /* The count in a scale request whose effect is not confirmed yet, or -1. */
+	int64_t restarted;         /* The number of restart steps that have begun. */
+	struct stabilization stabilization;
 
 	/* These fields describe the step in progress, which is result->pending. */
 	int64_t begun_ms;
@@ -193,17 +201,18 @@ struct pace {
 	int64_t without_ms; /* 0 if the run cannot continue without the step. */
 };
 
-static struct pace pace_of(enum step_kind kind)
+static struct pace pace_of(const struct step *step)
 {
-	static const struct pace paces[] = {
-		[STEP_LEAVE] = { .again_ms = 20000, .without_ms = 60000 },
-		[STEP_TRANSFER_LEADER] = { .again_ms = 5000, .without_ms = 15000 },
-		[STEP_MIN_QUORUM] = { .again_ms = 4000, .without_ms = 15000 },
-		[STEP_JOIN] = { .again_ms = 4000, .without_ms = 15000 },
-		[STEP_RESTART] = { .again_ms = 4000 }, /* Also used for all other steps. */
-	};
+	static const struct pace optional = { .again_ms = 4000, .without_ms = OPTIONAL_STEP_MS };
+	static const struct pace required = { .again_ms = 4000 };
 
-	return paces[paces[kind].again_ms > 0 ? kind : STEP_RESTART];
+	if (step->kind == STEP_LEAVE)
+		return (struct pace){ .again_ms = 20000, .without_ms = 60000 };
+	if (step->kind == STEP_TRANSFER_LEADER)
+		return (struct pace){ .again_ms = 5000, .without_ms = OPTIONAL_STEP_MS };
+	if (step->kind == STEP_MIN_QUORUM || step->kind == STEP_JOIN || step->is_optional)
+		return optional;
+	return required;
 }
 
 /* ---------------------------------------------------------------------------------------- outcomes */
@@ -223,7 +232,8 @@ static bool go_without(struct run *run, const struct step *step)
 	goal->cannot_transfer |= step->kind == STEP_TRANSFER_LEADER;
 	goal->cannot_set_minimum |= step->kind == STEP_MIN_QUORUM;
 	goal->cannot_join |= step->kind == STEP_JOIN;
-	return pace_of(step->kind).without_ms > 0;
+	goal->cannot_set_expect |= step->kind == STEP_EXPECT;
+	return pace_of(step).without_ms > 0;
 }
 
 static void drop_pending(struct run *run)
@@ -447,6 +457,7 @@ static void begin_step(struct run *run, struct step *step)
 	*pending = *step;
 	*step = (struct step)STEP_INIT;
 	run->result->pending = pending;
+	run->restarted += pending->kind == STEP_RESTART;
 	run->conflicted = run->has_copied = false;
 	run->conflicts = 0;
 	strv_release(&run->noted);
@@ -463,7 +474,7 @@ static void begin_step(struct run *run, struct step *step)
 static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 {
 	const struct step *pending = run->result->pending;
-	struct pace pace = pace_of(pending->kind);
+	struct pace pace = pace_of(pending);
 	int64_t now_ms = run_now(run);
 	_cleanup_free_ char *text = NULL;
 
@@ -503,7 +514,7 @@ static bool must_show_first(const struct run *run, const struct step *step)
 
 	return pending && pending->kind == STEP_LEAVE && (step->kind == STEP_LEAVE || step->kind == STEP_RESTART) &&
 	       !str_equal(pending->subject, step->subject) && !step_shows(&run->result->last, pending) &&
-	       run_now(run) - run->ordered_ms < pace_of(STEP_LEAVE).again_ms;
+	       run_now(run) - run->ordered_ms < pace_of(pending).again_ms;
 }
 
 /*
@@ -641,7 +652,7 @@ static int wait_for_pod(struct run *run, const struct decision *decision, int64_
 	const struct cluster_state *state = &run->result->last;
 	struct pod_wait wait = {
 		.namespace_name = state->namespace_name,
-		.deadline_ms = begun_ms + POD_WAIT_MS,
+		.deadline_ms = begun_ms + (run->stabilization.watches ? PROMOTION_WAIT_MS : POD_WAIT_MS),
 		.tick = repeat_wait,
 		.context = run,
 	};
@@ -717,7 +728,7 @@ static bool waits_for_autopilot(struct run *run)
 		return false;
 	if (run->unread_since_ms == CLOCK_NEVER)
 		run->unread_since_ms = run_now(run);
-	if (run_now(run) - run->unread_since_ms < pace_of(STEP_MIN_QUORUM).without_ms) {
+	if (run_now(run) - run->unread_since_ms < OPTIONAL_STEP_MS) {
 		poller_wait(&run->poller, "autopilot's settings cannot be read yet");
 		return true;
 	}
@@ -790,6 +801,8 @@ static int plan_with_logs(struct run *run, struct decision *decision, struct err
 	const struct step *pending = run->result->pending;
 
 	plan_next(seen, &run->goal, decision);
+	if (!pending || !step_equal(pending, &decision->step))
+		promotion_guard(seen, &run->goal, run->restarted, decision);
 	if (!run->ops->read_damage || decision->kind != DECISION_STEP ||
 	    (pending && step_equal(pending, &decision->step)))
 		return 0;
@@ -856,6 +869,8 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
 	note_gone(run);
+	if (stabilization_adjust(&run->stabilization, &run->result->last, &run->goal, err) < 0)
+		return -1;
 	if (make_plan(run, &decision, err) < 0)
 		return -1;
 	if (decision.kind != DECISION_REFUSE)
@@ -900,6 +915,14 @@ static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- running */
 
+static void restore_stabilization(struct run *run)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (stabilization_restore(&run->stabilization, &run->result->last, &failure) < 0)
+		notify(run, RECONCILE_NOTE, failure.message);
+}
+
 static int run_poller(const struct cluster_ops *ops, const struct reconcile_options *options, poller_act_fn *act,
                       struct reconcile_result *result, struct err *err)
 {
@@ -909,6 +932,7 @@ static int run_poller(const struct cluster_ops *ops, const struct reconcile_opti
 		.result = result,
 		.poller = poller_on_ops(ops, RECONCILE_INTERVAL_MS, options->deadline_ms),
 		.goal = *options->goal,
+		.stabilization.ops = ops,
 		.expected_replicas = -1,
 		.ordered_replicas = -1,
 		.refused_since_ms = CLOCK_NEVER,
@@ -924,6 +948,7 @@ static int run_poller(const struct cluster_ops *ops, const struct reconcile_opti
 	run.goal.gone = &run.gone;
 	run.since_ms = run_now(&run);
 	status = poller_run(&run.poller, observe_cluster, act, err);
+	restore_stabilization(&run);
 	result->waiting_for = TAKE(run.poller.waiting_for);
 	free(run.subject);
 	free(run.explained);

@@ -208,7 +208,7 @@ sed -i 's/agents: true/agents: {hostPort: false, keepRegistrations: false}/' "$f
 with_files deploy
 expect 'a restart of the agents must be confirmed' 1 'a restart, one at a time'
 with_files deploy --yes --timeout 10m
-expect 'the plugin restarts them one at a time' 0 'step 1: restart consul-agent'
+expect 'the plugin restarts them one at a time' 0 'step 1 of [0-9]+: restart consul-agent'
 check 'all agents are new' lacks "${old_agents// /|}" agent_ids
 check 'Kubernetes manages their rollouts again' kube rollout status daemonset/consul-agent --timeout 5m
 with_files diff

@@ -80,7 +80,7 @@ goes_on() {
 
 three_of_five() {
 	plugin deploy -n "$namespace" --replicas 5 --timeout 6m
-	expect 'deploy scales as scale does, one server at a time' 0 'replicas 4 -> 5' 'HEALTHY' '5/5 voters'
+	expect 'deploy scales as scale does' 0 'replicas 3 -> 5' 'HEALTHY' '5/5 voters'
 	check '20 keys more' write_keys second 20
 	check 'both survivors have them' until_true 60 same_log consul-1 consul-3
 	lose consul-0 consul-2 consul-4

@@ -21,7 +21,7 @@ must_deploy_plain
 
 before=$(what_is_there) || exit 1
 plugin scale 5 -n "$namespace" --dry-run
-expect 'scale --dry-run shows the steps' 0 'replicas 3 -> 4' 'replicas 4 -> 5'
+expect 'scale --dry-run shows the steps' 0 'bootstrap_expect from 3 to 5' 'replicas 3 -> 5'
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	role_for exec-only exec
 	CONSUL_HTTP_TOKEN=$token plugin scale 5 -n "$namespace" --yes --kubeconfig "$(tests/lab/lab kubeconfig --as-user exec-only)"
@@ -42,6 +42,7 @@ first_arrives() { wait "$first" || { cat "$scratch/first"; return 1; }; }
 check 'scale 3 -> 5' first_arrives
 check '5 voters, nobody failed' exactly 5
 measured 'scale 3 -> 5'
+check 'autopilot has its usual stabilization time' grep -x 'ServerStabilizationTime = 10s' <(what_is_there)
 
 plugin scale 3 -n "$namespace" --yes --timeout 6m --snapshot "$scratch/backup.tgz"
 expect 'scale 5 -> 3' 0 'data-consul-3' 'data-consul-4'

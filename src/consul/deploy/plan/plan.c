@@ -102,6 +102,14 @@ static void note_kept_claims(const struct deploy_observed *observed, const struc
 	}
 }
 
+/* Returns whether scaling may write the ConfigMap with bootstrap_expect, even if its steps cannot be predicted. */
+static bool may_change_expect(const struct manifest_settings *settings, int64_t present, int64_t size)
+{
+	if (size < present)
+		return settings->bootstrap_expect > size;
+	return settings->bootstrap_expect < size || manifest_waives_rejoin_age(settings);
+}
+
 static void plan_scaling(struct stage_planner *planner)
 {
 	const struct manifest_settings *settings = &planner->wanted->settings;
@@ -120,15 +128,16 @@ static void plan_scaling(struct stage_planner *planner)
 	for (int64_t i = present - 1; i >= size; i--)
 		strv_addf(&names, "%s-%" PRId64, planner->request->name, start + i);
 	list = strv_join(&names, ", ", " and ");
-	stage = stage_add(planner, STAGE_SCALE, "%s servers, one at a time: %s%s", size > present ? "add" : "remove",
-	                  list, size > present ? "" : "; their PVCs are kept");
+	stage = stage_add(planner, STAGE_SCALE, "%s: %s%s",
+	                  size > present ? "add servers" : "remove servers, one at a time", list,
+	                  size > present ? "" : "; their PVCs are kept");
 	stage_writes(planner, stage, "statefulset.apps", "");
 	stage_writes_record(planner, stage);
-	if (size > present && (settings->bootstrap_expect == 1 || manifest_waives_rejoin_age(settings)))
+	if (may_change_expect(settings, present, size))
 		stage_writes(planner, stage, "configmap", "-server");
 	note_kept_claims(planner->observed, &names, stage);
 	stage->needs = NEED_SCALE;
-	stage->needs_wait = "an existing cluster is scaled one server at a time";
+	stage->needs_wait = "an existing cluster is scaled in steps";
 	for (size_t i = 0; size < present && i < names.count; i++)
 		promises_add(&planner->plan->promises, RISK_CHANGES_MEMBERS, names.items[i], "%s is removed",
 		             names.items[i]);

@@ -306,7 +306,7 @@ Test(autopilot_read, only_min_quorum_changes)
 	cr_expect_str_eq(request->query, "cas=4");
 	cr_expect_str_eq(request->body,
 	                 "{\"CleanupDeadServers\":true,\"LastContactThreshold\":\"200ms\",\"MaxTrailingLogs\":250,"
-	                 "\"ServerStabilizationTime\":\"10s\",\"RedundancyZoneTag\":\"\","
+	                 "\"ServerStabilizationTime\":\"0s\",\"RedundancyZoneTag\":\"\","
 	                 "\"DisableUpgradeMigration\":false,\"UpgradeVersionTag\":\"\",\"CreateIndex\":4,"
 	                 "\"ModifyIndex\":4,\"MinQuorum\":3}");
 	/* What is so already is not written again. */
@@ -315,6 +315,22 @@ Test(autopilot_read, only_min_quorum_changes)
 	scene_expect_fine(&scene, OPERATION_MIN_QUORUM, "0", VIA_TUNNEL);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", AUTOPILOT), 2);
 	scene_stop(&scene);
+}
+
+Test(autopilot_read, only_the_default_or_the_shortened_stabilization_time_is_replaced)
+{
+	static const char *const times[] = { "10s", "999ms", "4s" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(times); i++) {
+		_cleanup_free_ char *body = NULL;
+		_cleanup_free_ char *now = xasprintf(
+		    "{\"CleanupDeadServers\":true,\"ServerStabilizationTime\":\"%s\",\"ModifyIndex\":4}", times[i]);
+		_cleanup_err_ struct err err = ERR_INIT;
+		int64_t index;
+
+		cr_assert_eq(operation_edit_stabilization(now, strlen(now), "10000ms", &body, &index, &err), 0);
+		cr_expect_eq(body && strstr(body, "\"ServerStabilizationTime\":\"10000ms\""), i < 2, "%s", times[i]);
+	}
 }
 
 /* Consul Enterprise heeds it; the Community Edition has the setting, too. */

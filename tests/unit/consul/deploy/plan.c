@@ -179,7 +179,8 @@ Test(deploy_plan, each_stage_writes_what_the_first_plan_has_announced)
 		else if (stage->kind == STAGE_GOSSIP_KEY)
 			expect_list(&stage->writes, "secret/consul-gossip " SET " " RECORD);
 		else
-			expect_list(&stage->writes, stage->kind == STAGE_SCALE ? SET " " RECORD : "");
+			expect_list(&stage->writes,
+			            stage->kind == STAGE_SCALE ? SET " " RECORD " configmap/consul-server" : "");
 	cr_assert_eq(announced.count, 3);
 	for (size_t i = 0; i < announced.count; i++) {
 		plan_for(&fixture, &request);

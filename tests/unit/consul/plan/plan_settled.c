@@ -20,9 +20,8 @@ Test(plan_settled, a_server_without_a_vote)
 	/* It is starting, and is not wanted any more. */
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
-	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-3: joined, not voting yet",
-	              "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4",
-	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
+	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 4/4 -> 3/3",
+	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 3/3 -> 3/3", "done");
 	plan_expect_end(&snapshot, SCALE(3), 3);
 	/* Nothing else is left to do. */
 	sample_init(&snapshot, 3);

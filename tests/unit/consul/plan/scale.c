@@ -400,8 +400,8 @@ Test(plan_scale, a_dead_victim_does_not_excuse_a_dead_survivor)
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 4);
-	sample_lose_pod(&snapshot, 3);
-	plan_expect(&snapshot, SCALE(3), "refuse consul-3: consul-3 is a voter but is not alive: *");
+	sample_lose_pod(&snapshot, 2);
+	plan_expect(&snapshot, SCALE(3), "refuse consul-2: consul-2 is a voter but is not alive: *");
 }
 
 Test(plan_scale, a_victim_that_the_list_of_pods_lacks_is_waited_for)
