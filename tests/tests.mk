@@ -322,10 +322,10 @@ $(filter %_floor,$(BENCH)): $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(CONSUL)
 # which it is compared, have the same libraries.
 STATIC        := build/static-$(PLATFORM)
 
-bench: $(filter-out %_floor,$(BENCH))
+bench: $(filter-out %_floor,$(BENCH)) $(E2E_TOOLS)
 	$(Q)$(MAKE) --no-print-directory static ALSO='$(patsubst %,$(STATIC)/bench/%_floor,download health unpack)'
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul HEALTH_FLOOR=$(CURDIR)/$(STATIC)/bench/health_floor \
-		DOWNLOAD_FLOOR=$(CURDIR)/$(STATIC)/bench/download_floor \
+		DOWNLOAD_FLOOR=$(CURDIR)/$(STATIC)/bench/download_floor E2E_BIN=$(CURDIR)/$(BUILD)/e2e \
 		UNPACK_FLOOR=$(CURDIR)/$(STATIC)/bench/unpack_floor BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
 # A job for a snapshot beside the same by hand.
