@@ -3,7 +3,7 @@
  * to other datacenters. This module sends no requests.
  *
  * A restore changes the data, not who has access, so the cluster keeps its peerings. Consul itself would end a peering that
- * the snapshot lacks, on both sides and for good. It would also let a copy of a cluster dial the original's peers. The
+ * the snapshot lacks, on both sides and permanently. It would also let a copy of a cluster dial the original's peers. The
  * behavior that this module describes was observed with Consul 1.14.11.
  */
 #ifndef CONSUL_BACKUP_RESTORE_PEERS_H

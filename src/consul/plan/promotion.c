@@ -18,7 +18,7 @@ static bool is_ours_to_change(const struct cluster_state *state)
 {
 	const struct autopilot_state *autopilot = &state->autopilot;
 
-	/* The time applies to all servers, so also to those of other workloads. */
+	/* The time would also apply to the servers of the other workloads. */
 	if (state->other_count > 0)
 		return false;
 	if (!statefulset_is_ours(&state->set) || autopilot->is_stabilization_chosen)
