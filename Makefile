@@ -140,14 +140,15 @@ COMPILE        = $(CCACHE) $(CC) $(STD) $(if $(WERROR),-Werror) $(OPTIMIZE) $(CP
 # ----------------------------------------------------------------------------- program, by layers
 # One archive for each layer: what links against a layer cannot use one above it.
 
-LAYERS        := util kube consul cmd
+LAYERS        := util kube consul tasks cmd
 objects        = $(patsubst %.c,$(BUILD)/%.o,$(wildcard src/$(1)/*.c src/$(1)/*/*.c src/$(1)/*/*/*.c))
 BINARY        := $(BUILD)/kubectl-consul
 lib            = $(BUILD)/lib$(1).a
 UTIL          := $(call lib,util)
 KUBE          := $(call lib,kube) $(UTIL)
 CONSUL        := $(call lib,consul) $(KUBE)
-CMD           := $(call lib,cmd) $(CONSUL)
+TASKS         := $(call lib,tasks) $(CONSUL)
+CMD           := $(call lib,cmd) $(TASKS)
 
 all: $(BINARY)
 

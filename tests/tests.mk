@@ -26,20 +26,21 @@ $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 
 # The folders are prerequisites, so that a deleted test leaves its suite.
 define suite
-$(BUILD)/suites/$(1): $(wildcard $(2)/. $(2)/*/.)
-$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) $(addprefix tests/support/,no_libgit2.c shuffle.c slow.c)) $(3)
+$(BUILD)/suites/$(1): $(wildcard $(2:=/.) $(2:=/*/.))
+$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2:=/*.c) $(2:=/*/*.c)) $(addprefix tests/support/,no_libgit2.c shuffle.c slow.c)) $(3)
 	$$(call say,LINK,$$@)
 	$(Q)mkdir -p $$(@D)
 	$(Q)$$(CC) $$(OPTIMIZE) $$(LINK) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $(3) $$(TEST_LIBS)
 endef
 
-UNIT          := $(foreach layer,$(LAYERS),$(if $(wildcard tests/unit/$(layer)/*.c tests/unit/$(layer)/*/*.c),$(BUILD)/suites/unit-$(layer)))
+# The tests of consul/ and tasks/ share their states, so they are one suite.
+UNIT          := $(addprefix $(BUILD)/suites/unit-,util kube consul cmd)
 $(eval $(call suite,unit-util,tests/unit/util,$(UTIL)))
 $(eval $(call suite,unit-kube,tests/unit/kube,$(SUPPORT) $(KUBE)))
-$(eval $(call suite,unit-consul,tests/unit/consul,$(SUPPORT) $(CONSUL)))
+$(eval $(call suite,unit-consul,tests/unit/consul tests/unit/tasks,$(SUPPORT) $(TASKS)))
 $(eval $(call suite,unit-cmd,tests/unit/cmd,$(SUPPORT) $(CMD)))
 $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that screens are tried with
-$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/deploy/keeping_server.o # provides the objects that -o prints
+$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/tasks/deploy/keeping_server.o # provides the objects that -o prints
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 # The plugin that cli_run_untimed runs: see tests/tools/idle_clock.h.
@@ -139,7 +140,7 @@ DAMAGE_SEEDS  ?= 300
 CATALOG_SEEDS ?= 6000
 OPERATOR_SEEDS ?= 600
 
-$(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
+$(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(TASKS)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
@@ -280,7 +281,7 @@ build/fuzz/fuzz-%: build/fuzz/tests/fuzz/%.o $(patsubst %,build/fuzz/lib%.a,cons
 	$(call say,LINK,$@)
 	$(Q)clang -fsanitize=fuzzer,address,undefined -o $@ $^ $(LIBS)
 
-$(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(CONSUL)
+$(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(TASKS)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
@@ -308,12 +309,12 @@ demo: program
 
 BENCH         := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(wildcard tests/bench/*.c))
 
-$(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
+$(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(TASKS)
 	$(call say,LINK,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(TEST_LIBS)
 
-$(filter %_floor,$(BENCH)): $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(CONSUL)
+$(filter %_floor,$(BENCH)): $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(TASKS)
 	$(call say,LINK,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)

@@ -12,7 +12,7 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/schedule.h"
 #include "consul/manifest/settings.h"
-#include "consul/deploy/plan/upgrade.h"
+#include "consul/plan/upgrade.h"
 #include "consul/manifest/values.h"
 #include "util/err.h"
 

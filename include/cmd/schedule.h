@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "cmd/cmd.h"
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 
 /* This is the section of the values file that holds the schedule's options. */
 #define SCHEDULE_KEY "snapshotSchedule"

@@ -7,7 +7,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/model/settings/data_volume.h"
-#include "consul/startcheck/storage.h"
+#include "consul/observe/start/storage.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -1,6 +1,6 @@
 /*
  * Implements `kubectl consul report`, which saves a diagnostic archive to attach to a support ticket (see
- * consul/report/archive.h).
+ * tasks/report/archive.h).
  */
 #include <stdlib.h>
 
@@ -12,7 +12,7 @@
 #include "consul/health/output/json.h"
 #include "cmd/screen/history.h"
 #include "consul/history/collect.h"
-#include "consul/report/archive.h"
+#include "tasks/report/archive.h"
 #include "snapshot/file.h"
 #include "util/clock.h"
 #include "util/format.h"

@@ -5,7 +5,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
-#include "consul/deploy/plan/upgrade.h"
+#include "consul/plan/upgrade.h"
 #include "consul/health/remedies/activation.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/catalog/applications.h"

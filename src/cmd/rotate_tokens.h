@@ -3,7 +3,7 @@
 #define CMD_ROTATE_TOKENS_H
 
 #include "cmd/cmd.h"
-#include "consul/rotation/tokens.h"
+#include "tasks/rotate/tokens.h"
 
 void rotate_tokens_print_plan(const struct cmd_context *context, const struct token_round *round);
 

@@ -11,8 +11,8 @@
 #include "cmd/screen/uninstall.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/labels.h"
-#include "consul/uninstall/ops_kube.h"
-#include "consul/uninstall/read.h"
+#include "tasks/uninstall/ops_kube.h"
+#include "tasks/uninstall/read.h"
 #include "util/mem.h"
 #include "util/str.h"
 

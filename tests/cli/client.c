@@ -499,7 +499,7 @@ Test(client, list_matches_its_schema_and_marks_what_is_missing)
 	json_set(scene.tokens, json_string_at(token_with_secret(&scene, secret), "AccessorID"), NULL);
 	put_token(&scene, ADMIN);
 	json = cli_output_on(scene.cluster, RUN_ARGV("client", "list", "-o", "json"), 0, "token-missing");
-	cli_validate(json, "json", RUN_ARGV("src/consul/clients/clients.schema.json"));
+	cli_validate(json, "json", RUN_ARGV("src/tasks/clients/clients.schema.json"));
 	cli_validate(json, "json-and-more", RUN_ARGV(CLI_RELEASED "clients.schema.json"));
 	scene.token_self = THEIRS;
 	cli_expect_on(scene.cluster, RUN_ARGV("client", "list", "-o", "wide"), 0, "(other-token)");

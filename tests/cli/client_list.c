@@ -13,7 +13,7 @@ static cJSON *list_clients(struct stage *stage)
 {
 	_cleanup_trial_ struct trial trial = restore_try(stage, "client list -o json", NO_HOOKS, 0);
 
-	cli_validate(trial.result.output, "json", RUN_ARGV("src/consul/clients/clients.schema.json"));
+	cli_validate(trial.result.output, "json", RUN_ARGV("src/tasks/clients/clients.schema.json"));
 	return cJSON_Parse(trial.result.output);
 }
 

@@ -318,7 +318,7 @@ Test(failover, json_has_every_mark_and_nothing_else_is_on_standard_output)
 	const cJSON *round, *mark;
 
 	run_play(&play, RUN_ARGV("failover", "--leader", "-y", "-o", "json"), 0);
-	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json",
+	cli_assert_valid(&play.result, "json", "src/tasks/failover/failover.schema.json",
 	                 CLI_RELEASED "failover.schema.json");
 	cr_assert_eq(json_parse(play.result.output, play.result.output_length, &json, &err), 0, "%s",
 	             play.result.output);
@@ -354,7 +354,7 @@ Test(failover, what_has_not_happened_in_time_is_named)
 			break;
 		play_end(&play);
 	}
-	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json",
+	cli_assert_valid(&play.result, "json", "src/tasks/failover/failover.schema.json",
 	                 CLI_RELEASED "failover.schema.json");
 	ASSERT_IN_ORDER(play.result.error_output,
 	                "error: timed out after the crash of consul-0; these events have not been observed yet: "

@@ -326,7 +326,7 @@ Test(peer, is_listed_as_a_client)
 	         cJSON_Parse("{\"ExportedServices\":[\"web\",\"db\"],\"LastReceive\":\"2020-01-01T00:00:00Z\"}"));
 	expect(world, "client list", 0, "link dc1 silent <none> db,web");
 	result = run(world, "client list -o json", NULL);
-	cli_validate(result.output, "json", RUN_ARGV("src/consul/clients/clients.schema.json"));
+	cli_validate(result.output, "json", RUN_ARGV("src/tasks/clients/clients.schema.json"));
 	json = cJSON_Parse(result.output);
 	cr_assert_str_eq(json_string_or(json_first(json_get(json, "peers")), "address", ""), NODE_PORT);
 	cr_assert_not(json_bool_at(json_first(json_get(json, "peers")), "connected", true));

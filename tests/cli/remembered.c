@@ -8,7 +8,7 @@
 
 #include "kept.h"
 #include "cmd/deploy.h"
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/security/ca.h"

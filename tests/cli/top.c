@@ -117,7 +117,7 @@ static cJSON *json_of(const char *const *words)
 	cli_run(NULL, words, &result);
 	cli_assert_exit(&result, 0);
 	cr_assert_null(strstr(result.output, "SECRET"));
-	cli_assert_valid(&result, "json", "src/consul/top/top.schema.json");
+	cli_assert_valid(&result, "json", "src/tasks/top/top.schema.json");
 	return json_parse_or_null(result.output, result.output_length);
 }
 

@@ -1,6 +1,6 @@
 /*
  * deploy of another version of Consul to servers that run. They are scripted, and answer as Consul 1.8.7 does; which
- * versions may follow is from Consul's documentation (include/consul/deploy/plan/upgrade.h).
+ * versions may follow is from Consul's documentation (include/consul/plan/upgrade.h).
  */
 #include "cli.h"
 

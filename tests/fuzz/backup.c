@@ -8,10 +8,10 @@
 #include <stdlib.h>
 
 #include "support/archive.h"
-#include "consul/snapshot/keys.h"
-#include "consul/top/raft_files.h"
-#include "consul/top/space.h"
-#include "consul/top/writes.h"
+#include "tasks/backup/restore/keys.h"
+#include "tasks/top/raft_files.h"
+#include "tasks/top/space.h"
+#include "tasks/top/writes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

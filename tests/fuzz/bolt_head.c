@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "consul/recover/boltdb_meta.h"
+#include "tasks/recover/boltdb_meta.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "support/archive.h"
-#include "consul/snapshot/splice.h"
-#include "consul/snapshot/state_bin.h"
+#include "tasks/backup/snapshot/splice.h"
+#include "tasks/backup/snapshot/state_bin.h"
 #include "util/file.h"
 #include "util/gzip.h"
 

@@ -3,7 +3,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "consul/model/settings/rejoin_age.h"
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "rules.h"
 #include "util/base64.h"
 #include "view.h"

@@ -5,8 +5,8 @@
 #ifndef SIM_DEPLOY_API_H
 #define SIM_DEPLOY_API_H
 
-#include "consul/deploy/read/cluster.h"
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/read/cluster.h"
+#include "tasks/deploy/want/wanted.h"
 #include "model.h"
 
 #define API_SET_PATH    "/apis/apps/v1/namespaces/sim/statefulsets/consul"

@@ -1,7 +1,7 @@
-/* The operations of consul/deploy/execute.h on the model. Each call can fail, and each write can be the run's last. */
-#include "consul/deploy/progress.h"
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/preflight/preflight.h"
+/* The operations of tasks/deploy/execute.h on the model. Each call can fail, and each write can be the run's last. */
+#include "tasks/deploy/progress.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "deploy_state.h"
 #include "view.h"
 #include "world_call.h"

@@ -1,12 +1,12 @@
 /*
- * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and executor (consul/deploy/execute.h).
+ * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and executor (tasks/deploy/execute.h).
  * deploy_ops.c stands in for the operations of cmd/deploy. A deploy can be followed by a rollback, and by
  * `uninstall`. Issuers, the renewal of certificates and a schedule in the values file are not simulated.
  */
 #ifndef SIM_DEPLOY_STATE_H
 #define SIM_DEPLOY_STATE_H
 
-#include "consul/deploy/execute.h"
+#include "tasks/deploy/execute.h"
 #include "deploy_api.h"
 #include "story_state.h"
 

@@ -1,6 +1,6 @@
 /*
  * The certificates and gossip keys of a simulated cluster, and the rotations that change them. The plugin's own planner
- * and executor run (consul/rotation/execute.h), with real certificates.
+ * and executor run (tasks/rotate/execute.h), with real certificates.
  *
  * The servers come from `deploy` or from a stand-in for HashiCorp's chart, which is written from its source. The kubelet
  * updates mounted files late, processes restart, calls fail, and a run is killed after any write. Applications read their
@@ -16,7 +16,7 @@
 #ifndef SIM_KEYS_H
 #define SIM_KEYS_H
 
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 #include "deploy_api.h"
 
 enum key_client_id {

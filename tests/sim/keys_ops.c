@@ -1,4 +1,4 @@
-/* See keys.h: the operations of consul/rotation/ops.h. Each call can fail, and each write can be the run's last. */
+/* See keys.h: the operations of tasks/rotate/ops.h. Each call can fail, and each write can be the run's last. */
 #include "consul/model/labels.h"
 #include "consul/observe/observe.h"
 #include "keys.h"

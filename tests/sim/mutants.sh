@@ -14,7 +14,7 @@ build=$1
 shift
 seeds=${MUTANT_SEEDS:-6000}
 objects=$(find "$build/tests/sim" -name '*.o' | sort | tr '\n' ' ')
-archives="$build/libconsul.a $build/libkube.a $build/libutil.a"
+archives="$build/libtasks.a $build/libconsul.a $build/libkube.a $build/libutil.a"
 
 # A mutant usually runs one seed, so optimization and debug information would take longer than the run.
 quick_compile='-O0 -U_FORTIFY_SOURCE -g0 -w'

@@ -1,6 +1,6 @@
 /* See operator.h: the commands, as cmd/ puts them together. */
 #include "consul/model/logs/log_patterns.h"
-#include "consul/recover/apply.h"
+#include "tasks/recover/apply.h"
 #include "operator.h"
 #include "util/mem.h"
 #include "view.h"

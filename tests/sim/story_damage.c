@@ -9,7 +9,7 @@
  */
 #include "story_state.h"
 
-#include "consul/failover/drill.h"
+#include "tasks/failover/drill.h"
 #include "util/mem.h"
 #include "view.h"
 

@@ -1,8 +1,8 @@
 /* A cluster with random values gets other random values. See deploy_state.h. */
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/deploy/read/last_run.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/network_policy.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "deploy_state.h"
 #include "util/clock.h"
 #include "view.h"

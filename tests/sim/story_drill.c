@@ -1,7 +1,7 @@
 /* See story_state.h: drills. */
 #include "story_state.h"
 
-#include "consul/failover/drill.h"
+#include "tasks/failover/drill.h"
 #include "util/mem.h"
 #include "view.h"
 

@@ -7,7 +7,7 @@
  *  - "loop": the advice does not lead back to the same state again and again.
  *  - "dead end": if the cluster is not HEALTHY in the end, the truth needs a person's decision, and the plugin says so.
  */
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "operator.h"
 #include "util/mem.h"
 #include "view.h"

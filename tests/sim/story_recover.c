@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/recover/apply.h"
+#include "tasks/recover/apply.h"
 #include "util/mem.h"
 #include "view.h"
 

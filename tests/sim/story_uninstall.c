@@ -3,8 +3,8 @@
  * and executor. This file stands in for the API server's lists and for the garbage collector. The servers only run or
  * stop.
  */
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/uninstall/execute.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/uninstall/execute.h"
 #include "deploy_state.h"
 #include "util/buf.h"
 

@@ -1,5 +1,5 @@
 /*
- * The plugin's tokens during `rotate tokens`. The plugin's own planner and executor run (consul/rotation/tokens.h), and so
+ * The plugin's tokens during `rotate tokens`. The plugin's own planner and executor run (tasks/rotate/tokens.h), and so
  * does the merge of a restore (consul/model/tokens/acl_merge.h). A run can be killed after any write, and a write can fail
  * after it has taken effect. Between the runs, Consul loses its data, snapshots are restored, old manifests of Secrets are
  * applied, and clients come and go. `deploy` is a stand-in that repairs the own tokens as consul/security/acl.h describes.
@@ -16,7 +16,7 @@
 #ifndef SIM_TOKENS_H
 #define SIM_TOKENS_H
 
-#include "consul/rotation/tokens.h"
+#include "tasks/rotate/tokens.h"
 #include "year.h"
 
 enum { TOKENS_CLIENTS = 2, TOKENS_SNAPSHOTS = 3 };

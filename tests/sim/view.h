@@ -60,7 +60,7 @@ void view_lose_plane(struct agent_view *view, int plane);
 void view_expect(const struct model *model, struct cluster_state *snapshot, bool known);
 void view_autopilot(const struct model *model, struct cluster_state *snapshot, bool known);
 
-/* Stands in for the error of consul/discovery about pods without a StatefulSet. Returns -1. */
+/* Stands in for the error of observe/discovery about pods without a StatefulSet. Returns -1. */
 int view_no_set(struct err *err);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * The ACLs' part of one `snapshot restore` in an operator's year. The choice, the merge, the list of changes and the
- * comparison with the copy are the plugin's own. The order of the steps stands in for consul/backup/restore_upload.c.
+ * comparison with the copy are the plugin's own. The order of the steps stands in for tasks/backup/restore/upload.c.
  * The ACLs change between the copy and the last comparison, but the upload follows that comparison at once.
  *
  * These rules know only the truth, and judge every step, so they also apply to runs that are killed:
@@ -15,7 +15,7 @@
 #ifndef SIM_YEAR_ACCESS_RESTORE_H
 #define SIM_YEAR_ACCESS_RESTORE_H
 
-#include "consul/backup/restore_plan.h"
+#include "tasks/backup/restore/plan.h"
 #include "year_access.h"
 
 /* The caller sets the members of the first group, and zero-initializes the others. */

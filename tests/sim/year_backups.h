@@ -2,9 +2,9 @@
  * The keys, backups and restores of an operator's year (year.h). The year ends with a series of disasters and rescues:
  * repeated losses, volumes that are attached again or copied, restores without the plugin, and a deleted Lease.
  *
- * `latest`, the restore's plan and its journal entry are the plugin's own (consul/backup/choice.h and restore_plan.h).
- * The jobs and the transfers are stand-ins, and the jobs neither hold nor remove snapshots. These rules know only the
- * truth:
+ * `latest`, the restore's plan and its journal entry are the plugin's own (tasks/backup/storage/choice.h and
+ * restore_plan.h). The jobs and the transfers are stand-ins, and the jobs neither hold nor remove snapshots. These
+ * rules know only the truth:
  *   recoverable  Following the plugin's advice never makes a write unrecoverable that was recoverable before, except
  *                by removing an undo copy that the plan has named.
  *   retries      A script that repeats a restore leaves the newest writes recoverable, and no copy beyond the limit.
@@ -23,9 +23,9 @@
 #ifndef SIM_YEAR_BACKUPS_H
 #define SIM_YEAR_BACKUPS_H
 
-#include "consul/backup/choice.h"
-#include "consul/backup/restore_plan.h"
-#include "consul/backup/undo.h"
+#include "tasks/backup/storage/choice.h"
+#include "tasks/backup/restore/plan.h"
+#include "tasks/backup/storage/undo.h"
 #include "year.h"
 #include "year_access.h"
 

@@ -1,8 +1,8 @@
-/* See year_backups.h: one run of `snapshot restore`, in the order of consul/backup/restore_run.h. */
+/* See year_backups.h: one run of `snapshot restore`, in the order of tasks/backup/restore/run.h. */
 #include "year_access_restore.h"
 #include "year_backups.h"
 
-/* As in consul/backup/restore_upload.c. */
+/* As in tasks/backup/restore/upload.c. */
 enum { COPIES_MAX = 3 };
 
 #define chance(backups_, permille_) random_chance(&(backups_)->random, permille_)

@@ -31,7 +31,7 @@ void year_keys_view(void *context, struct cluster_state *state)
 	}
 }
 
-/* This stands in for consul/startcheck/gossip_key.c. */
+/* This stands in for consul/observe/start/gossip_key.c. */
 void year_keys_check_start(void *context, struct cluster_state *state)
 {
 	struct year *year = context;

@@ -1,5 +1,5 @@
 /* See year.h: the rule "requested". */
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/model/parse.h"
 #include "year.h"
 

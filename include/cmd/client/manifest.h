@@ -4,7 +4,7 @@
 
 #include "cmd/common/connect.h"
 #include "cmd/common/key_files.h"
-#include "consul/clients/manifests.h"
+#include "tasks/clients/manifests.h"
 
 extern const char *const client_manifest_kinds[]; /* Indexed by enum clients_kind. */
 

@@ -1,9 +1,9 @@
-/* cmd/common/await_servers.h - shows the progress and the result of consul/deploy/wait.h. */
+/* cmd/common/await_servers.h - shows the progress and the result of tasks/deploy/wait.h. */
 #ifndef CMD_COMMON_AWAIT_SERVERS_H
 #define CMD_COMMON_AWAIT_SERVERS_H
 
 #include "cmd/cmd.h"
-#include "consul/deploy/wait.h"
+#include "tasks/deploy/wait.h"
 
 /* Runs deploy_wait. Then prints the cluster's health, and sets *ret_exit_code according to the verdict. */
 int await_servers(const struct cmd_context *context, struct consul_cluster *cluster,

@@ -1,5 +1,5 @@
 /*
- * cmd/common/snapshot_first.h - saves a Consul snapshot (consul/snapshot/save.h) before a command makes a change:
+ * cmd/common/snapshot_first.h - saves a Consul snapshot (tasks/backup/snapshot/save.h) before a command makes a change:
  * to a file, or as an undo copy (consul/plan/undo.h).
  */
 #ifndef CMD_COMMON_SNAPSHOT_FIRST_H
@@ -10,7 +10,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
-#include "consul/backup/undo.h"
+#include "tasks/backup/storage/undo.h"
 #include "consul/model/cluster_state.h"
 
 /*

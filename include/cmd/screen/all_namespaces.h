@@ -2,7 +2,7 @@
 #ifndef CMD_SCREEN_ALL_NAMESPACES_H
 #define CMD_SCREEN_ALL_NAMESPACES_H
 
-#include "consul/report/all_namespaces.h"
+#include "tasks/report/all_namespaces.h"
 #include "util/buf.h"
 #include "util/term.h"
 

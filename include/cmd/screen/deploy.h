@@ -5,8 +5,8 @@
 #ifndef CMD_SCREEN_DEPLOY_H
 #define CMD_SCREEN_DEPLOY_H
 
-#include "consul/deploy/plan/plan.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/plan/plan.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "util/buf.h"
 #include "util/term.h"
 

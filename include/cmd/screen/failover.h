@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/failover/drill.h"
-#include "consul/failover/drill_json.h"
+#include "tasks/failover/drill.h"
+#include "tasks/failover/drill_json.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -8,7 +8,7 @@
 #ifndef CMD_RECOVER_SCREEN_H
 #define CMD_RECOVER_SCREEN_H
 
-#include "consul/recover/apply.h"
+#include "tasks/recover/apply.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -3,7 +3,7 @@
 #define CMD_SCREEN_UNINSTALL_H
 
 #include "consul/model/inventory/inventory.h"
-#include "consul/uninstall/plan.h"
+#include "tasks/uninstall/plan.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -1,8 +1,8 @@
-/* consul/deploy/read/agents_ca.h - finds the CA that signs the client agents' certificate. Pure. */
-#ifndef CONSUL_DEPLOY_READ_AGENTS_CA_H
-#define CONSUL_DEPLOY_READ_AGENTS_CA_H
+/* consul/definition/agents_ca.h - finds the CA that signs the client agents' certificate. Pure. */
+#ifndef CONSUL_DEFINITION_AGENTS_CA_H
+#define CONSUL_DEFINITION_AGENTS_CA_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 #include "consul/security/client_credentials.h"
 
 /*

@@ -1,13 +1,13 @@
 /*
- * consul/deploy/read/claim_retention.h - keeps the PVCs of a StatefulSet that is about to be deleted.
+ * consul/definition/claim_retention.h - keeps the PVCs of a StatefulSet that is about to be deleted.
  *
  * If persistentVolumeClaimRetentionPolicy.whenDeleted is Delete, the StatefulSet controller makes the StatefulSet the
  * owner of each PVC. Deleting the StatefulSet with orphan propagation removes that owner, but this is not sufficient. A
  * controller that has not seen the deletion yet adds the owner again, and the garbage collector then deletes the PVC.
  * The policy must therefore be Retain, and the controller must have seen it, before the StatefulSet is deleted.
  */
-#ifndef CONSUL_DEPLOY_CLAIM_RETENTION_H
-#define CONSUL_DEPLOY_CLAIM_RETENTION_H
+#ifndef CONSUL_DEFINITION_CLAIM_RETENTION_H
+#define CONSUL_DEFINITION_CLAIM_RETENTION_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,11 +1,11 @@
 /*
- * consul/deploy/read/definition.h - derives a cluster's settings from its objects, and fills in the settings that a
+ * consul/definition/definition.h - derives a cluster's settings from its objects, and fills in the settings that a
  * request omits. Pure.
  */
-#ifndef CONSUL_DEPLOY_READ_DEFINITION_H
-#define CONSUL_DEPLOY_READ_DEFINITION_H
+#ifndef CONSUL_DEFINITION_DEFINITION_H
+#define CONSUL_DEFINITION_DEFINITION_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 #include "consul/model/unfinished.h"
 #include "consul/manifest/manifest.h"
 

@@ -1,9 +1,9 @@
-/* consul/deploy/read/existing.h - reads the Kubernetes objects that a cluster has before a deploy. */
-#ifndef CONSUL_DEPLOY_EXISTING_H
-#define CONSUL_DEPLOY_EXISTING_H
+/* consul/definition/existing.h - reads the Kubernetes objects that a cluster has before a deploy. */
+#ifndef CONSUL_DEFINITION_EXISTING_H
+#define CONSUL_DEFINITION_EXISTING_H
 
-#include "consul/deploy/read/request.h"
-#include "consul/deploy/read/source.h"
+#include "consul/definition/request.h"
+#include "consul/definition/source.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"
 #include "util/json.h"
@@ -64,7 +64,7 @@ struct deploy_existing {
 	cJSON *selected_pods;
 	cJSON *services;         /* The list of the namespace's Services; read only if pods may get new labels. */
 	struct err services_err; /* Why that list could not be read. */
-	cJSON *record;      /* The record ConfigMap (consul/deploy/read/record_configmap.h). */
+	cJSON *record;      /* The record ConfigMap (consul/definition/record_configmap.h). */
 	bool record_known;  /* The user has permission to read the record ConfigMap. */
 	struct apply_list objects; /* All objects that a stage may apply or delete, with their paths and live versions. */
 
@@ -102,7 +102,7 @@ struct deploy_existing {
 
 	/* These members are set only for a rollback. */
 	struct {
-		cJSON *values; /* The run values to restore (consul/deploy/read/last_run.h). */
+		cJSON *values; /* The run values to restore (tasks/deploy/read/last_run.h). */
 		/* A ControllerRevision whose pod template has those values, and is restored exactly. Usually NULL. */
 		char *name;
 		cJSON *template;

@@ -1,6 +1,6 @@
 /*
- * consul/deploy/read/record_configmap.h - stores the definition of a cluster in the ConfigMap NAME-record, which outlives
- * the StatefulSet.
+ * consul/definition/record_configmap.h - stores the definition of a cluster in the ConfigMap NAME-record, which
+ * outlives the StatefulSet.
  *
  * The record contains a JSON copy of the StatefulSet under RECORD_KEY, including everything that deploy and other tools
  * have set. No pod reads the record. deploy, scale and uninstall write it, and it is deleted together with the data.
@@ -10,8 +10,8 @@
  *
  * The module needs the RBAC permissions get, create and patch on configmaps, which deploy needs anyway.
  */
-#ifndef CONSUL_DEPLOY_RECORD_CONFIGMAP_H
-#define CONSUL_DEPLOY_RECORD_CONFIGMAP_H
+#ifndef CONSUL_DEFINITION_RECORD_CONFIGMAP_H
+#define CONSUL_DEFINITION_RECORD_CONFIGMAP_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,11 +1,11 @@
 /*
- * consul/deploy/read/request.h - describes the user's request to `deploy`, `diff` or `upgrade`.
+ * consul/definition/request.h - describes the user's request to `deploy`, `diff` or `upgrade`.
  *
  * A setting that the request omits keeps its current value. This also applies if the StatefulSet was deleted and its
- * data or its pods still exist (consul/deploy/read/record_configmap.h).
+ * data or its pods still exist (consul/definition/record_configmap.h).
  */
-#ifndef CONSUL_DEPLOY_REQUEST_H
-#define CONSUL_DEPLOY_REQUEST_H
+#ifndef CONSUL_DEFINITION_REQUEST_H
+#define CONSUL_DEFINITION_REQUEST_H
 
 #include "consul/manifest/settings.h"
 #include "consul/security/ca.h"
@@ -47,7 +47,7 @@ struct deploy_request {
 	bool must_exist;     /* Fail if the cluster does not exist, instead of creating it. */
 	/*
 	 * True if the servers' keys appear to have never been created, as after the first sync of a GitOps tool. This
-	 * is assumed if no server has started and the record ConfigMap (consul/deploy/read/record_configmap.h) does not
+	 * is assumed if no server has started and the record ConfigMap (consul/definition/record_configmap.h) does not
 	 * exist. A missing Secret is then expected, and is not treated as lost.
 	 */
 	bool awaits_keys;

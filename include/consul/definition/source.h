@@ -1,6 +1,6 @@
-/* consul/deploy/read/source.h - sends the requests with which a deploy reads Kubernetes objects. */
-#ifndef CONSUL_DEPLOY_READ_SOURCE_H
-#define CONSUL_DEPLOY_READ_SOURCE_H
+/* consul/definition/source.h - sends the requests with which a deploy reads Kubernetes objects. */
+#ifndef CONSUL_DEFINITION_SOURCE_H
+#define CONSUL_DEFINITION_SOURCE_H
 
 #include "kube/rest/client.h"
 #include "util/str.h"

@@ -104,7 +104,7 @@ enum cause_basis {
 	CAUSE_GUESS_PROXY,   /* A guess that blames a sidecar proxy. A guess from a log line does not replace it. */
 };
 
-/* What a finding's command asks for. consul/advice/advice.h asks the planners about the plugin's commands. */
+/* What a finding's command asks for. tasks/advice/advice.h asks the planners about the plugin's commands. */
 enum advice_kind {
 	ADVICE_TEXT, /* The command has no typed form. */
 	ADVICE_SCALE,

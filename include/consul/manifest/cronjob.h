@@ -5,7 +5,7 @@
  *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/model/journal/stored.h); optional with remote storage
  *   CronJob                NAME-snapshot    see schedule_cron_job_name and consul/manifest/snapshot_pod.h
  *   ConfigMap              NAME-series      for a schedule from Git with remote storage: see SERIES_SUFFIX
- *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (consul/backup/schedule.h)
+ *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (tasks/backup/schedule/schedule.h)
  *
  * CronJobs are available in batch/v1 since Kubernetes 1.21.
  */

@@ -191,7 +191,7 @@ struct cluster_state {
 	struct owner owner;          /* The tool that manages the StatefulSet `set`. */
 	struct release_state release; /* The owner's newest Helm revision. Read with OBSERVE_OWNER. */
 	struct producers producers;   /* Read only if an object is missing, or the release is unfinished. */
-	/* The cluster's other workloads, sorted by name (consul/discovery/sibling_workloads.h). */
+	/* The cluster's other workloads, sorted by name (consul/observe/discovery/sibling_workloads.h). */
 	struct kube_statefulset *others;
 	size_t other_count;
 	struct strv other_installations; /* The names of the namespace's remaining workloads whose pods run Consul servers. */
@@ -213,7 +213,7 @@ struct cluster_state {
 	struct schedule_state schedule;   /* Read only with OBSERVE_SCHEDULE. */
 	/*
 	 * These problems would prevent a server from starting. OBSERVE_NEEDS finds only missing objects, and
-	 * consul/startcheck/startcheck.h finds all kinds.
+	 * consul/observe/start/startcheck.h finds all kinds.
 	 */
 	struct start_blockers blockers;
 	struct unfinished_changes unfinished;

@@ -1,5 +1,5 @@
 /*
- * consul/manifest/image_reference.h - parses container image references: [REGISTRY/]NAME[:TAG][@DIGEST]. Pure.
+ * consul/model/image_reference.h - parses container image references: [REGISTRY/]NAME[:TAG][@DIGEST]. Pure.
  *
  * The API server accepts any image reference. Only the kubelet rejects an invalid one (InvalidImageName), after the pod
  * has been created.
@@ -7,8 +7,8 @@
  * Source: the distribution project's reference grammar. The newest version of that grammar treats an uppercase first
  * component as a registry, but this module rejects such a reference.
  */
-#ifndef CONSUL_IMAGE_REFERENCE_H
-#define CONSUL_IMAGE_REFERENCE_H
+#ifndef CONSUL_MODEL_IMAGE_REFERENCE_H
+#define CONSUL_MODEL_IMAGE_REFERENCE_H
 
 #include <stdbool.h>
 #include <stddef.h>

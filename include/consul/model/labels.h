@@ -68,7 +68,7 @@
 #define MANIFEST_ANNOTATION_TLS  "kubectl-consul/tls"
 #define MANIFEST_ANNOTATION_BACK "kubectl-consul/going-back-to"
 
-/* These annotations on the StatefulSet describe the last deploy (consul/deploy/read/last_run.h). */
+/* These annotations on the StatefulSet describe the last deploy (tasks/deploy/read/last_run.h). */
 #define MANIFEST_ANNOTATION_PREVIOUS   "kubectl-consul/previous-values"
 #define MANIFEST_ANNOTATION_UNFINISHED "kubectl-consul/unfinished-run"
 
@@ -86,7 +86,7 @@
 
 /*
  * This annotation records that the plugin changed the StatefulSet's PVC retention policy from Delete to Retain. Its
- * value is the generation that the change created (consul/deploy/read/claim_retention.h).
+ * value is the generation that the change created (consul/definition/claim_retention.h).
  */
 #define MANIFEST_ANNOTATION_RETAINED "kubectl-consul/claims-retained-at"
 
@@ -116,7 +116,7 @@
 /* This annotation of a PVC or pod quotes the log line that reported damage in its data (consul/model/damage.h). */
 #define MANIFEST_ANNOTATION_DAMAGE "kubectl-consul/damaged-log"
 
-/* The cluster NAME has its record in the ConfigMap NAME-record (consul/deploy/read/record_configmap.h). */
+/* The cluster NAME has its record in the ConfigMap NAME-record (consul/definition/record_configmap.h). */
 #define RECORD_SUFFIX "-record"
 
 /* This variable gives the pod's namespace to the script in consul/manifest/volume_guard.h. */
@@ -170,7 +170,7 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 /*
  * After a suspected data loss, the snapshot jobs protect older snapshots from automatic deletion. This annotation on
  * the CronJob's pod template records which of the protected snapshots a user has released for deletion. See
- * schedule_release_until in consul/backup/schedule.h.
+ * schedule_release_until in tasks/backup/schedule/schedule.h.
  */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 

@@ -2,8 +2,8 @@
  * consul/model/start_blocker.h - the problems that would prevent a server from restarting, or a new server from
  * starting. Plain data.
  *
- * consul/startcheck/startcheck.h finds these blockers. The planner refuses to stop or add a server whose pod would not
- * start (safety rule 8), and `health` reports the missing objects.
+ * consul/observe/start/startcheck.h finds these blockers. The planner refuses to stop or add a server whose pod would
+ * not start (safety rule 8), and `health` reports the missing objects.
  */
 #ifndef CONSUL_MODEL_START_BLOCKER_H
 #define CONSUL_MODEL_START_BLOCKER_H

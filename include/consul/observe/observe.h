@@ -26,7 +26,7 @@
  * does not fail if this data cannot be read. Flags marked "cluster_observe only" have no effect in observe().
  */
 enum observe_wants {
-	OBSERVE_ANY_WORKLOAD = 1 << 0, /* Also servers in Deployments and DaemonSets (consul/discovery/namespace.h). */
+	OBSERVE_ANY_WORKLOAD = 1 << 0, /* Also servers in Deployments and DaemonSets (discovery/namespace.h). */
 	OBSERVE_AUTOPILOT = 1 << 1,    /* Autopilot's settings, and the bootstrap_expect of new servers. */
 	OBSERVE_SCHEDULE = 1 << 2,     /* The snapshot CronJob, its jobs, and the ConfigMap that lists the machines. */
 	OBSERVE_LOGS = 1 << 3,         /* Why containers exited (data_dir.h). cluster_observe only. */

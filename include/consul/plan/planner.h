@@ -1,6 +1,6 @@
 /*
  * consul/plan/planner.h - declares the internals shared by the files that implement consul/plan/plan.h. Failover tests
- * also use them (consul/failover/drill.h).
+ * also use them (tasks/failover/drill.h).
  *
  * plan.c runs the checks in an order that depends on the goal:
  *  - Scale: agreement and changes in progress (agreement.c), leftover entries of removed servers (reap.c), and then

@@ -14,7 +14,7 @@
 /*
  * Fails with ERR_REFUSED if the command would refuse, or with ERR_UNAVAILABLE if that may be temporary or if it would
  * only wait. The hint says what must come first, and may be NULL. `advice` must be `scale`, `reap`, `restart`, `replace`,
- * or a `deploy` that restarts the servers. consul/advice/advice.h covers the other commands.
+ * or a `deploy` that restarts the servers. tasks/advice/advice.h covers the other commands.
  */
 int request_check_goal(const struct cluster_state *state, const struct advice *advice, struct err *err)
 	__attribute__((warn_unused_result));

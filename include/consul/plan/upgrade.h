@@ -1,17 +1,17 @@
 /*
- * consul/deploy/plan/upgrade.h - determines whether running servers can be upgraded to another image. The functions send no
+ * consul/plan/upgrade.h - determines whether running servers can be upgraded to another image. The functions send no
  * requests.
  *
  * The servers report their current version, and the new version is taken from the image tag
- * (consul/deploy/want/upgrade_path.h). The tag is ignored if the new image is from the same repository as the current image,
+ * (consul/plan/upgrade_path.h). The tag is ignored if the new image is from the same repository as the current image,
  * and the current tag differs from the version that the servers report. For example, "company/consul:7.2" does not use
  * Consul's version numbers.
  *
  * An image without a version (only a digest, "latest", or a private tag) is allowed, with a warning that lists the
  * supported versions. Otherwise, users who pin digests could not upgrade.
  */
-#ifndef CONSUL_UPGRADE_H
-#define CONSUL_UPGRADE_H
+#ifndef CONSUL_PLAN_UPGRADE_H
+#define CONSUL_PLAN_UPGRADE_H
 
 #include <stdbool.h>
 

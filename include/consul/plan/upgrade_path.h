@@ -1,5 +1,5 @@
 /*
- * consul/deploy/want/upgrade_path.h - determines which Consul upgrades are supported directly, and computes the intermediate
+ * consul/plan/upgrade_path.h - determines which Consul upgrades are supported directly, and computes the intermediate
  * versions for the others. The functions send no requests.
  *
  * A release line consists of all versions with the same first two numbers, such as 1.14 or 2.0. The following rules
@@ -26,8 +26,8 @@
  * The table has 1.21.4 instead of the newer 1.21.5, which restricts the characters in KV keys (Consul's pull request
  * 22682). 1.22.0 removed that restriction.
  */
-#ifndef CONSUL_DEPLOY_UPGRADE_PATH_H
-#define CONSUL_DEPLOY_UPGRADE_PATH_H
+#ifndef CONSUL_PLAN_UPGRADE_PATH_H
+#define CONSUL_PLAN_UPGRADE_PATH_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -20,7 +20,7 @@
  * A change with several steps passes two functions to poller_run instead. `look` observes the cluster, and `act`
  * chooses and performs the next step based only on that observation. As a result, a run can be restarted after an
  * interruption at any point. Scaling, reaping and rollouts (consul/run/reconcile.h), failover tests
- * (consul/failover/drill.h) and recoveries (consul/recover/apply.h) work this way.
+ * (tasks/failover/drill.h) and recoveries (tasks/recover/apply.h) work this way.
  */
 #ifndef CONSUL_RUN_POLLER_H
 #define CONSUL_RUN_POLLER_H

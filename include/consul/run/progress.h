@@ -28,7 +28,7 @@ struct progress {
 	void (*notify)(void *context, const char *line); /* Receives one line for each action. May be NULL. */
 	void *context;
 	struct lease_check lease;
-	bool *would_write; /* NULL in a real run. The dry run of consul/clients/manifests.h stores its result here. */
+	bool *would_write; /* NULL in a real run. The dry run of tasks/clients/manifests.h stores its result here. */
 };
 
 __attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);

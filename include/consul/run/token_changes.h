@@ -11,7 +11,7 @@
 #include "consul/plan/declared_access.h"
 #include "consul/run/poller.h"
 
-/* One implementation is in consul/clients/access_run.c, and the simulation has another. */
+/* One implementation is in tasks/clients/access_run.c, and the simulation has another. */
 struct token_ops {
 	void *context;
 	struct poller poller; /* Paces and limits the attempts. */

@@ -1,6 +1,6 @@
-/* consul/advice/advice.h - asks the planners about the commands that an assessment recommends. Pure. */
-#ifndef CONSUL_ADVICE_H
-#define CONSUL_ADVICE_H
+/* tasks/advice/advice.h - asks the planners about the commands that an assessment recommends. Pure. */
+#ifndef TASKS_ADVICE_ADVICE_H
+#define TASKS_ADVICE_ADVICE_H
 
 #include "consul/health/assess.h"
 

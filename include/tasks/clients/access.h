@@ -1,13 +1,13 @@
 /*
- * consul/clients/access.h - gives a client its token, and revokes it. The functions block.
+ * tasks/clients/access.h - gives a client its token, and revokes it. The functions block.
  *
  * They carry out the plans of consul/model/tokens/plan.h on a real cluster. If the user may not access the record, they
  * only warn, because the Roles of earlier releases have no access to ConfigMaps.
  */
-#ifndef CONSUL_CLIENTS_ACCESS_H
-#define CONSUL_CLIENTS_ACCESS_H
+#ifndef TASKS_CLIENTS_ACCESS_H
+#define TASKS_CLIENTS_ACCESS_H
 
-#include "consul/clients/list.h"
+#include "tasks/clients/list.h"
 #include "consul/model/tokens/plan.h"
 #include "consul/run/approval.h"
 

@@ -1,12 +1,12 @@
 /*
- * consul/clients/agents_manifest.h - chooses the manifest that `client agent` prints, based on the user's options, the
+ * tasks/clients/agents_manifest.h - chooses the manifest that `client agent` prints, based on the user's options, the
  * agents that are already running, and the pods that the namespace admits.
  *
  * The module uses the RBAC permission get on daemonsets, and the permissions listed in kube/objects/dry_run_pod.h. All
  * of them are optional.
  */
-#ifndef CONSUL_CLIENTS_AGENTS_MANIFEST_H
-#define CONSUL_CLIENTS_AGENTS_MANIFEST_H
+#ifndef TASKS_CLIENTS_AGENTS_MANIFEST_H
+#define TASKS_CLIENTS_AGENTS_MANIFEST_H
 
 #include "consul/manifest/manifest.h"
 #include "consul/run/progress.h"

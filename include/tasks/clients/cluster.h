@@ -1,8 +1,8 @@
-/* consul/clients/cluster.h - reads the settings that the clients of a running cluster need. */
-#ifndef CONSUL_CLIENTS_CLUSTER_H
-#define CONSUL_CLIENTS_CLUSTER_H
+/* tasks/clients/cluster.h - reads the settings that the clients of a running cluster need. */
+#ifndef TASKS_CLIENTS_CLUSTER_H
+#define TASKS_CLIENTS_CLUSTER_H
 
-#include "consul/deploy/read/definition.h"
+#include "consul/definition/definition.h"
 
 /* All pointers are borrowed. */
 struct clients_request {

@@ -1,11 +1,11 @@
 /*
- * consul/clients/declared.h - brings a real cluster to the clients that a values file declares. The functions block.
+ * tasks/clients/declared.h - brings a real cluster to the clients that a values file declares. The functions block.
  *
  * consul/plan/declared_access.h decides about the tokens. This module adds the clients' Secrets and the client agents, with
  * the texts and the manifest that `client` uses. It never reports a token.
  */
-#ifndef CONSUL_CLIENTS_DECLARED_H
-#define CONSUL_CLIENTS_DECLARED_H
+#ifndef TASKS_CLIENTS_DECLARED_H
+#define TASKS_CLIENTS_DECLARED_H
 
 #include "consul/manifest/manifest.h"
 #include "consul/plan/declared_access.h"

@@ -1,14 +1,14 @@
 /*
- * consul/clients/list.h - finds the clients that the plugin has set up.
+ * tasks/clients/list.h - finds the clients that the plugin has set up.
  *
  * A client is found if any of its parts exists: a token, its Secret, or its record. The functions
  * block. With ACLs, they need acl = "read". A Kubernetes object that the user may not read results in a note.
  * The number of tunnels does not depend on the number of clients, and the Secrets are read concurrently.
  */
-#ifndef CONSUL_CLIENTS_LIST_H
-#define CONSUL_CLIENTS_LIST_H
+#ifndef TASKS_CLIENTS_LIST_H
+#define TASKS_CLIENTS_LIST_H
 
-#include "consul/clients/record.h"
+#include "tasks/clients/record.h"
 
 enum client_status {
 	CLIENT_OK,

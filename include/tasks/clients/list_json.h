@@ -1,8 +1,8 @@
-/* consul/clients/list_json.h - describes the listed clients, the anonymous token, and the tokens of others. */
-#ifndef CONSUL_CLIENTS_LIST_JSON_H
-#define CONSUL_CLIENTS_LIST_JSON_H
+/* tasks/clients/list_json.h - describes the listed clients, the anonymous token, and the tokens of others. */
+#ifndef TASKS_CLIENTS_LIST_JSON_H
+#define TASKS_CLIENTS_LIST_JSON_H
 
-#include "consul/clients/list.h"
+#include "tasks/clients/list.h"
 
 /*
  * Reads the tokens' policies, and returns the object that clients.schema.json describes. It contains no secret. Blocks,

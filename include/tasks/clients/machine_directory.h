@@ -1,14 +1,14 @@
 /*
- * consul/clients/machine_directory.h - writes the directory of `client machine`.
+ * tasks/clients/machine_directory.h - writes the directory of `client machine`.
  *
  * A new directory has mode 0700, and each file has mode 0600. All files are written under temporary names, and get
  * their real names only in machine_directory_commit. Symbolic links are never followed or replaced. Errors are
  * ERR_CONFIG.
  */
-#ifndef CONSUL_CLIENTS_MACHINE_DIRECTORY_H
-#define CONSUL_CLIENTS_MACHINE_DIRECTORY_H
+#ifndef TASKS_CLIENTS_MACHINE_DIRECTORY_H
+#define TASKS_CLIENTS_MACHINE_DIRECTORY_H
 
-#include "consul/clients/machine_files.h"
+#include "tasks/clients/machine_files.h"
 #include "util/private_file.h"
 
 struct machine_directory {

@@ -1,5 +1,5 @@
 /*
- * consul/clients/machine_files.h - generates the files that `client machine` writes.
+ * tasks/clients/machine_files.h - generates the files that `client machine` writes.
  *
  * Consul's configuration cannot contain a certificate, only the path of a certificate file. The generated paths are
  * relative, and Consul resolves them against its working directory. The directory therefore works wherever it is
@@ -7,10 +7,10 @@
  *
  * The module needs RBAC permission to get statefulsets, configmaps and secrets. Permission to list nodes is optional.
  */
-#ifndef CONSUL_CLIENTS_MACHINE_FILES_H
-#define CONSUL_CLIENTS_MACHINE_FILES_H
+#ifndef TASKS_CLIENTS_MACHINE_FILES_H
+#define TASKS_CLIENTS_MACHINE_FILES_H
 
-#include "consul/clients/cluster.h"
+#include "tasks/clients/cluster.h"
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 

@@ -1,15 +1,15 @@
 /*
- * consul/clients/manifests.h - generates the manifests and Helm values that `client agent|dataplane|helm` prints for the
+ * tasks/clients/manifests.h - generates the manifests and Helm values that `client agent|dataplane|helm` prints for the
  * clients of a running cluster.
  */
-#ifndef CONSUL_CLIENTS_MANIFESTS_H
-#define CONSUL_CLIENTS_MANIFESTS_H
+#ifndef TASKS_CLIENTS_MANIFESTS_H
+#define TASKS_CLIENTS_MANIFESTS_H
 
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/clients/agents_manifest.h"
-#include "consul/clients/cluster.h"
+#include "tasks/clients/agents_manifest.h"
+#include "tasks/clients/cluster.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"

@@ -1,12 +1,12 @@
 /*
- * consul/clients/peer_plan.h - plans `client peer` from what was read in both clusters. Pure.
+ * tasks/clients/peer_plan.h - plans `client peer` from what was read in both clusters. Pure.
  *
  * One side accepts the connection and generates the token, and the other side dials. Consul keeps the Meta with which the
  * accepting side was created (agent/rpc/peering/service.go), so a new address requires a new peering. The steps are ordered
  * so that one side always has a record that names both sides, and an interrupted run is found again.
  */
-#ifndef CONSUL_CLIENTS_PEER_PLAN_H
-#define CONSUL_CLIENTS_PEER_PLAN_H
+#ifndef TASKS_CLIENTS_PEER_PLAN_H
+#define TASKS_CLIENTS_PEER_PLAN_H
 
 #include "consul/model/cluster_state.h"
 #include "consul/plan/promise.h"

@@ -1,13 +1,14 @@
 /*
- * consul/clients/peer_run.h - reads both clusters of `client peer`, and carries out the plan (consul/clients/peer_plan.h).
+ * tasks/clients/peer_run.h - reads both clusters of `client peer`, and carries out the plan
+ * (tasks/clients/peer_plan.h).
  *
  * The functions block until the deadlines of the handles. The peering token exists only in wiped memory, between two
  * requests through tunnels.
  */
-#ifndef CONSUL_CLIENTS_PEER_RUN_H
-#define CONSUL_CLIENTS_PEER_RUN_H
+#ifndef TASKS_CLIENTS_PEER_RUN_H
+#define TASKS_CLIENTS_PEER_RUN_H
 
-#include "consul/clients/peer_plan.h"
+#include "tasks/clients/peer_plan.h"
 #include "consul/run/progress.h"
 
 struct peer_run {

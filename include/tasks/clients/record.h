@@ -1,12 +1,12 @@
 /*
- * consul/clients/record.h - accesses the ConfigMaps that record the clients: NAME-machines
+ * tasks/clients/record.h - accesses the ConfigMaps that record the clients: NAME-machines
  * (consul/model/inventory/machines.h) and NAME-clients (consul/model/tokens/record.h).
  *
  * The functions block. They fail with ERR_REFUSED if another tool has created a ConfigMap of that name. They need the
  * RBAC permissions get, create, patch and delete on configmaps.
  */
-#ifndef CONSUL_CLIENTS_RECORD_H
-#define CONSUL_CLIENTS_RECORD_H
+#ifndef TASKS_CLIENTS_RECORD_H
+#define TASKS_CLIENTS_RECORD_H
 
 #include "consul/model/tokens/record.h"
 #include "consul/security/client_secret.h"

@@ -1,9 +1,9 @@
 /*
- * consul/clients/secret_texts.h - computes what the Secret of an application or of Prometheus contains besides the token.
- * Only client_endpoint_read_ca sends a request.
+ * tasks/clients/secret_texts.h - computes what the Secret of an application or of Prometheus contains besides the
+ * token. Only client_endpoint_read_ca sends a request.
  */
-#ifndef CONSUL_CLIENTS_SECRET_TEXTS_H
-#define CONSUL_CLIENTS_SECRET_TEXTS_H
+#ifndef TASKS_CLIENTS_SECRET_TEXTS_H
+#define TASKS_CLIENTS_SECRET_TEXTS_H
 
 #include "consul/security/acl_token.h"
 #include "util/option.h"

@@ -1,12 +1,12 @@
 /*
- * consul/deploy/execute.h - runs a deploy. The executor observes the cluster, computes a plan (consul/deploy/plan/plan.h),
- * runs the first stage, and repeats. The functions block.
+ * tasks/deploy/execute.h - runs a deploy. The executor observes the cluster, computes a plan
+ * (tasks/deploy/plan/plan.h), runs the first stage, and repeats. The functions block.
  */
-#ifndef CONSUL_DEPLOY_EXECUTE_H
-#define CONSUL_DEPLOY_EXECUTE_H
+#ifndef TASKS_DEPLOY_EXECUTE_H
+#define TASKS_DEPLOY_EXECUTE_H
 
-#include "consul/deploy/plan/plan.h"
-#include "consul/deploy/read/cluster.h"
+#include "tasks/deploy/plan/plan.h"
+#include "tasks/deploy/read/cluster.h"
 #include "consul/run/approval.h"
 #include "consul/run/ops.h"
 
@@ -70,7 +70,7 @@ struct deploy_ops {
 	int (*apply_set)(void *context, struct deploy_objects *objects, struct err *err);
 	/*
 	 * Writes the ConfigMap NAME-record, which keeps a copy of the cluster's settings
-	 * (consul/deploy/read/record_configmap.h). A failure only causes a warning, unless is_required is true.
+	 * (consul/definition/record_configmap.h). A failure only causes a warning, unless is_required is true.
 	 */
 	int (*record)(void *context, bool is_required, struct err *err);
 	/* Sets MANIFEST_ANNOTATION_PAUSED, or removes it if value is NULL. */

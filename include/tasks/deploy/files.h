@@ -1,8 +1,8 @@
-/* consul/deploy/files.h - reads the user's own objects for `deploy -f`. */
-#ifndef CONSUL_DEPLOY_FILES_H
-#define CONSUL_DEPLOY_FILES_H
+/* tasks/deploy/files.h - reads the user's own objects for `deploy -f`. */
+#ifndef TASKS_DEPLOY_FILES_H
+#define TASKS_DEPLOY_FILES_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /* This is the size of the largest file that -f accepts, in bytes. */
 #define DEPLOY_FILE_MAX ((size_t)16 * 1024 * 1024)

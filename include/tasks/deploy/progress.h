@@ -1,6 +1,6 @@
-/* consul/deploy/progress.h - computes the rollout progress of the servers during a deploy. */
-#ifndef CONSUL_DEPLOY_PROGRESS_H
-#define CONSUL_DEPLOY_PROGRESS_H
+/* tasks/deploy/progress.h - computes the rollout progress of the servers during a deploy. */
+#ifndef TASKS_DEPLOY_PROGRESS_H
+#define TASKS_DEPLOY_PROGRESS_H
 
 #include "consul/health/assess.h"
 #include "kube/rest/client.h"

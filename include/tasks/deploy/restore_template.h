@@ -1,6 +1,6 @@
-/* consul/deploy/restore_template.h - makes a pod template match an earlier ControllerRevision exactly. */
-#ifndef CONSUL_DEPLOY_RESTORE_TEMPLATE_H
-#define CONSUL_DEPLOY_RESTORE_TEMPLATE_H
+/* tasks/deploy/restore_template.h - makes a pod template match an earlier ControllerRevision exactly. */
+#ifndef TASKS_DEPLOY_RESTORE_TEMPLATE_H
+#define TASKS_DEPLOY_RESTORE_TEMPLATE_H
 
 #include "kube/apply/apply.h"
 

@@ -1,5 +1,5 @@
 /*
- * consul/deploy/validate.h - has Consul validate the servers' settings and image before the first change.
+ * tasks/deploy/validate.h - has Consul validate the servers' settings and image before the first change.
  *
  * `consul validate` reads the configuration that the servers will get. It runs in an existing server if the image is
  * unchanged, and otherwise in a temporary pod with the new image. That pod has the security settings, node selection
@@ -9,8 +9,8 @@
  * The check in a server needs the RBAC permissions get (and create) on pods/exec. The check in a pod needs create, get,
  * list and delete on pods.
  */
-#ifndef CONSUL_VALIDATE_H
-#define CONSUL_VALIDATE_H
+#ifndef TASKS_DEPLOY_VALIDATE_H
+#define TASKS_DEPLOY_VALIDATE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
-/* consul/deploy/wait.h - the second half of `deploy`, which waits until all servers are voters. The function blocks. */
-#ifndef CONSUL_DEPLOY_WAIT_H
-#define CONSUL_DEPLOY_WAIT_H
+/* tasks/deploy/wait.h - the second half of `deploy`, which waits until all servers are voters. The function blocks. */
+#ifndef TASKS_DEPLOY_WAIT_H
+#define TASKS_DEPLOY_WAIT_H
 
 #include <stdbool.h>
 #include <stdint.h>

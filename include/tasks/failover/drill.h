@@ -1,5 +1,5 @@
 /*
- * consul/failover/drill.h - runs a failover drill: crashes one server on purpose, and records when each step of the
+ * tasks/failover/drill.h - runs a failover drill: crashes one server on purpose, and records when each step of the
  * recovery happens.
  *
  * All functions are pure except drill_observe and drill_run. These two block, and access the cluster only through
@@ -9,8 +9,8 @@
  * the Raft term has increased, even if the same server was elected again. The crashed server's own responses are used
  * only after it has restarted.
  */
-#ifndef CONSUL_FAILOVER_DRILL_H
-#define CONSUL_FAILOVER_DRILL_H
+#ifndef TASKS_FAILOVER_DRILL_H
+#define TASKS_FAILOVER_DRILL_H
 
 #include <stdbool.h>
 #include <stdint.h>

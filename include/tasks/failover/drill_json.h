@@ -1,5 +1,5 @@
 /*
- * consul/failover/drill_json.h - converts drills to the document that `failover -o json` and `-o yaml` print. Pure.
+ * tasks/failover/drill_json.h - converts drills to the document that `failover -o json` and `-o yaml` print. Pure.
  *
  * The schema is versioned in the same way as the schema in consul/health/output/json.h. Unless stated otherwise, a
  * field is omitted if its value is unknown.
@@ -14,7 +14,7 @@
  *   .before         the verdict before the crash
  *   .over           whether all expected events have happened
  *   .inDoubt        true if the response to the crash request was lost and no crash was observed; otherwise omitted
- *   .marks          the expected events (consul/failover/drill.h): "down", "restarted", "alive", "voter", "verdict",
+ *   .marks          the expected events (tasks/failover/drill.h): "down", "restarted", "alive", "voter", "verdict",
  *                   and, if the leader was crashed, "leader-lost" and "new-leader". Each event has these fields:
  *     .seconds      the time since the crash, or null if the event did not happen
  *     .unseen       true if the event was inferred from a later observation, so .seconds is an upper bound
@@ -29,16 +29,16 @@
  *     .checkError   why the writes could not be looked up
  *     .left         the prefix of the keys that could not be removed
  */
-#ifndef CONSUL_FAILOVER_DRILL_JSON_H
-#define CONSUL_FAILOVER_DRILL_JSON_H
+#ifndef TASKS_FAILOVER_DRILL_JSON_H
+#define TASKS_FAILOVER_DRILL_JSON_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include <cjson/cJSON.h>
 
-#include "consul/failover/drill.h"
-#include "consul/failover/kv_probe.h"
+#include "tasks/failover/drill.h"
+#include "tasks/failover/kv_probe.h"
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
 

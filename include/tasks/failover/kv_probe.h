@@ -1,5 +1,5 @@
 /*
- * consul/failover/kv_probe.h - a client that continuously writes and reads keys during a drill, through the servers
+ * tasks/failover/kv_probe.h - a client that continuously writes and reads keys during a drill, through the servers
  * that are not crashed. It measures how long Consul served no requests, and checks that no acknowledged write was lost.
  *
  * The probe runs on the Kubernetes client's event loop, which runs during observations and sleeps
@@ -27,8 +27,8 @@
  *
  * Sources: Consul's agent/consul/rpc.go (forward: RPCHoldTimeout, JitterFraction), and the KV API documentation.
  */
-#ifndef CONSUL_FAILOVER_KV_PROBE_H
-#define CONSUL_FAILOVER_KV_PROBE_H
+#ifndef TASKS_FAILOVER_KV_PROBE_H
+#define TASKS_FAILOVER_KV_PROBE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /*
- * consul/recover/apply.h - observes a cluster that has lost quorum, and performs its recovery using struct cluster_ops
+ * tasks/recover/apply.h - observes a cluster that has lost quorum, and performs its recovery using struct cluster_ops
  * (consul/run/ops.h). All functions block.
  *
  * No progress is stored, so an interrupted recovery is simply started again. If it was interrupted before the Consul
@@ -8,13 +8,13 @@
  * configuration. If no leader is elected, the next run repeats the whole recovery. Otherwise, the next run gives the
  * leader's list of peers to the servers that do not have it (RECOVERY_TIDY).
  */
-#ifndef CONSUL_RECOVER_APPLY_H
-#define CONSUL_RECOVER_APPLY_H
+#ifndef TASKS_RECOVER_APPLY_H
+#define TASKS_RECOVER_APPLY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "consul/recover/recovery.h"
+#include "tasks/recover/recovery.h"
 #include "consul/run/reconcile.h"
 #include "util/err.h"
 

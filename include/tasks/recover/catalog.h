@@ -1,13 +1,13 @@
-/* consul/recover/catalog.h - lets the agents that were replaced during an outage register in the catalog again. */
-#ifndef CONSUL_RECOVER_CATALOG_H
-#define CONSUL_RECOVER_CATALOG_H
+/* tasks/recover/catalog.h - lets the agents that were replaced during an outage register in the catalog again. */
+#ifndef TASKS_RECOVER_CATALOG_H
+#define TASKS_RECOVER_CATALOG_H
 
 #include "consul/observe/cluster.h"
 #include "consul/run/progress.h"
 #include "util/err.h"
 
 /*
- * Runs catalog_repair (consul/snapshot/catalog_repair.h) after all servers have joined. The cluster is already
+ * Runs catalog_repair (tasks/backup/restore/catalog_repair.h) after all servers have joined. The cluster is already
  * recovered, and a recovery needs neither a token nor a tunnel. The function therefore fails only if it is interrupted
  * or has lost the Lease, and reports other errors to `progress` as a warning.
  */

@@ -1,19 +1,19 @@
 /*
- * consul/recover/raft_copy.h - saves one server's raft directory and node-id file as a local tar archive. The archive
+ * tasks/recover/raft_copy.h - saves one server's raft directory and node-id file as a local tar archive. The archive
  * is either complete or not created.
  *
  * This module is meant for a cluster without a quorum, whose servers constantly hold elections. A server cannot be
  * paused, because Consul is PID 1 and ignores a SIGSTOP from inside its container. tar therefore runs through exec
  * while the server is running. Each vote modifies a few pages of Raft's BoltDB file. To make the archive consistent,
  * these pages are read before the copy starts, and replace the pages that tar has read
- * (src/consul/recover/boltdb_meta.h). If the Raft log itself changed during the copy, the copy starts again. The server
+ * (src/tasks/recover/boltdb_meta.h). If the Raft log itself changed during the copy, the copy starts again. The server
  * is not modified. The data is streamed, and never held in memory as a whole. The image must contain sh, tar, dd and
  * od.
  *
  * RBAC: get (and create) on pods/exec.
  */
-#ifndef CONSUL_RAFT_COPY_H
-#define CONSUL_RAFT_COPY_H
+#ifndef TASKS_RECOVER_RAFT_COPY_H
+#define TASKS_RECOVER_RAFT_COPY_H
 
 #include <stdint.h>
 

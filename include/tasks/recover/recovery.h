@@ -1,5 +1,5 @@
 /*
- * consul/recover/recovery.h - plans the recovery of a cluster that has permanently lost quorum. The plan determines
+ * tasks/recover/recovery.h - plans the recovery of a cluster that has permanently lost quorum. The plan determines
  * which servers are left, which of them has the newest data (the "best" server), and whether it is safe to continue
  * without the others. This module sends no requests.
  *
@@ -32,8 +32,8 @@
  * that the server is still a voter, its PVC is only mentioned in a note. However, a restart of the best server erases
  * that evidence, so the recovery then requires --force.
  */
-#ifndef CONSUL_RECOVERY_H
-#define CONSUL_RECOVERY_H
+#ifndef TASKS_RECOVER_RECOVERY_H
+#define TASKS_RECOVER_RECOVERY_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 /*
- * consul/report/all_namespaces.h - checks every Consul cluster that the user can read, for `health -A`, and lists the
+ * tasks/report/all_namespaces.h - checks every Consul cluster that the user can read, for `health -A`, and lists the
  * least healthy first.
  */
-#ifndef CONSUL_REPORT_ALL_NAMESPACES_H
-#define CONSUL_REPORT_ALL_NAMESPACES_H
+#ifndef TASKS_REPORT_ALL_NAMESPACES_H
+#define TASKS_REPORT_ALL_NAMESPACES_H
 
 #include <stdbool.h>
 #include <stddef.h>

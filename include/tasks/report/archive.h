@@ -1,13 +1,13 @@
 /*
- * consul/report/archive.h - builds the archive for `report`, which contains diagnostic data without secrets (see
+ * tasks/report/archive.h - builds the archive for `report`, which contains diagnostic data without secrets (see
  * consul/model/redact.h).
  *
  * Collect all files before writing the archive, because a secret that is found in one file is also redacted in all
  * other files. The collect functions fail only when interrupted. They list anything that cannot be read in
  * archive->missing.
  */
-#ifndef CONSUL_REPORT_ARCHIVE_H
-#define CONSUL_REPORT_ARCHIVE_H
+#ifndef TASKS_REPORT_ARCHIVE_H
+#define TASKS_REPORT_ARCHIVE_H
 
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 /*
- * consul/rotation/certificate_steps.h - derives the next step of a renewal of the certificates, or of a CA change. Pure.
+ * tasks/rotate/certificate_steps.h - derives the next step of a renewal of the certificates, or of a CA change. Pure.
  *
  * The plugin updates the Secret, and the kubelet updates the files in the pods within two minutes. Each server is then
  * told to reload until its HTTPS port presents the new certificate.
@@ -25,8 +25,8 @@
  *
  * A certificate is stored or loaded only after the bundle has verified it.
  */
-#ifndef CONSUL_ROTATION_CERTIFICATE_STEPS_H
-#define CONSUL_ROTATION_CERTIFICATE_STEPS_H
+#ifndef TASKS_ROTATE_CERTIFICATE_STEPS_H
+#define TASKS_ROTATE_CERTIFICATE_STEPS_H
 
 #include <stdbool.h>
 #include <stdint.h>

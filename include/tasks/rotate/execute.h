@@ -1,14 +1,14 @@
 /*
- * consul/rotation/execute.h - observes a cluster for a rotation, and carries out the plan (consul/rotation/plan.h). No
+ * tasks/rotate/execute.h - observes a cluster for a rotation, and carries out the plan (tasks/rotate/plan.h). No
  * server restarts. After an interruption at any point, the next run continues. The functions block.
  *
  * Reloading a server requires the ACL permission agent:write, and the gossip key requires keyring:write.
  */
-#ifndef CONSUL_ROTATION_EXECUTE_H
-#define CONSUL_ROTATION_EXECUTE_H
+#ifndef TASKS_ROTATE_EXECUTE_H
+#define TASKS_ROTATE_EXECUTE_H
 
-#include "consul/rotation/ops.h"
-#include "consul/rotation/plan.h"
+#include "tasks/rotate/ops.h"
+#include "tasks/rotate/plan.h"
 
 /* This struct holds one rotation. It must be zero-initialized, and must not be moved. */
 struct rotation_round {

@@ -1,5 +1,5 @@
 /*
- * consul/rotation/gossip_steps.h - derives the next step of a rotation of the gossip key. Pure.
+ * tasks/rotate/gossip_steps.h - derives the next step of a rotation of the gossip key. Pure.
  *
  * In the Secret NAME-gossip, gossip.json ({"encrypt": KEY}) contains the key for servers that start without data.
  * During a rotation, the entry "next" contains the new key. Each step is derived from the Secret and from Consul's
@@ -26,8 +26,8 @@
  *
  * Sources: Consul's api-docs operator/keyring; Serf's keymanager (a key in use cannot be removed).
  */
-#ifndef CONSUL_ROTATION_GOSSIP_STEPS_H
-#define CONSUL_ROTATION_GOSSIP_STEPS_H
+#ifndef TASKS_ROTATE_GOSSIP_STEPS_H
+#define TASKS_ROTATE_GOSSIP_STEPS_H
 
 #include "consul/agent/gossip_keys.h"
 #include "consul/model/cluster_state.h"

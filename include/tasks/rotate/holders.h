@@ -1,12 +1,12 @@
 /*
- * consul/rotation/holders.h - finds the holders of the plugin's tokens, and the tokens that a rotation replaces.
+ * tasks/rotate/holders.h - finds the holders of the plugin's tokens, and the tokens that a rotation replaces.
  * Pure.
  *
  * A holder is a client in the record, or a kind of own token (consul/model/tokens/own_tokens.h). The accessor ID of its
  * new token follows from the rotation's ID, so a later run recognizes that token, and no position has to be stored.
  */
-#ifndef CONSUL_ROTATION_HOLDERS_H
-#define CONSUL_ROTATION_HOLDERS_H
+#ifndef TASKS_ROTATE_HOLDERS_H
+#define TASKS_ROTATE_HOLDERS_H
 
 #include "consul/model/cluster_state.h"
 #include "consul/model/tokens/acl_set.h"

@@ -1,9 +1,9 @@
 /*
- * consul/rotation/ops.h - the operations through which a rotation accesses Kubernetes and Consul. The simulation has
+ * tasks/rotate/ops.h - the operations through which a rotation accesses Kubernetes and Consul. The simulation has
  * its own implementation. Each operation blocks, and has its own timeout. The caller checks the Lease before a write.
  */
-#ifndef CONSUL_ROTATION_OPS_H
-#define CONSUL_ROTATION_OPS_H
+#ifndef TASKS_ROTATE_OPS_H
+#define TASKS_ROTATE_OPS_H
 
 #include "consul/agent/gossip_keys.h"
 #include "consul/model/owners/chart_secrets.h"

@@ -1,15 +1,15 @@
 /*
- * consul/rotation/plan.h - plans a rotation of the server certificate, the CA or the gossip key. Pure.
+ * tasks/rotate/plan.h - plans a rotation of the server certificate, the CA or the gossip key. Pure.
  *
  * The plan says whether the rotation may run, where it pauses, which intent it records, and which clients it affects. A
  * dry run prints the plan. certificate_steps.h and gossip_steps.h derive each step from what is observed at that time.
  */
-#ifndef CONSUL_ROTATION_PLAN_H
-#define CONSUL_ROTATION_PLAN_H
+#ifndef TASKS_ROTATE_PLAN_H
+#define TASKS_ROTATE_PLAN_H
 
 #include "consul/plan/promise.h"
-#include "consul/rotation/certificate_steps.h"
-#include "consul/rotation/gossip_steps.h"
+#include "tasks/rotate/certificate_steps.h"
+#include "tasks/rotate/gossip_steps.h"
 
 /* One plan covers either the certificates and the CA, or the gossip key. All pointers are borrowed. */
 struct rotation_request {

@@ -1,8 +1,8 @@
-/* consul/clients/rotation_ops.h - implements the operations of consul/rotation/tokens.h on a real cluster. */
-#ifndef CONSUL_CLIENTS_ROTATION_OPS_H
-#define CONSUL_CLIENTS_ROTATION_OPS_H
+/* tasks/rotate/token_ops_kube.h - implements the operations of tasks/rotate/tokens.h on a real cluster. */
+#ifndef TASKS_ROTATE_TOKEN_OPS_KUBE_H
+#define TASKS_ROTATE_TOKEN_OPS_KUBE_H
 
-#include "consul/rotation/tokens.h"
+#include "tasks/rotate/tokens.h"
 
 /* The caller sets the members of the first group, which are borrowed, and initializes the others to zero. */
 struct token_rotation_kube {

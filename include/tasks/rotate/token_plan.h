@@ -1,7 +1,7 @@
 /*
- * consul/rotation/token_plan.h - plans a rotation of the ACL tokens, and derives its next step. Pure.
+ * tasks/rotate/token_plan.h - plans a rotation of the ACL tokens, and derives its next step. Pure.
  *
- * For each holder (consul/rotation/holders.h), the steps are:
+ * For each holder (tasks/rotate/holders.h), the steps are:
  *   1. Record the fingerprints of the old secrets, so that no repair creates them again.
  *   2. Create the new token, and check that Consul accepts it.
  *   3. Write it to the holder's Secret, and record it as the client's current token.
@@ -11,11 +11,11 @@
  * A token with acl = "write" can read all other tokens. The privileged holders therefore complete all steps before any
  * other token is created, and never wait for a pause. Workloads and machines are exempt, because they must keep working.
  */
-#ifndef CONSUL_ROTATION_TOKEN_PLAN_H
-#define CONSUL_ROTATION_TOKEN_PLAN_H
+#ifndef TASKS_ROTATE_TOKEN_PLAN_H
+#define TASKS_ROTATE_TOKEN_PLAN_H
 
 #include "consul/plan/promise.h"
-#include "consul/rotation/holders.h"
+#include "tasks/rotate/holders.h"
 
 /* All pointers are borrowed. */
 struct token_rotation_request {

@@ -1,16 +1,18 @@
 /*
- * consul/rotation/tokens.h - observes a cluster for a rotation of the ACL tokens, and carries out the plan
- * (consul/rotation/token_plan.h). No server restarts. After an interruption at any point, the management token in the
+ * tasks/rotate/tokens.h - observes a cluster for a rotation of the ACL tokens, and carries out the plan
+ * (tasks/rotate/token_plan.h). No server restarts. After an interruption at any point, the management token in the
  * Secret works, and the next run continues. The functions block.
  */
-#ifndef CONSUL_ROTATION_TOKENS_H
-#define CONSUL_ROTATION_TOKENS_H
+#ifndef TASKS_ROTATE_TOKENS_H
+#define TASKS_ROTATE_TOKENS_H
 
-#include "consul/rotation/token_plan.h"
+#include "tasks/rotate/token_plan.h"
 #include "consul/run/poller.h"
 #include "consul/security/server_tokens.h"
 
-/* One implementation is in consul/clients/rotation_ops.c, and the simulation has another. The caller checks the Lease. */
+/*
+ * One implementation is in tasks/rotate/token_ops_kube.c, and the simulation has another. The caller checks the Lease.
+ */
 struct token_rotation_ops {
 	void *context;
 	struct progress progress;

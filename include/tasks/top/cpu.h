@@ -1,8 +1,8 @@
-/* consul/top/cpu.h - measures the CPU usage of the servers' containers, by reading their cgroups through exec. */
-#ifndef CONSUL_TOP_CPU_H
-#define CONSUL_TOP_CPU_H
+/* tasks/top/cpu.h - measures the CPU usage of the servers' containers, by reading their cgroups through exec. */
+#ifndef TASKS_TOP_CPU_H
+#define TASKS_TOP_CPU_H
 
-#include "consul/top/raft_files.h"
+#include "tasks/top/raft_files.h"
 
 /* Initialize this struct to zero. The usage is known after two readings. */
 struct cpu_usage {

@@ -1,5 +1,5 @@
 /*
- * consul/top/prefixes.h - finds the key prefixes that hold most of the data. Memory usage does not grow with the number
+ * tasks/top/prefixes.h - finds the key prefixes that hold most of the data. Memory usage does not grow with the number
  * of keys. This module sends no requests.
  *
  * A prefix ends with one of the characters "/", ":", "_", "-" and ".". Consul writes the keys of a snapshot in sorted
@@ -7,10 +7,10 @@
  * default, the tree keeps only the prefixes that hold at least a thousandth of the bytes (see prefix_tree_keep_small).
  * Smaller prefixes are included in the totals of their parents.
  */
-#ifndef CONSUL_TOP_PREFIXES_H
-#define CONSUL_TOP_PREFIXES_H
+#ifndef TASKS_TOP_PREFIXES_H
+#define TASKS_TOP_PREFIXES_H
 
-#include "consul/top/tally.h"
+#include "tasks/top/tally.h"
 
 /*
  * A key prefix that holds more than this percentage of all bytes always appears in the result. Either it has its own

@@ -1,5 +1,5 @@
 /*
- * consul/top/raft_files.h - measures Raft's files on the servers' volumes, and reads the snapshots that Raft keeps
+ * tasks/top/raft_files.h - measures Raft's files on the servers' volumes, and reads the snapshots that Raft keeps
  * there.
  *
  * The files are read by exec, without any request to Consul. If a server's container is not running or may be about to
@@ -7,15 +7,15 @@
  * The image needs sh, df, du and cat.
  *
  * The required RBAC permissions are listed in consul/agent/pod_command.h and, for temporary pods, in
- * consul/backup/temporary_pod.h.
+ * tasks/backup/storage/temporary_pod.h.
  *
  * Source: hashicorp/raft, file_snapshot.go (raft/snapshots/TERM-INDEX-MILLISECONDS/ contains meta.json and state.bin).
  */
-#ifndef CONSUL_TOP_RAFT_FILES_H
-#define CONSUL_TOP_RAFT_FILES_H
+#ifndef TASKS_TOP_RAFT_FILES_H
+#define TASKS_TOP_RAFT_FILES_H
 
-#include "consul/backup/temporary_pod.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/storage/temporary_pod.h"
+#include "tasks/backup/snapshot/save.h"
 
 /* This struct describes a snapshot that Raft has saved on a volume. */
 struct raft_snapshot {

@@ -1,12 +1,12 @@
 /*
- * consul/top/reads.h - counts the HTTP reads in the agents' debug logs. This module sends no requests.
+ * tasks/top/reads.h - counts the HTTP reads in the agents' debug logs. This module sends no requests.
  * Query strings and the IDs of tokens, sessions and prepared queries are discarded, because they can grant access.
  */
-#ifndef CONSUL_TOP_READS_H
-#define CONSUL_TOP_READS_H
+#ifndef TASKS_TOP_READS_H
+#define TASKS_TOP_READS_H
 
-#include "consul/top/sender_list.h"
-#include "consul/top/tally.h"
+#include "tasks/top/sender_list.h"
+#include "tasks/top/tally.h"
 
 /* Initialize this struct to zero. */
 struct reads {

@@ -1,8 +1,8 @@
-/* consul/top/remedy.h - decides which data of a snapshot needs a remedy, and says what to do about it. Pure. */
-#ifndef CONSUL_TOP_REMEDY_H
-#define CONSUL_TOP_REMEDY_H
+/* tasks/top/remedy.h - decides which data of a snapshot needs a remedy, and says what to do about it. Pure. */
+#ifndef TASKS_TOP_REMEDY_H
+#define TASKS_TOP_REMEDY_H
 
-#include "consul/top/space.h"
+#include "tasks/top/space.h"
 
 /* Returns the kind that is largest, or has grown most. Returns -1 if even that kind is too small to need a remedy. */
 int space_dominant_kind(const struct space *space);

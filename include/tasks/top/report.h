@@ -1,11 +1,11 @@
-/* consul/top/report.h - the result of `top`, how it is collected from a cluster, and its JSON form. */
-#ifndef CONSUL_TOP_REPORT_H
-#define CONSUL_TOP_REPORT_H
+/* tasks/top/report.h - the result of `top`, how it is collected from a cluster, and its JSON form. */
+#ifndef TASKS_TOP_REPORT_H
+#define TASKS_TOP_REPORT_H
 
-#include "consul/top/cpu.h"
-#include "consul/top/raft_files.h"
-#include "consul/top/space.h"
-#include "consul/top/writes.h"
+#include "tasks/top/cpu.h"
+#include "tasks/top/raft_files.h"
+#include "tasks/top/space.h"
+#include "tasks/top/writes.h"
 
 #define TOP_GAP_UNPARSED                                                                                               \
 	"the last part of the snapshot: it is damaged or has an unknown encoding, so it counts as unknown records"

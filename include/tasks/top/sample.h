@@ -1,16 +1,16 @@
 /*
- * consul/top/sample.h - watches the servers and the client agents for a few seconds, and fills a struct writes.
+ * tasks/top/sample.h - watches the servers and the client agents for a few seconds, and fills a struct writes.
  *
  * All requests go through tunnels, and none of them reads keys. The agents' configured log level does not change.
  *
  * Required RBAC permissions: those in kube/stream/tunnel.h. Optional: list on pods in all namespaces. Required ACL
  * permissions: read on agents, nodes and services.
  */
-#ifndef CONSUL_TOP_SAMPLE_H
-#define CONSUL_TOP_SAMPLE_H
+#ifndef TASKS_TOP_SAMPLE_H
+#define TASKS_TOP_SAMPLE_H
 
 #include "consul/observe/cluster.h"
-#include "consul/top/writes.h"
+#include "tasks/top/writes.h"
 
 struct sample_request {
 	const struct server *server; /* the server to ask for the Raft index, metrics and catalog checks */

@@ -1,9 +1,9 @@
 /*
- * consul/top/sender_list.h - counts requests by sender, in bounded memory. This module sends no requests. All names are
+ * tasks/top/sender_list.h - counts requests by sender, in bounded memory. This module sends no requests. All names are
  * untrusted text.
  */
-#ifndef CONSUL_TOP_SENDER_LIST_H
-#define CONSUL_TOP_SENDER_LIST_H
+#ifndef TASKS_TOP_SENDER_LIST_H
+#define TASKS_TOP_SENDER_LIST_H
 
 #include <stdbool.h>
 #include <stddef.h>

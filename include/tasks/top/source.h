@@ -1,14 +1,14 @@
 /*
- * consul/top/source.h - chooses the snapshot that `top` analyzes. This module sends no requests.
+ * tasks/top/source.h - chooses the snapshot that `top` analyzes. This module sends no requests.
  *
  * Reading a snapshot that is already on a volume costs the server almost nothing. Taking a new snapshot needs memory
  * and disk space, and can crash a server that is short of either. Unless the user requests a new snapshot, one is taken
  * only on a follower or a single server, and only if that server has plenty of both.
  */
-#ifndef CONSUL_TOP_SOURCE_H
-#define CONSUL_TOP_SOURCE_H
+#ifndef TASKS_TOP_SOURCE_H
+#define TASKS_TOP_SOURCE_H
 
-#include "consul/top/raft_files.h"
+#include "tasks/top/raft_files.h"
 
 /*
  * Returns the Raft files of the server that has the newest snapshot among the servers other than the leader. If only

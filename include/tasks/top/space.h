@@ -1,5 +1,5 @@
 /*
- * consul/top/space.h - measures which data uses the space in a snapshot, from the records that the snapshot reader
+ * tasks/top/space.h - measures which data uses the space in a snapshot, from the records that the snapshot reader
  * delivers. This module sends no requests.
  *
  * Sizes are the sizes of the records in state.bin. Only names are kept. Values, check outputs and secrets are measured
@@ -8,11 +8,11 @@
  * Read a snapshot with space_visitor, and call space_end_snapshot. To compare it with an earlier snapshot, repeat both
  * steps for the earlier one. Then call space_rank.
  */
-#ifndef CONSUL_TOP_SPACE_H
-#define CONSUL_TOP_SPACE_H
+#ifndef TASKS_TOP_SPACE_H
+#define TASKS_TOP_SPACE_H
 
-#include "consul/snapshot/save.h"
-#include "consul/top/prefixes.h"
+#include "tasks/backup/snapshot/save.h"
+#include "tasks/top/prefixes.h"
 
 /* These additional kinds continue the numbering of enum snapshot_kind. */
 enum {

@@ -1,11 +1,11 @@
 /*
- * consul/top/tally.h - adds up counts and bytes by name, in bounded memory. This module sends no requests.
+ * tasks/top/tally.h - adds up counts and bytes by name, in bounded memory. This module sends no requests.
  *
  * A tally keeps at least the TALLY_KEPT names that have the most bytes. If there are more names, those with the fewest
  * bytes are dropped. A dropped name that appears again starts from zero.
  */
-#ifndef CONSUL_TOP_TALLY_H
-#define CONSUL_TOP_TALLY_H
+#ifndef TASKS_TOP_TALLY_H
+#define TASKS_TOP_TALLY_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,18 +1,18 @@
 /*
- * consul/top/writes.h - determines which clients are writing, from what the agents report during a sample. This module
+ * tasks/top/writes.h - determines which clients are writing, from what the agents report during a sample. This module
  * sends no requests.
  *
  * Consul does not record who sent a Raft entry. Therefore, the total comes from the Raft index, and the kinds of writes
  * come from a server's metrics. The keys and senders come from the agents' debug logs, which have a line for each HTTP
  * request. All names are untrusted text.
  */
-#ifndef CONSUL_TOP_WRITES_H
-#define CONSUL_TOP_WRITES_H
+#ifndef TASKS_TOP_WRITES_H
+#define TASKS_TOP_WRITES_H
 
 #include <cjson/cJSON.h>
 
-#include "consul/top/prefixes.h"
-#include "consul/top/reads.h"
+#include "tasks/top/prefixes.h"
+#include "tasks/top/reads.h"
 #include "util/str.h"
 
 /* Consul aggregates its metrics over intervals of this length, and reports the most recent complete interval. */

@@ -1,8 +1,8 @@
-/* consul/uninstall/execute.h - carries out the plan of `uninstall`. The function blocks. */
-#ifndef CONSUL_UNINSTALL_EXECUTE_H
-#define CONSUL_UNINSTALL_EXECUTE_H
+/* tasks/uninstall/execute.h - carries out the plan of `uninstall`. The function blocks. */
+#ifndef TASKS_UNINSTALL_EXECUTE_H
+#define TASKS_UNINSTALL_EXECUTE_H
 
-#include "consul/uninstall/plan.h"
+#include "tasks/uninstall/plan.h"
 
 /* The executor accesses the cluster and the user only through these operations. The simulation has its own. */
 struct uninstall_ops {

@@ -1,12 +1,12 @@
 /*
- * consul/uninstall/ops_kube.h - implements struct uninstall_ops with Kubernetes. The operations block until
+ * tasks/uninstall/ops_kube.h - implements struct uninstall_ops with Kubernetes. The operations block until
  * cluster->deadline_ms.
  */
-#ifndef CONSUL_UNINSTALL_OPS_KUBE_H
-#define CONSUL_UNINSTALL_OPS_KUBE_H
+#ifndef TASKS_UNINSTALL_OPS_KUBE_H
+#define TASKS_UNINSTALL_OPS_KUBE_H
 
 #include "consul/run/progress.h"
-#include "consul/uninstall/execute.h"
+#include "tasks/uninstall/execute.h"
 
 struct uninstall_kube {
 	struct consul_cluster *cluster;

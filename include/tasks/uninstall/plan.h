@@ -1,12 +1,12 @@
 /*
- * consul/uninstall/plan.h - decides which objects of a cluster `uninstall` deletes, and which objects it keeps. The
+ * tasks/uninstall/plan.h - decides which objects of a cluster `uninstall` deletes, and which objects it keeps. The
  * functions send no requests.
  *
  * The caller lists each of uninstall_kinds, passes the lists to uninstall_plan_add in that order, and then calls
  * uninstall_plan_check.
  */
-#ifndef CONSUL_UNINSTALL_PLAN_H
-#define CONSUL_UNINSTALL_PLAN_H
+#ifndef TASKS_UNINSTALL_PLAN_H
+#define TASKS_UNINSTALL_PLAN_H
 
 #include "consul/model/inventory/machines.h"
 #include "consul/plan/promise.h"

@@ -1,9 +1,9 @@
-/* consul/uninstall/read.h - reads what the plan of `uninstall` needs. The functions block until cluster->deadline_ms. */
-#ifndef CONSUL_UNINSTALL_READ_H
-#define CONSUL_UNINSTALL_READ_H
+/* tasks/uninstall/read.h - reads what the plan of `uninstall` needs. The functions block until cluster->deadline_ms. */
+#ifndef TASKS_UNINSTALL_READ_H
+#define TASKS_UNINSTALL_READ_H
 
 #include "consul/observe/cluster.h"
-#include "consul/uninstall/plan.h"
+#include "tasks/uninstall/plan.h"
 
 /* Returns true if the error from listing this kind can be treated as an empty list. */
 bool uninstall_may_fail(const struct uninstall_kind *kind, const struct err *err);

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/common/connect.h"
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "consul/health/assess.h"
 #include "consul/model/app/reference.h"
 #include "consul/plan/plan.h"

@@ -1,5 +1,5 @@
 /* Implements `kubectl consul client list`, which shows the clients that the plugin has set up. */
-#include "consul/clients/list_json.h"
+#include "tasks/clients/list_json.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"

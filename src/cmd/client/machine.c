@@ -8,7 +8,7 @@
 #include "consul/observe/inventory/helm_release.h"
 #include "consul/observe/inventory/inventory.h"
 #include "consul/security/machine_token.h"
-#include "consul/clients/machine_directory.h"
+#include "tasks/clients/machine_directory.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"

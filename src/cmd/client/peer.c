@@ -2,7 +2,7 @@
 #include "cmd/common/change.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
-#include "consul/clients/peer_run.h"
+#include "tasks/clients/peer_run.h"
 #include "run.h"
 #include "util/format.h"
 

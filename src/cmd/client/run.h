@@ -14,8 +14,8 @@
 #include "cmd/common/change.h"
 #include "cmd/common/key_files.h"
 #include "consul/agent/acl_rights.h"
-#include "consul/clients/access.h"
-#include "consul/clients/secret_texts.h"
+#include "tasks/clients/access.h"
+#include "tasks/clients/secret_texts.h"
 
 enum client_through { THROUGH_AUTO, THROUGH_AGENT, THROUGH_SERVERS };
 

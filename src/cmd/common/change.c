@@ -12,8 +12,8 @@
 #include "cmd/common/examine.h"
 #include "cmd/screen/health.h"
 #include "consul/history/collect.h"
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/advice/advice.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/advice/advice.h"
 #include "consul/observe/catalog/applications.h"
 #include "consul/plan/preview.h"
 #include "consul/plan/promotion.h"
@@ -714,7 +714,7 @@ static int approve_and_run(struct change_run *run, struct err *err)
 }
 
 /*
- * Updates the ConfigMap that records the cluster's definition (consul/deploy/read/record_configmap.h) with the new
+ * Updates the ConfigMap that records the cluster's definition (consul/definition/record_configmap.h) with the new
  * size. Errors are ignored, because a user who can scale might not have permission to write the ConfigMap. `uninstall`
  * and the next `deploy` also update it.
  */

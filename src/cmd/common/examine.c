@@ -1,7 +1,7 @@
 #include "cmd/common/examine.h"
 
 #include "cmd/screen/health.h"
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "consul/health/machine_symptoms.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/owners/producers.h"

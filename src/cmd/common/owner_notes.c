@@ -1,7 +1,7 @@
 #include "cmd/common/owner_notes.h"
 
 #include "cmd/common/connect.h"
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"

@@ -7,7 +7,7 @@
 #include "consul/health/assess.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/run/poller.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "util/clock.h"
 
 /* save_from_leader waits this long for a leader to be elected. */

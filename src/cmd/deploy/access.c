@@ -3,7 +3,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/screen/deploy.h"
-#include "consul/clients/declared.h"
+#include "tasks/clients/declared.h"
 #include "consul/run/poller.h"
 
 /* After the earlier stages, an election can delay the plan. New agents may first have to pull their image. */

@@ -1,4 +1,4 @@
-/* access.h - shows and applies the clients that the values file declares (consul/clients/declared.h). */
+/* access.h - shows and applies the clients that the values file declares (tasks/clients/declared.h). */
 #ifndef CMD_DEPLOY_ACCESS_H
 #define CMD_DEPLOY_ACCESS_H
 

@@ -1,6 +1,6 @@
 #include "apply.h"
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/errors/permission_error.h"

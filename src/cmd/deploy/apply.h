@@ -20,7 +20,7 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Writes the record ConfigMap (consul/deploy/read/record_configmap.h) for each StatefulSet in run->sets. A failure only
+ * Writes the record ConfigMap (consul/definition/record_configmap.h) for each StatefulSet in run->sets. A failure only
  * causes a warning, unless is_required is true or the run was interrupted.
  */
 int deploy_record(struct deploy_run *run, bool is_required, struct err *err) __attribute__((warn_unused_result));

@@ -2,10 +2,10 @@
 
 #include "apply.h"
 #include "cmd/common/live_progress.h"
-#include "consul/clients/manifests.h"
+#include "tasks/clients/manifests.h"
 #include "consul/model/labels.h"
 #include "consul/observe/tls/issuer.h"
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 #include "consul/run/poller.h"
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"

@@ -2,7 +2,7 @@
 #ifndef CMD_DEPLOY_CHECK_H
 #define CMD_DEPLOY_CHECK_H
 
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "run.h"
 
 /*
@@ -22,7 +22,7 @@ void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
 int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. Before that, adds the run's
+ * Runs the checks in tasks/deploy/preflight/preflight.h, unless --skip-preflight is set. Before that, adds the run's
  * namespace and cluster name and the details from `upgrade` to `request`. If the checks find problems, prints them and
  * fails with ERR_REFUSED. With --preflight, prints all results.
  *

@@ -1,7 +1,7 @@
 #include "exposure.h"
 
 #include "apply.h"
-#include "consul/deploy/want/exposure.h"
+#include "tasks/deploy/want/exposure.h"
 #include "consul/manifest/ui_service.h"
 #include "kube/rest/batch.h"
 

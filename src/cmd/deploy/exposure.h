@@ -1,6 +1,6 @@
 /*
  * This module sends the requests and prints the output for a deploy that makes the cluster reachable from outside
- * Kubernetes. The logic is in consul/deploy/want/exposure.h.
+ * Kubernetes. The logic is in tasks/deploy/want/exposure.h.
  */
 #ifndef CMD_DEPLOY_EXPOSURE_H
 #define CMD_DEPLOY_EXPOSURE_H

@@ -2,12 +2,12 @@
  * This file implements `deploy -f`, which applies the user's own objects. Unlike other deploys, it has no stages,
  * because Kubernetes, not the plugin, replaces the servers.
  */
-#include "consul/deploy/files.h"
+#include "tasks/deploy/files.h"
 
 #include "apply.h"
 #include "check.h"
 #include "cmd/common/confirm.h"
-#include "consul/deploy/read/cluster.h"
+#include "tasks/deploy/read/cluster.h"
 #include "consul/manifest/diff.h"
 #include "consul/model/stored_format.h"
 #include "diff.h"

@@ -7,9 +7,9 @@
 #include "apply.h"
 #include "certificate.h"
 #include "clients.h"
-#include "consul/backup/schedule.h"
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/deploy/want/open_access.h"
+#include "tasks/backup/schedule/schedule.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/want/open_access.h"
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
 #include "gossip_key.h"
@@ -50,7 +50,7 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
  * first sync. Then takes the Lease, unless the run only shows changes.
  *
  * The keys must have existed if a server has started, or if the record ConfigMap
- * (consul/deploy/read/record_configmap.h) exists, because the plugin writes that ConfigMap after it creates the keys.
+ * (consul/definition/record_configmap.h) exists, because the plugin writes that ConfigMap after it creates the keys.
  * In both cases, a missing key has been lost.
  */
 static int find_servers(struct deploy_run *run, struct err *err)

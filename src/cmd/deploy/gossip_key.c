@@ -2,7 +2,7 @@
 
 #include "apply.h"
 #include "cmd/common/live_progress.h"
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 #include "consul/run/state_annotations.h"
 
 /* After their restarts, the servers can need more than two minutes to find each other in the WAN pool. */

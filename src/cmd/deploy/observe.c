@@ -6,7 +6,7 @@
 #include "consul/model/errors/permission_error.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/registration_files.h"
-#include "consul/startcheck/gossip_key.h"
+#include "consul/observe/start/gossip_key.h"
 #include "schedule.h"
 
 static int read_cluster(void *context, const struct deploy_request *request, struct deploy_existing *ret,

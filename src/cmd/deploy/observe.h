@@ -1,4 +1,4 @@
-/* This module implements the operations in struct deploy_ops (consul/deploy/execute.h) that read the cluster. */
+/* This module implements the operations in struct deploy_ops (tasks/deploy/execute.h) that read the cluster. */
 #ifndef CMD_DEPLOY_OBSERVE_H
 #define CMD_DEPLOY_OBSERVE_H
 

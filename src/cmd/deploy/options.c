@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "cmd/common/snapshot_first.h"
-#include "consul/deploy/files.h"
+#include "tasks/deploy/files.h"
 #include "consul/model/tokens/declaration.h"
 #include "util/file.h"
 

@@ -1,6 +1,6 @@
 #include "rollback.h"
 
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 
 /* Returns when the plugin last changed the StatefulSet according to Kubernetes, or 0. */
 static int64_t last_applied_at(const cJSON *set)

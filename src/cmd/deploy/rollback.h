@@ -2,7 +2,7 @@
 #ifndef CMD_DEPLOY_ROLLBACK_H
 #define CMD_DEPLOY_ROLLBACK_H
 
-#include "consul/deploy/execute.h"
+#include "tasks/deploy/execute.h"
 #include "run.h"
 
 /* If the run is a rollback, prints what it undoes. Only the first call prints anything. */

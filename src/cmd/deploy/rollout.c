@@ -2,8 +2,8 @@
 
 #include "apply.h"
 #include "cmd/common/change.h"
-#include "consul/deploy/read/last_run.h"
-#include "consul/deploy/restore_template.h"
+#include "tasks/deploy/read/last_run.h"
+#include "tasks/deploy/restore_template.h"
 #include "consul/run/poller.h"
 #include "migration.h"
 #include "new_ca.h"

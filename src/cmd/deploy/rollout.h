@@ -1,5 +1,5 @@
 /*
- * These functions implement the operations in struct deploy_ops (consul/deploy/execute.h) that replace, add and remove
+ * These functions implement the operations in struct deploy_ops (tasks/deploy/execute.h) that replace, add and remove
  * servers. Their context argument is the struct deploy_run.
  */
 #ifndef CMD_DEPLOY_ROLLOUT_H

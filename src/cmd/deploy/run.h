@@ -4,7 +4,7 @@
 
 #include "cmd/common/connect.h"
 #include "cmd/deploy.h"
-#include "consul/deploy/execute.h"
+#include "tasks/deploy/execute.h"
 #include "consul/model/tokens/declaration.h"
 #include "util/clock.h"
 

@@ -3,12 +3,12 @@
 #include <zlib.h>
 
 #include "apply.h"
-#include "consul/backup/claim.h"
-#include "consul/backup/hand_edits.h"
-#include "consul/deploy/read/last_run.h"
+#include "tasks/backup/storage/claim.h"
+#include "tasks/backup/schedule/hand_edits.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/migrations.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 
 /*
  * Returns whether this key of the values file has a value that means "not set", such as an empty string. schedule_read

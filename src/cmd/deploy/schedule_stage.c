@@ -1,7 +1,7 @@
 #include "schedule_stage.h"
 
 #include "cmd/common/choose_server.h"
-#include "consul/backup/claim.h"
+#include "tasks/backup/storage/claim.h"
 #include "consul/manifest/merge.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"

@@ -1,8 +1,8 @@
 #include "servers.h"
 
 #include "cmd/common/live_progress.h"
-#include "consul/clients/rotation_ops.h"
-#include "consul/deploy/want/open_access.h"
+#include "tasks/rotate/token_ops_kube.h"
+#include "tasks/deploy/want/open_access.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
 

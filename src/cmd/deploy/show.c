@@ -5,7 +5,7 @@
 #include "check.h"
 #include "clients.h"
 #include "cmd/screen/deploy.h"
-#include "consul/deploy/want/open_access.h"
+#include "tasks/deploy/want/open_access.h"
 #include "diff.h"
 #include "modes.h"
 #include "observe.h"

@@ -1,6 +1,6 @@
 /*
  * This file runs the stages of a deploy on Kubernetes. It implements the operations in struct deploy_ops
- * (consul/deploy/execute.h) that observe.c and rollout.c do not implement.
+ * (tasks/deploy/execute.h) that observe.c and rollout.c do not implement.
  */
 #include "access.h"
 #include "apply.h"
@@ -13,7 +13,7 @@
 #include "cmd/common/owner_notes.h"
 #include "cmd/common/resume.h"
 #include "cmd/screen/deploy.h"
-#include "consul/deploy/read/claim_retention.h"
+#include "consul/definition/claim_retention.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/state_annotations.h"
 #include "consul/security/acl.h"

@@ -1,7 +1,7 @@
 #include "validate.h"
 
 #include "cmd/common/live_progress.h"
-#include "consul/deploy/validate.h"
+#include "tasks/deploy/validate.h"
 
 /* Pulling an image may take minutes. */
 #define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)

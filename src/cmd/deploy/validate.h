@@ -1,5 +1,5 @@
 /*
- * This module runs Consul to validate new settings and images before the servers use them (consul/deploy/validate.h).
+ * This module runs Consul to validate new settings and images before the servers use them (tasks/deploy/validate.h).
  */
 #ifndef CMD_DEPLOY_VALIDATE_H
 #define CMD_DEPLOY_VALIDATE_H

@@ -1,5 +1,5 @@
 /* This file implements --show-values, which prints the values of a cluster as a file for --values. */
-#include "consul/clients/declared.h"
+#include "tasks/clients/declared.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "modes.h"

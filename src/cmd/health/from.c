@@ -3,7 +3,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/examine.h"
 #include "cmd/screen/app.h"
-#include "consul/discovery/all_namespaces.h"
+#include "consul/observe/discovery/all_namespaces.h"
 #include "consul/observe/app.h"
 #include "util/json.h"
 

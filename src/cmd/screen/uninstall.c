@@ -1,7 +1,7 @@
 #include "cmd/screen/uninstall.h"
 
 #include "cmd/cmd.h"
-#include "consul/deploy/read/claim_retention.h"
+#include "consul/definition/claim_retention.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/plan/datacenters.h"
 #include "util/format.h"

@@ -1,5 +1,5 @@
 /* Implements `kubectl consul snapshot fetch`, which copies a scheduled snapshot from the PVC or the remote. */
-#include "consul/backup/choice.h"
+#include "tasks/backup/storage/choice.h"
 #include "file.h"
 #include "listing.h"
 #include "util/clock.h"

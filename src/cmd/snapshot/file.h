@@ -3,7 +3,7 @@
 #define CMD_SNAPSHOT_FILE_H
 
 #include "cmd/cmd.h"
-#include "consul/snapshot/reader.h"
+#include "tasks/backup/snapshot/reader.h"
 #include "util/buf.h"
 #include "util/err.h"
 

@@ -3,7 +3,7 @@
  * no cluster.
  */
 #include "cmd/common/connect.h"
-#include "consul/snapshot/key_lookup.h"
+#include "tasks/backup/snapshot/key_lookup.h"
 #include "source.h"
 #include "util/format.h"
 

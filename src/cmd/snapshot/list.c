@@ -1,8 +1,8 @@
 /* Implements `kubectl consul snapshot list`, which lists the snapshots in the PVC and the remote of a schedule. */
 #include <inttypes.h>
 
-#include "consul/backup/choice.h"
-#include "consul/snapshot/key_lookup.h"
+#include "tasks/backup/storage/choice.h"
+#include "tasks/backup/snapshot/key_lookup.h"
 #include "list_key.h"
 #include "listing.h"
 #include "util/clock.h"

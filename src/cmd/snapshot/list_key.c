@@ -1,6 +1,6 @@
 #include "list_key.h"
 
-#include "consul/backup/choice.h"
+#include "tasks/backup/storage/choice.h"
 #include "listing.h"
 #include "util/clock.h"
 #include "util/format.h"

@@ -3,7 +3,7 @@
 #define CMD_SNAPSHOT_LIST_KEY_H
 
 #include "cmd/cmd.h"
-#include "consul/backup/key_history.h"
+#include "tasks/backup/restore/key_history.h"
 
 /* Prints a row for each snapshot and undo copy. */
 void list_key_print(const struct cmd_context *context, const struct key_history *history, bool is_wide);

@@ -1,7 +1,7 @@
 #include "listing.h"
 
 #include "cmd/common/connect.h"
-#include "consul/backup/remote_name.h"
+#include "tasks/backup/storage/remote_name.h"
 #include "util/json.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)

@@ -3,7 +3,7 @@
 #define CMD_SNAPSHOT_LISTING_H
 
 #include "cmd/schedule.h"
-#include "consul/backup/places.h"
+#include "tasks/backup/storage/places.h"
 
 #define LISTING_OPTIONS(type_)                                                                                          \
 	OPTION(type_, from.path, OPTION_STRING, "from", .value_name = "REMOTE",                                        \

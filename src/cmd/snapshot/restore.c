@@ -1,6 +1,6 @@
 /*
  * Implements `kubectl consul snapshot restore`. The command shows what the snapshot would replace, asks for
- * confirmation, and runs the steps of consul/backup/restore_run.h.
+ * confirmation, and runs the steps of tasks/backup/restore/run.h.
  */
 #include "restore.h"
 

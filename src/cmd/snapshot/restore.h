@@ -6,7 +6,7 @@
 #define CMD_SNAPSHOT_RESTORE_H
 
 #include "cmd/common/change.h"
-#include "consul/backup/restore_run.h"
+#include "tasks/backup/restore/run.h"
 #include "source.h"
 
 struct restore_options {

@@ -1,6 +1,6 @@
 /* Implements `snapshot schedule --now`, which starts a job of the schedule and waits for its result. */
-#include "consul/backup/choice.h"
-#include "consul/backup/job.h"
+#include "tasks/backup/storage/choice.h"
+#include "tasks/backup/schedule/job.h"
 #include "consul/run/poller.h"
 #include "listing.h"
 #include "util/clock.h"

@@ -8,7 +8,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/schedule.h"
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/observe/cronjob.h"
 #include "consul/run/state_annotations.h"
 #include "consul/security/acl.h"

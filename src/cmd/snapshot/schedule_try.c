@@ -4,7 +4,7 @@
  */
 #include "cmd/schedule.h"
 #include "consul/model/redact.h"
-#include "consul/backup/temporary_pod.h"
+#include "tasks/backup/storage/temporary_pod.h"
 
 /* This is the timeout for each test pod. It includes the time to pull the image. */
 #define TRY_MS ((int64_t)5 * 60 * 1000)

@@ -6,8 +6,8 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/resume.h"
-#include "consul/backup/choice.h"
-#include "consul/backup/restore_plan.h"
+#include "tasks/backup/storage/choice.h"
+#include "tasks/backup/restore/plan.h"
 #include "listing.h"
 #include "util/clock.h"
 

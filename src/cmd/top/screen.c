@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "consul/top/remedy.h"
-#include "consul/top/source.h"
+#include "tasks/top/remedy.h"
+#include "tasks/top/source.h"
 #include "util/format.h"
 
 enum {

@@ -3,7 +3,7 @@
 #define CMD_TOP_SCREEN_H
 
 #include "cmd/cmd.h"
-#include "consul/top/report.h"
+#include "tasks/top/report.h"
 #include "util/table.h"
 
 /* A column of names is never shortened to less than this width. */

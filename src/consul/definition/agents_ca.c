@@ -1,4 +1,4 @@
-#include "consul/deploy/read/agents_ca.h"
+#include "consul/definition/agents_ca.h"
 
 #include "consul/manifest/values.h"
 #include "consul/model/tls/lifetime.h"

@@ -1,4 +1,4 @@
-#include "consul/deploy/read/claim_retention.h"
+#include "consul/definition/claim_retention.h"
 
 #include "consul/model/labels.h"
 #include "consul/observe/cluster.h"

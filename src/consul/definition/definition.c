@@ -2,7 +2,7 @@
  * This file handles the cluster settings that have a command-line option. It reads their current values from the
  * cluster, and computes the values that they will have after the deploy.
  */
-#include "consul/deploy/read/definition.h"
+#include "consul/definition/definition.h"
 
 #include "consul/manifest/values.h"
 #include "consul/model/user.h"

@@ -1,9 +1,9 @@
 /* This file reads the existing objects of a cluster before a deploy. */
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 
 #include <stdlib.h>
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"

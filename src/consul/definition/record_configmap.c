@@ -1,6 +1,6 @@
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 
-#include "consul/deploy/read/claim_retention.h"
+#include "consul/definition/claim_retention.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "consul/model/stored_format.h"

@@ -1,4 +1,4 @@
-#include "consul/deploy/read/source.h"
+#include "consul/definition/source.h"
 
 #include "kube/rest/batch.h"
 #include "util/mem.h"

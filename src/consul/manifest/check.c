@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/diagnostics.h"
 #include "consul/model/parse.h"

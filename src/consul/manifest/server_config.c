@@ -7,7 +7,7 @@
 #include "consul/manifest/manifest.h"
 
 #include "consul/manifest/host_ports.h"
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"

@@ -1,4 +1,4 @@
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 
 #include <regex.h>
 #include <string.h>

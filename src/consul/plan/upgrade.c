@@ -1,10 +1,10 @@
-#include "consul/deploy/plan/upgrade.h"
+#include "consul/plan/upgrade.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/deploy/want/upgrade_path.h"
-#include "consul/manifest/image_reference.h"
+#include "consul/plan/upgrade_path.h"
+#include "consul/model/image_reference.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/settings/data_volume.h"
 #include "util/format.h"

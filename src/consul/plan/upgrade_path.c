@@ -1,10 +1,10 @@
-#include "consul/deploy/want/upgrade_path.h"
+#include "consul/plan/upgrade_path.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -1,8 +1,8 @@
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/journal/lineage.h"
-#include "consul/recover/recovery.h"
+#include "tasks/recover/recovery.h"
 #include "util/mem.h"
 
 /* Replaces the finding's command with a lookup, and records why. hint may be NULL. */

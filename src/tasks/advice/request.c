@@ -1,13 +1,13 @@
 /* This file asks the planner of each recommended command whether it accepts the observed state. */
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 
-#include "consul/deploy/plan/upgrade.h"
+#include "consul/plan/upgrade.h"
 #include "consul/model/damage.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/plan.h"
 #include "consul/plan/request.h"
-#include "consul/rotation/plan.h"
-#include "consul/rotation/token_plan.h"
+#include "tasks/rotate/plan.h"
+#include "tasks/rotate/token_plan.h"
 
 /* The remaining checks of a rotation need the Secrets, which `health` does not read. */
 static int check_rotation(const struct cluster_state *state, enum requested_change kind, struct err *err)

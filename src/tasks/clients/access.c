@@ -1,4 +1,4 @@
-#include "consul/clients/access.h"
+#include "tasks/clients/access.h"
 
 #include "access_run.h"
 #include "consul/model/tokens/losses.h"

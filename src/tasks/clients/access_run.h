@@ -2,7 +2,7 @@
 #ifndef CONSUL_CLIENTS_ACCESS_RUN_H
 #define CONSUL_CLIENTS_ACCESS_RUN_H
 
-#include "consul/clients/access.h"
+#include "tasks/clients/access.h"
 #include "consul/run/token_changes.h"
 
 /* Says where the token of one plan goes. The caller frees `token` with free_secret. */

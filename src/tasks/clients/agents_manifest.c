@@ -1,4 +1,4 @@
-#include "consul/clients/agents_manifest.h"
+#include "tasks/clients/agents_manifest.h"
 
 #include "consul/manifest/clients.h"
 #include "consul/manifest/network_policy.h"

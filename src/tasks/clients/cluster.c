@@ -1,4 +1,4 @@
-#include "consul/clients/cluster.h"
+#include "tasks/clients/cluster.h"
 
 #include "consul/manifest/user_config.h"
 

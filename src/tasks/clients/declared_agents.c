@@ -4,7 +4,7 @@
  */
 #include "declared_parts.h"
 
-#include "consul/clients/manifests.h"
+#include "tasks/clients/manifests.h"
 #include "consul/manifest/clients.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"

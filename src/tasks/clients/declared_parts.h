@@ -9,8 +9,8 @@
 #define CONSUL_CLIENTS_DECLARED_PARTS_H
 
 #include "access_run.h"
-#include "consul/clients/declared.h"
-#include "consul/clients/secret_texts.h"
+#include "tasks/clients/declared.h"
+#include "tasks/clients/secret_texts.h"
 
 struct declared_agents {
 	struct apply_list objects; /* Empty unless the agents are declared, and the servers exist. */

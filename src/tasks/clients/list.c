@@ -1,4 +1,4 @@
-#include "consul/clients/list.h"
+#include "tasks/clients/list.h"
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"

@@ -1,4 +1,4 @@
-#include "consul/clients/list_json.h"
+#include "tasks/clients/list_json.h"
 
 #include "consul/agent/acl_anonymous.h"
 #include "consul/model/tokens/permissions.h"

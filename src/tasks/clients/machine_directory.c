@@ -1,4 +1,4 @@
-#include "consul/clients/machine_directory.h"
+#include "tasks/clients/machine_directory.h"
 
 #include <errno.h>
 #include <sys/stat.h>

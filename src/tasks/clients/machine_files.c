@@ -1,9 +1,9 @@
-#include "consul/clients/machine_files.h"
+#include "tasks/clients/machine_files.h"
 
 #include <inttypes.h>
 
 #include "consul/agent/gossip_keys.h"
-#include "consul/deploy/read/agents_ca.h"
+#include "consul/definition/agents_ca.h"
 #include "consul/manifest/clients.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/values.h"

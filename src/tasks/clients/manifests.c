@@ -1,7 +1,7 @@
-#include "consul/clients/manifests.h"
+#include "tasks/clients/manifests.h"
 
 #include "consul/agent/gossip_backlog.h"
-#include "consul/deploy/read/agents_ca.h"
+#include "consul/definition/agents_ca.h"
 #include "consul/manifest/clients.h"
 #include "consul/model/owners/chart_secrets.h"
 #include "consul/model/owners/injector.h"

@@ -1,8 +1,8 @@
-/* peer_parts.h - the parts of peer_plan (consul/clients/peer_plan.h). Pure. */
+/* peer_parts.h - the parts of peer_plan (tasks/clients/peer_plan.h). Pure. */
 #ifndef CONSUL_CLIENTS_PEER_PARTS_H
 #define CONSUL_CLIENTS_PEER_PARTS_H
 
-#include "consul/clients/peer_plan.h"
+#include "tasks/clients/peer_plan.h"
 
 /* Returns a value from the peering's Meta, or NULL. `peering` may be NULL. */
 const char *peer_meta(const struct peer_side *side, const struct peering *peering, const char *key);

@@ -1,4 +1,4 @@
-#include "consul/clients/peer_run.h"
+#include "tasks/clients/peer_run.h"
 
 #include <inttypes.h>
 

@@ -1,4 +1,4 @@
-#include "consul/clients/record.h"
+#include "tasks/clients/record.h"
 
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"

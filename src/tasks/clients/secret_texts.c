@@ -1,4 +1,4 @@
-#include "consul/clients/secret_texts.h"
+#include "tasks/clients/secret_texts.h"
 
 #include <inttypes.h>
 

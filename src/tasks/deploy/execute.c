@@ -1,6 +1,6 @@
-#include "consul/deploy/execute.h"
+#include "tasks/deploy/execute.h"
 
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/run/poller.h"
 

@@ -1,6 +1,6 @@
 /* This file reads objects from files for `deploy -f`. */
 
-#include "consul/deploy/files.h"
+#include "tasks/deploy/files.h"
 
 #include <inttypes.h>
 

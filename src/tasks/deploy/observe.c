@@ -1,7 +1,7 @@
 /* This file collects the input for deploy_plan. The servers are observed only if a stage may depend on them. */
-#include "consul/deploy/execute.h"
+#include "tasks/deploy/execute.h"
 
-#include "consul/deploy/want/exposure.h"
+#include "tasks/deploy/want/exposure.h"
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
 

@@ -1,5 +1,5 @@
 /* This file builds the pod in which Consul validates a configuration, and runs the check in a server or in that pod. */
-#include "consul/deploy/validate.h"
+#include "tasks/deploy/validate.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
-#include "consul/deploy/wait.h"
+#include "tasks/deploy/wait.h"
 
 #include <stdlib.h>
 
-#include "consul/advice/advice.h"
-#include "consul/deploy/progress.h"
+#include "tasks/advice/advice.h"
+#include "tasks/deploy/progress.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
 #include "consul/plan/unblock.h"

@@ -2,7 +2,7 @@
  * This file decides which server may be crashed, and detects the events of a drill in an observed state. The loops are
  * in drill_run.c.
  */
-#include "consul/failover/drill.h"
+#include "tasks/failover/drill.h"
 
 #include <assert.h>
 #include <inttypes.h>

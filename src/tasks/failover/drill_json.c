@@ -1,4 +1,4 @@
-#include "consul/failover/drill_json.h"
+#include "tasks/failover/drill_json.h"
 
 #include "consul/health/output/json.h"
 #include "util/json.h"

@@ -1,5 +1,5 @@
-/* This file implements the two loops of consul/failover/drill.h, which run before and after the crash. */
-#include "consul/failover/drill.h"
+/* This file implements the two loops of tasks/failover/drill.h, which run before and after the crash. */
+#include "tasks/failover/drill.h"
 
 #include "consul/plan/start_guard.h"
 #include "consul/run/poller.h"

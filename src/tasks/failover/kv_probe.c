@@ -1,4 +1,4 @@
-#include "consul/failover/kv_probe.h"
+#include "tasks/failover/kv_probe.h"
 
 #include <inttypes.h>
 #include <string.h>

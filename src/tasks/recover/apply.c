@@ -1,4 +1,4 @@
-#include "consul/recover/apply.h"
+#include "tasks/recover/apply.h"
 
 #include <stdlib.h>
 

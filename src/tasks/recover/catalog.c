@@ -1,7 +1,7 @@
-#include "consul/recover/catalog.h"
+#include "tasks/recover/catalog.h"
 
 #include "consul/run/poller.h"
-#include "consul/snapshot/catalog_repair.h"
+#include "tasks/backup/restore/catalog_repair.h"
 #include "util/clock.h"
 #include "util/mem.h"
 

@@ -1,6 +1,6 @@
 /*
  * This file reconstructs the list of Raft peers for servers that reject the plugin's ACL token. See
- * recovery_take_status in include/consul/recover/recovery.h.
+ * recovery_take_status in include/tasks/recover/recovery.h.
  *
  * Without a token, a server reports only the addresses of its peers. The plugin gets the peers' IDs from the other
  * servers and from the data directories. If a peer matches no server, the plugin uses the peer's address as a

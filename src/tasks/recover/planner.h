@@ -1,5 +1,5 @@
 /*
- * consul/recover/planner.h - declarations shared by the files that implement consul/recover/recovery.h.
+ * tasks/recover/planner.h - declarations shared by the files that implement tasks/recover/recovery.h.
  *
  * The planner works in this order:
  * 1. It checks whether there are two clusters, and whether there is a leader (recovery.c).
@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "consul/recover/recovery.h"
+#include "tasks/recover/recovery.h"
 #include "util/buf.h"
 
 struct recovery_planner {

@@ -1,4 +1,4 @@
-#include "consul/recover/raft_copy.h"
+#include "tasks/recover/raft_copy.h"
 
 #include <errno.h>
 #include <inttypes.h>

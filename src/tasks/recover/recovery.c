@@ -1,5 +1,5 @@
 /* This file decides whether and how to recover. classify.c assigns the servers' roles. */
-#include "consul/recover/recovery.h"
+#include "tasks/recover/recovery.h"
 
 #include <inttypes.h>
 

@@ -1,9 +1,9 @@
-#include "consul/report/all_namespaces.h"
+#include "tasks/report/all_namespaces.h"
 
 #include <stdlib.h>
 
-#include "consul/advice/advice.h"
-#include "consul/discovery/all_namespaces.h"
+#include "tasks/advice/advice.h"
+#include "consul/observe/discovery/all_namespaces.h"
 #include "consul/health/output/json.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,5 +1,5 @@
 /* Stores the report's files, and writes them as a gzip-compressed POSIX ustar archive. */
-#include "consul/report/archive.h"
+#include "tasks/report/archive.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Collects the Kubernetes objects, the servers' responses and the logs for a report. */
-#include "consul/report/archive.h"
+#include "tasks/report/archive.h"
 
 #include <inttypes.h>
 

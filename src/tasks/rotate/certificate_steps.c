@@ -1,4 +1,4 @@
-#include "consul/rotation/certificate_steps.h"
+#include "tasks/rotate/certificate_steps.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 
 #include "consul/model/labels.h"
 #include "consul/observe/observe.h"

@@ -1,4 +1,4 @@
-#include "consul/rotation/gossip_steps.h"
+#include "tasks/rotate/gossip_steps.h"
 
 #include <inttypes.h>
 

@@ -1,4 +1,4 @@
-#include "consul/rotation/holders.h"
+#include "tasks/rotate/holders.h"
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"

@@ -2,7 +2,7 @@
 #ifndef CONSUL_ROTATION_LOOPS_H
 #define CONSUL_ROTATION_LOOPS_H
 
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 
 /* Fills observed->tls and observed->is_settled. `request` selects the Secrets. */
 int certificates_observe(const struct rotation_ops *ops, const struct renew_request *request,

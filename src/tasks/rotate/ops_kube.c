@@ -1,5 +1,5 @@
 /* This file implements the operations of a rotation on a real cluster. */
-#include "consul/rotation/ops.h"
+#include "tasks/rotate/ops.h"
 
 #include "consul/agent/gossip_backlog.h"
 #include "consul/agent/http.h"

@@ -1,4 +1,4 @@
-#include "consul/rotation/plan.h"
+#include "tasks/rotate/plan.h"
 
 #include <stdio.h>
 

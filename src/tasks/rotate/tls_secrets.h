@@ -15,8 +15,8 @@
 #ifndef CONSUL_ROTATION_TLS_SECRETS_H
 #define CONSUL_ROTATION_TLS_SECRETS_H
 
-#include "consul/rotation/certificate_steps.h"
-#include "consul/rotation/ops.h"
+#include "tasks/rotate/certificate_steps.h"
+#include "tasks/rotate/ops.h"
 
 struct tls_secrets {
 	const struct rotation_ops *ops;

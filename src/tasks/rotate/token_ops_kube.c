@@ -1,6 +1,6 @@
-#include "consul/clients/rotation_ops.h"
+#include "tasks/rotate/token_ops_kube.h"
 
-#include "consul/clients/record.h"
+#include "tasks/clients/record.h"
 #include "consul/model/labels.h"
 #include "consul/observe/observe.h"
 #include "consul/run/state_annotations.h"

@@ -1,4 +1,4 @@
-#include "consul/rotation/token_plan.h"
+#include "tasks/rotate/token_plan.h"
 
 #include <stdio.h>
 

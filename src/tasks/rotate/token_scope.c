@@ -1,10 +1,10 @@
-/* This file decides which holders `rotate tokens --only` selects (consul/rotation/holders.h). */
+/* This file decides which holders `rotate tokens --only` selects (tasks/rotate/holders.h). */
 #include <stdio.h>
 
 #include "consul/model/access.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/tls/encryption.h"
-#include "consul/rotation/holders.h"
+#include "tasks/rotate/holders.h"
 
 #define ALL_CLIENTS  "clients"
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-_."

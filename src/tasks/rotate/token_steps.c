@@ -1,5 +1,5 @@
-/* This file derives the next step of a rotation of the tokens (consul/rotation/token_plan.h). */
-#include "consul/rotation/token_plan.h"
+/* This file derives the next step of a rotation of the tokens (tasks/rotate/token_plan.h). */
+#include "tasks/rotate/token_plan.h"
 
 struct stepper {
 	const struct token_rotation_plan *plan;

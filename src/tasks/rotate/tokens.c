@@ -1,4 +1,4 @@
-#include "consul/rotation/tokens.h"
+#include "tasks/rotate/tokens.h"
 
 #include "consul/model/labels.h"
 #include "util/format.h"

@@ -1,11 +1,11 @@
 /* Collects the report of `top` from a cluster. */
-#include "consul/top/report.h"
+#include "tasks/top/report.h"
 
 #include "consul/agent/acl_rights.h"
 #include "consul/health/conditions.h"
 #include "consul/observe/diagnostics/diagnostics.h"
-#include "consul/top/sample.h"
-#include "consul/top/source.h"
+#include "tasks/top/sample.h"
+#include "tasks/top/source.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/loop.h"

@@ -1,4 +1,4 @@
-#include "consul/top/cpu.h"
+#include "tasks/top/cpu.h"
 
 #include <stdlib.h>
 

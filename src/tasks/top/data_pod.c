@@ -1,6 +1,6 @@
 #include "data_pod.h"
 
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 #include "consul/manifest/pod.h"
 #include "consul/model/settings/data_volume.h"
 #include "util/json.h"

@@ -2,7 +2,7 @@
 #ifndef CONSUL_TOP_DATA_POD_H
 #define CONSUL_TOP_DATA_POD_H
 
-#include "consul/backup/temporary_pod.h"
+#include "tasks/backup/storage/temporary_pod.h"
 
 /*
  * Starts the temporary pod. The caller must set pod->cluster first. The PVC is mounted at the same path as in the

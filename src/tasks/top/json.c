@@ -1,5 +1,5 @@
-/* Formats the report of `top` as JSON. src/consul/top/top.schema.json describes the fields. */
-#include "consul/top/report.h"
+/* Formats the report of `top` as JSON. src/tasks/top/top.schema.json describes the fields. */
+#include "tasks/top/report.h"
 
 #include "kube/objects/quota.h"
 #include "util/clock.h"

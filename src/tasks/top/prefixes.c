@@ -1,4 +1,4 @@
-#include "consul/top/prefixes.h"
+#include "tasks/top/prefixes.h"
 
 #include <ctype.h>
 #include <stdlib.h>

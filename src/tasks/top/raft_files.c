@@ -1,4 +1,4 @@
-#include "consul/top/raft_files.h"
+#include "tasks/top/raft_files.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "consul/top/reads.h"
+#include "tasks/top/reads.h"
 
 #include <string.h>
 

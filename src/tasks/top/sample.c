@@ -1,4 +1,4 @@
-#include "consul/top/sample.h"
+#include "tasks/top/sample.h"
 
 #include "consul/observe/inventory/inventory.h"
 #include "consul/observe/sampler.h"

@@ -1,4 +1,4 @@
-#include "consul/top/sender_list.h"
+#include "tasks/top/sender_list.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #define CONSUL_TOP_SENDERS_H
 
 #include "consul/observe/cluster.h"
-#include "consul/top/writes.h"
+#include "tasks/top/writes.h"
 
 /*
  * Sets the workload of each of the busiest senders, and ranks them again. Call writes_rank first. If pods cannot be

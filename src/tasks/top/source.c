@@ -1,4 +1,4 @@
-#include "consul/top/source.h"
+#include "tasks/top/source.h"
 
 #define MIB ((uint64_t)1024 * 1024)
 

@@ -1,4 +1,4 @@
-#include "consul/top/space.h"
+#include "tasks/top/space.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "consul/top/tally.h"
+#include "tasks/top/tally.h"
 
 #include <stdlib.h>
 #include <string.h>

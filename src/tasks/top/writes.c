@@ -1,4 +1,4 @@
-#include "consul/top/writes.h"
+#include "tasks/top/writes.h"
 
 #include <string.h>
 

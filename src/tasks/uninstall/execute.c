@@ -1,6 +1,6 @@
-#include "consul/uninstall/execute.h"
+#include "tasks/uninstall/execute.h"
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "util/mem.h"
 
 /* A user with an outdated RBAC role may not be allowed to write the record, so that is not an error. */

@@ -1,8 +1,8 @@
-#include "consul/uninstall/plan.h"
+#include "tasks/uninstall/plan.h"
 
-#include "consul/deploy/read/claim_retention.h"
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/clients/record.h"
+#include "consul/definition/claim_retention.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/clients/record.h"
 #include "consul/manifest/snapshot_pod.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"

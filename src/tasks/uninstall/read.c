@@ -1,4 +1,4 @@
-#include "consul/uninstall/read.h"
+#include "tasks/uninstall/read.h"
 
 #include "consul/model/inventory/collect.h"
 #include "consul/model/tls/client_copy.h"

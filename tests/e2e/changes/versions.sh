@@ -2,7 +2,7 @@
 # deploy of another Consul version on one server with data: an upgrade that is too far is refused with the next step, --force
 # does it, and nothing leads back. --via-versions takes a server from the oldest version to the newest. The
 # versions in between cannot be built here: those images have the newest Consul, changed to report another version. The
-# steps themselves are from Consul's documentation (include/consul/deploy/plan/upgrade.h).
+# steps themselves are from Consul's documentation (include/consul/plan/upgrade.h).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/../lib.sh"
 

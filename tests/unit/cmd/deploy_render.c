@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cmd/deploy/render.h"
-#include "unit/consul/deploy/keeping_server.h"
+#include "unit/tasks/deploy/keeping_server.h"
 #include "util/mem.h"
 
 static const struct deploy_request usual = { .namespace_name = "ns", .name = "consul", .now_s = 1700000000 };

@@ -1,4 +1,4 @@
-#include "consul/top/remedy.h"
+#include "tasks/top/remedy.h"
 
 #include <criterion/criterion.h>
 

@@ -4,7 +4,7 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "util/buf.h"
 #include "util/mem.h"
 

@@ -268,7 +268,7 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 
 /*
- * Like remedy_plugin, for a command whose planner can be asked (consul/advice/advice.h). The caller therefore does not
+ * Like remedy_plugin, for a command whose planner can be asked (tasks/advice/advice.h). The caller therefore does not
  * check the command's preconditions. A lookup that the finding already has becomes its fallback.
  */
 void remedy_request_with(const struct diagnosis *diagnosis, struct advice advice, struct finding *finding);

@@ -1,15 +1,15 @@
 /*
- * consul/discovery/all_namespaces.h - finds the Consul clusters in all namespaces that the user may read.
+ * consul/observe/discovery/all_namespaces.h - finds the Consul clusters in all namespaces that the user may read.
  *
  * The search lists the StatefulSets, Deployments and DaemonSets of the whole Kubernetes cluster. If the user lacks that
  * permission, it lists the StatefulSets of each namespace instead. Workloads that run servers are recognized by their
- * pod templates and labels (consul/discovery/statefulset.h), so no pods are read.
+ * pod templates and labels (consul/observe/discovery/statefulset.h), so no pods are read.
  *
  * RBAC: the user needs "list" on statefulsets in all namespaces, or "list" on namespaces and on the statefulsets of
  * some namespaces.
  */
-#ifndef CONSUL_DISCOVERY_ALL_NAMESPACES_H
-#define CONSUL_DISCOVERY_ALL_NAMESPACES_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_ALL_NAMESPACES_H
+#define CONSUL_OBSERVE_DISCOVERY_ALL_NAMESPACES_H
 
 #include <stdint.h>
 

@@ -1,10 +1,10 @@
 /*
- * consul/discovery/configmaps.h - reads the ConfigMaps that contain agent configuration, on demand.
+ * consul/observe/discovery/configmaps.h - reads the ConfigMaps that contain agent configuration, on demand.
  *
  * RBAC: the user needs "get" on configmaps. A ConfigMap that cannot be read is omitted, and is not requested again.
  */
-#ifndef CONSUL_DISCOVERY_CONFIGMAPS_H
-#define CONSUL_DISCOVERY_CONFIGMAPS_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_CONFIGMAPS_H
+#define CONSUL_OBSERVE_DISCOVERY_CONFIGMAPS_H
 
 #include <stdint.h>
 

@@ -1,18 +1,18 @@
 /*
- * consul/discovery/namespace.h - finds the Consul servers in a namespace that has no StatefulSet with the requested
- * name.
+ * consul/observe/discovery/namespace.h - finds the Consul servers in a namespace that has no StatefulSet with the
+ * requested name.
  *
- * The servers can be in another StatefulSet (consul/discovery/statefulset.h), or in a Deployment or DaemonSet
- * (consul/discovery/workload.h). The search blocks for one round trip to the API server, and for a second round trip if
- * it needs ConfigMaps.
+ * The servers can be in another StatefulSet (consul/observe/discovery/statefulset.h), or in a Deployment or DaemonSet
+ * (consul/observe/discovery/workload.h). The search blocks for one round trip to the API server, and for a second round
+ * trip if it needs ConfigMaps.
  */
-#ifndef CONSUL_DISCOVERY_NAMESPACE_H
-#define CONSUL_DISCOVERY_NAMESPACE_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_NAMESPACE_H
+#define CONSUL_OBSERVE_DISCOVERY_NAMESPACE_H
 
 #include <cjson/cJSON.h>
 
-#include "consul/discovery/configmaps.h"
-#include "consul/discovery/workload.h"
+#include "consul/observe/discovery/configmaps.h"
+#include "consul/observe/discovery/workload.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

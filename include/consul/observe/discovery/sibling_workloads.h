@@ -1,12 +1,12 @@
 /*
- * consul/discovery/sibling_workloads.h - finds other workloads in the namespace that run servers of the same Consul
- * cluster. Pure.
+ * consul/observe/discovery/sibling_workloads.h - finds other workloads in the namespace that run servers of the same
+ * Consul cluster. Pure.
  *
  * A cluster that spans several zones often has one StatefulSet for each zone. Its servers then list members and peers
  * that are not among the pods of the selected StatefulSet. observe.c looks for the other workloads only in that case.
  */
-#ifndef CONSUL_DISCOVERY_SIBLING_WORKLOADS_H
-#define CONSUL_DISCOVERY_SIBLING_WORKLOADS_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_SIBLING_WORKLOADS_H
+#define CONSUL_OBSERVE_DISCOVERY_SIBLING_WORKLOADS_H
 
 #include <stdbool.h>
 

@@ -1,11 +1,11 @@
 /*
- * consul/discovery/statefulset.h - finds the StatefulSet that runs the Consul servers. Pure.
+ * consul/observe/discovery/statefulset.h - finds the StatefulSet that runs the Consul servers. Pure.
  *
  * The StatefulSet is recognized by the command that its pods run, or by the labels that the Helm charts and older
  * example manifests use.
  */
-#ifndef CONSUL_DISCOVERY_STATEFULSET_H
-#define CONSUL_DISCOVERY_STATEFULSET_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_STATEFULSET_H
+#define CONSUL_OBSERVE_DISCOVERY_STATEFULSET_H
 
 #include <stdbool.h>
 

@@ -1,11 +1,12 @@
 /*
- * consul/discovery/workload.h - finds the Consul servers of a namespace if they are not in a single StatefulSet. Pure.
+ * consul/observe/discovery/workload.h - finds the Consul servers of a namespace if they are not in a single
+ * StatefulSet. Pure.
  *
  * The servers can be in a Deployment, in a DaemonSet, or in several StatefulSets that form one cluster. The search uses
  * the list of pods, because every user of the plugin has permission to list pods.
  */
-#ifndef CONSUL_DISCOVERY_WORKLOAD_H
-#define CONSUL_DISCOVERY_WORKLOAD_H
+#ifndef CONSUL_OBSERVE_DISCOVERY_WORKLOAD_H
+#define CONSUL_OBSERVE_DISCOVERY_WORKLOAD_H
 
 #include <stdbool.h>
 

@@ -1,9 +1,9 @@
 /*
- * consul/startcheck/network.h - checks whether NetworkPolicies would keep a restarted server from joining the others. The
- * functions send no requests.
+ * consul/observe/start/network.h - checks whether NetworkPolicies would keep a restarted server from joining the
+ * others. The functions send no requests.
  */
-#ifndef CONSUL_STARTCHECK_NETWORK_H
-#define CONSUL_STARTCHECK_NETWORK_H
+#ifndef CONSUL_OBSERVE_START_NETWORK_H
+#define CONSUL_OBSERVE_START_NETWORK_H
 
 #include "consul/model/cluster_state.h"
 #include "kube/apply/apply.h"

@@ -1,5 +1,5 @@
 /*
- * consul/startcheck/startcheck.h - finds problems that would prevent the next pod of a server from running
+ * consul/observe/start/startcheck.h - finds problems that would prevent the next pod of a server from running
  * (consul/model/start_blocker.h). The checks cover missing Secrets, ConfigMaps and ServiceAccounts, the namespace's
  * admission rules, ResourceQuotas and NetworkPolicies, the nodes, and TLS files with which the server would not become
  * a voter.
@@ -12,8 +12,8 @@
  * list on pods, and list on resourcequotas, networkpolicies and nodes. For servers that need host ports on additional
  * nodes, they also use list on the pods of all namespaces.
  */
-#ifndef CONSUL_STARTCHECK_STARTCHECK_H
-#define CONSUL_STARTCHECK_STARTCHECK_H
+#ifndef CONSUL_OBSERVE_START_STARTCHECK_H
+#define CONSUL_OBSERVE_START_STARTCHECK_H
 
 #include <stdint.h>
 

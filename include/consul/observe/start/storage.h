@@ -1,18 +1,18 @@
 /*
- * consul/startcheck/storage.h - checks whether the servers' volumes can be expanded, and whether Kubernetes can provide
- * new volumes.
+ * consul/observe/start/storage.h - checks whether the servers' volumes can be expanded, and whether Kubernetes can
+ * provide new volumes.
  *
  * The checks are based on the Kubernetes documentation of persistent volumes, and on the admission plugin
  * PersistentVolumeClaimResize.
  */
-#ifndef CONSUL_STARTCHECK_STORAGE_H
-#define CONSUL_STARTCHECK_STORAGE_H
+#ifndef CONSUL_OBSERVE_START_STORAGE_H
+#define CONSUL_OBSERVE_START_STORAGE_H
 
 #include <stdbool.h>
 
 #include "consul/model/cluster_state.h"
 #include "consul/observe/cluster.h"
-#include "consul/startcheck/startcheck.h"
+#include "consul/observe/start/startcheck.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -1,11 +1,11 @@
 /*
- * consul/backup/restore_access.h - reads who has access before a restore, and describes how the restore changes that.
+ * tasks/backup/restore/access.h - reads who has access before a restore, and describes how the restore changes that.
  * Functions with a `caller` parameter send requests and block.
  */
-#ifndef CONSUL_BACKUP_RESTORE_ACCESS_H
-#define CONSUL_BACKUP_RESTORE_ACCESS_H
+#ifndef TASKS_BACKUP_RESTORE_ACCESS_H
+#define TASKS_BACKUP_RESTORE_ACCESS_H
 
-#include "consul/backup/restore_acls.h"
+#include "tasks/backup/restore/acls.h"
 #include "consul/model/tokens/acl_changes.h"
 #include "consul/model/tokens/plan.h"
 #include "consul/security/acl_lists.h"

@@ -1,15 +1,15 @@
 /*
- * consul/backup/restore_acls.h - decides whose ACLs a cluster has after a restore. This module sends no requests.
+ * tasks/backup/restore/acls.h - decides whose ACLs a cluster has after a restore. This module sends no requests.
  *
  * By default, the cluster keeps its ACLs. The snapshot's ACLs are restored only on request, or if this installation has
  * provably lost all of them. A rebuild cannot be told from a copy to staging, so for other servers the user must choose.
  */
-#ifndef CONSUL_BACKUP_RESTORE_ACLS_H
-#define CONSUL_BACKUP_RESTORE_ACLS_H
+#ifndef TASKS_BACKUP_RESTORE_ACLS_H
+#define TASKS_BACKUP_RESTORE_ACLS_H
 
 #include "consul/model/cluster_state.h"
 #include "consul/model/tokens/acl_set.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 /* All pointers are borrowed, and the sets are sorted. */
 struct acl_facts {

@@ -1,12 +1,12 @@
 /*
- * consul/backup/restore_ca.h - gives the servers' current CA to the Secrets of `client app` and `client prometheus`
+ * tasks/backup/restore/ca.h - gives the servers' current CA to the Secrets of `client app` and `client prometheus`
  * after a restore.
  *
  * A snapshot does not contain that CA. However, `helm uninstall` deletes the CA of HashiCorp's chart, so the servers of
  * a reinstalled release have a new CA, while the applications' Secrets still have the previous one.
  */
-#ifndef CONSUL_BACKUP_RESTORE_CA_H
-#define CONSUL_BACKUP_RESTORE_CA_H
+#ifndef TASKS_BACKUP_RESTORE_CA_H
+#define TASKS_BACKUP_RESTORE_CA_H
 
 #include "consul/security/acl_token.h"
 

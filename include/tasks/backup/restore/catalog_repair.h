@@ -1,6 +1,6 @@
 /*
- * consul/snapshot/catalog_repair.h - makes the catalog's nodes agree with the live gossip members, after a restore or a
- * recovery.
+ * tasks/backup/restore/catalog_repair.h - makes the catalog's nodes agree with the live gossip members, after a restore
+ * or a recovery.
  *
  * An agent that has lost its data has a new node ID. Consul refuses to register it while the catalog has a healthy node
  * with the same name ("Node name consul-0 is reserved by node ...", observed with 1.14.11). Normally, the leader has
@@ -12,8 +12,8 @@
  *
  * This requires the RBAC permissions listed in consul/agent/http.h, and node:write.
  */
-#ifndef CONSUL_SNAPSHOT_CATALOG_REPAIR_H
-#define CONSUL_SNAPSHOT_CATALOG_REPAIR_H
+#ifndef TASKS_BACKUP_RESTORE_CATALOG_REPAIR_H
+#define TASKS_BACKUP_RESTORE_CATALOG_REPAIR_H
 
 #include <stdint.h>
 

@@ -1,17 +1,17 @@
 /*
- * consul/backup/restore_clients.h - checks and reports the effects of a restore on running clients: their tokens,
+ * tasks/backup/restore/clients.h - checks and reports the effects of a restore on running clients: their tokens,
  * logins, CAs and mesh certificates.
  *
  * Functions with a `caller` parameter send requests and block. Output lines that start with RESTART_COMMAND_INDENT must
  * not be wrapped.
  */
-#ifndef CONSUL_BACKUP_RESTORE_CLIENTS_H
-#define CONSUL_BACKUP_RESTORE_CLIENTS_H
+#ifndef TASKS_BACKUP_RESTORE_CLIENTS_H
+#define TASKS_BACKUP_RESTORE_CLIENTS_H
 
-#include "consul/backup/restore_ca.h"
+#include "tasks/backup/restore/ca.h"
 #include "consul/model/inventory/restarts.h"
 #include "consul/security/auth_methods.h"
-#include "consul/snapshot/mesh_ca.h"
+#include "tasks/backup/restore/mesh_ca.h"
 
 /* The struct must be zero-initialized. */
 struct restore_clients {

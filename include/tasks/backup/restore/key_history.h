@@ -1,14 +1,14 @@
 /*
- * consul/backup/key_history.h - finds the stored snapshots in which one key changed.
+ * tasks/backup/restore/key_history.h - finds the stored snapshots in which one key changed.
  *
  * Call key_history_init, key_history_read and key_history_compare, in this order. Each snapshot is streamed through the
  * temporary pod of `places` and verified. Only a SHA-256 sum of the value is kept, and nothing is written to disk.
  */
-#ifndef CONSUL_BACKUP_KEY_HISTORY_H
-#define CONSUL_BACKUP_KEY_HISTORY_H
+#ifndef TASKS_BACKUP_RESTORE_KEY_HISTORY_H
+#define TASKS_BACKUP_RESTORE_KEY_HISTORY_H
 
-#include "consul/backup/places.h"
-#include "consul/snapshot/keys.h"
+#include "tasks/backup/storage/places.h"
+#include "tasks/backup/restore/keys.h"
 
 /* Compares a snapshot with the previous readable snapshot of the same schedule. */
 enum key_change {

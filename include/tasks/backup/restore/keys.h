@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/keys.h - restores keys from a snapshot, which are selected by their names or prefixes.
+ * tasks/backup/restore/keys.h - restores keys from a snapshot, which are selected by their names or prefixes.
  *
  * The file is read twice, so that only key names and SHA-256 sums are held in memory. Read it with the visitor
  * keys_collect, call keys_compare, read it again with the visitor keys_write, and then call keys_flush. Each write is a
@@ -11,11 +11,11 @@
  * This requires the RBAC permissions listed in consul/agent/http.h, and the ACL permission key:write on the selected
  * keys. See the pages "kv" and "txn" in Consul's API documentation.
  */
-#ifndef CONSUL_SNAPSHOT_KEYS_H
-#define CONSUL_SNAPSHOT_KEYS_H
+#ifndef TASKS_BACKUP_RESTORE_KEYS_H
+#define TASKS_BACKUP_RESTORE_KEYS_H
 
 #include "consul/security/acl_token.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 enum key_status {
 	KEY_MISSING,

@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/mesh_ca.h - checks whether the service mesh works after a restore has replaced the mesh CA.
+ * tasks/backup/restore/mesh_ca.h - checks whether the service mesh works after a restore has replaced the mesh CA.
  *
  * Every agent caches the CA's roots and trust domain, and watches them with a blocking query. If the snapshot's CA has
  * a lower Raft index, a restore does not make that query return. Until the query times out after about ten minutes, the
@@ -12,11 +12,11 @@
  * The functions send requests and block. This behavior was observed with Consul 1.14.11. See Consul's
  * agent/consul/leader_connect_ca.go and state/connect_ca.go.
  */
-#ifndef CONSUL_SNAPSHOT_MESH_CA_H
-#define CONSUL_SNAPSHOT_MESH_CA_H
+#ifndef TASKS_BACKUP_RESTORE_MESH_CA_H
+#define TASKS_BACKUP_RESTORE_MESH_CA_H
 
 #include "consul/security/acl_token.h"
-#include "consul/snapshot/credentials.h"
+#include "tasks/backup/snapshot/credentials.h"
 
 struct mesh_ca {
 	bool is_enabled;

@@ -1,17 +1,17 @@
 /*
- * consul/backup/restore_peers.h - decides which peerings a cluster has after a restore, and describes what the restore does
- * to other datacenters. This module sends no requests.
+ * tasks/backup/restore/peers.h - decides which peerings a cluster has after a restore, and describes what the restore
+ * does to other datacenters. This module sends no requests.
  *
  * A restore changes the data, not who has access, so the cluster keeps its peerings. Consul itself would end a peering that
  * the snapshot lacks, on both sides and permanently. It would also let a copy of a cluster dial the original's peers. The
  * behavior that this module describes was observed with Consul 1.14.11.
  */
-#ifndef CONSUL_BACKUP_RESTORE_PEERS_H
-#define CONSUL_BACKUP_RESTORE_PEERS_H
+#ifndef TASKS_BACKUP_RESTORE_PEERS_H
+#define TASKS_BACKUP_RESTORE_PEERS_H
 
 #include "consul/model/cluster_state.h"
 #include "consul/plan/promise.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 enum peering_way {
 	PEERINGS_NONE,     /* The cluster has none, and gets none. The snapshot's exports are restored as data. */

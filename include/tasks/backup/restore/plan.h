@@ -1,19 +1,19 @@
 /*
- * consul/backup/restore_plan.h - decides whether a snapshot may replace all data, what happens to the ACLs, and how the
+ * tasks/backup/restore/plan.h - decides whether a snapshot may replace all data, what happens to the ACLs, and how the
  * restore can be undone. This module sends no requests.
  *
  * Every upload has a new undo copy (consul/plan/undo.h), because applications can write at any time. Once Consul has
  * confirmed an upload, a run with the same snapshot only finishes that restore.
  */
-#ifndef CONSUL_BACKUP_RESTORE_PLAN_H
-#define CONSUL_BACKUP_RESTORE_PLAN_H
+#ifndef TASKS_BACKUP_RESTORE_PLAN_H
+#define TASKS_BACKUP_RESTORE_PLAN_H
 
-#include "consul/backup/restore_acls.h"
-#include "consul/backup/restore_peers.h"
+#include "tasks/backup/restore/acls.h"
+#include "tasks/backup/restore/peers.h"
 #include "consul/model/tokens/acl_changes.h"
 #include "consul/plan/promise.h"
 #include "consul/plan/undo.h"
-#include "consul/snapshot/live_counts.h"
+#include "tasks/backup/snapshot/live_counts.h"
 
 struct restore_request {
 	const struct snapshot_info *snapshot;

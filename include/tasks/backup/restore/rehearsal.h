@@ -1,16 +1,16 @@
 /*
- * consul/backup/rehearsal.h - performs a test restore ("rehearsal"): restores a snapshot into a temporary server, and
- * counts the restored data.
+ * tasks/backup/restore/rehearsal.h - performs a test restore ("rehearsal"): restores a snapshot into a temporary
+ * server, and counts the restored data.
  *
  * The file is sent through a port-forward tunnel, as in a real restore. The data is counted by taking a snapshot of the
  * temporary server, so the same parser counts the original and the restored data, and the server needs no ACLs. This
- * requires the permissions listed in consul/backup/temporary_pod.h, and pods/portforward.
+ * requires the permissions listed in tasks/backup/storage/temporary_pod.h, and pods/portforward.
  */
-#ifndef CONSUL_BACKUP_REHEARSAL_H
-#define CONSUL_BACKUP_REHEARSAL_H
+#ifndef TASKS_BACKUP_RESTORE_REHEARSAL_H
+#define TASKS_BACKUP_RESTORE_REHEARSAL_H
 
-#include "consul/snapshot/save.h"
-#include "consul/backup/temporary_pod.h"
+#include "tasks/backup/snapshot/save.h"
+#include "tasks/backup/storage/temporary_pod.h"
 
 struct rehearsal {
 	char *version; /* The server's version, such as "Consul v1.14.11". Owned by this struct. */

@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/restore.h - replaces all data of a cluster with the data in a snapshot, like `consul snapshot
+ * tasks/backup/restore/restore.h - replaces all data of a cluster with the data in a snapshot, like `consul snapshot
  * restore`.
  *
  * The file is streamed through a tunnel to the leader, using PUT /v1/snapshot. Consul verifies the archive, and
@@ -7,23 +7,23 @@
  *
  * This requires the RBAC permissions listed in consul/agent/http.h, and an ACL management token.
  */
-#ifndef CONSUL_SNAPSHOT_RESTORE_H
-#define CONSUL_SNAPSHOT_RESTORE_H
+#ifndef TASKS_BACKUP_RESTORE_RESTORE_H
+#define TASKS_BACKUP_RESTORE_RESTORE_H
 
 #include <stdint.h>
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
 
 /*
- * Sends `size` bytes of the regular file `fd`, which must be a complete snapshot (see consul/snapshot/save.h). Blocks
- * until Consul has restored it, or until deadline_ms. Each chunk that is sent extends the deadline to idle_ms in the
- * future.
+ * Sends `size` bytes of the regular file `fd`, which must be a complete snapshot (see tasks/backup/snapshot/save.h).
+ * Blocks until Consul has restored it, or until deadline_ms. Each chunk that is sent extends the deadline to idle_ms in
+ * the future.
  *
  * Fails with ERR_FORBIDDEN without a management token. After a failure, *ret_in_doubt is true if Consul may have
  * replaced the data, or may still do so.

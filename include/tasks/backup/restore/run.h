@@ -1,5 +1,5 @@
 /*
- * consul/backup/restore_run.h - the steps of a restore that replaces all data. consul/backup/restore_plan.h decides, and
+ * tasks/backup/restore/run.h - the steps of a restore that replaces all data. tasks/backup/restore/plan.h decides, and
  * these functions read and change the cluster. They block, and the caller runs them in this order:
  *
  *     restore_run_plan, restore_run_describe    for the approval (consul/run/approval.h)
@@ -7,16 +7,16 @@
  *     restore_run_upload                        uploads nothing if the plan only finishes a restore
  *     restore_run_finish                        can be repeated
  *
- * The cluster gets its data and its ACLs in one upload (consul/snapshot/splice.h), so there is no moment at which it
- * accepts a revoked token or denies a current one. The current ACLs come from the undo copy.
+ * The cluster gets its data and its ACLs in one upload (tasks/backup/snapshot/splice.h), so there is no moment at which
+ * it accepts a revoked token or denies a current one. The current ACLs come from the undo copy.
  */
-#ifndef CONSUL_BACKUP_RESTORE_RUN_H
-#define CONSUL_BACKUP_RESTORE_RUN_H
+#ifndef TASKS_BACKUP_RESTORE_RUN_H
+#define TASKS_BACKUP_RESTORE_RUN_H
 
-#include "consul/backup/restore_access.h"
-#include "consul/backup/restore_clients.h"
-#include "consul/backup/restore_plan.h"
-#include "consul/backup/undo.h"
+#include "tasks/backup/restore/access.h"
+#include "tasks/backup/restore/clients.h"
+#include "tasks/backup/restore/plan.h"
+#include "tasks/backup/storage/undo.h"
 
 /* A restore fails if it makes no progress for this long, unless the user has set another limit. */
 #define RESTORE_TIMEOUT_MS ((int64_t)15 * 60 * 1000)

@@ -1,13 +1,14 @@
 /*
- * consul/backup/hand_edits.h - preserves the user's manual edits to the snapshot CronJob. This code sends no requests.
+ * tasks/backup/schedule/hand_edits.h - preserves the user's manual edits to the snapshot CronJob. This code sends no
+ * requests.
  *
  * Server-side apply normally preserves fields that users add. However, an edit is lost if the plugin sets the same
  * field, or if the edited container moves between initContainers and containers. The container that saves the snapshot
  * makes such a move when remote storage is added or removed, because it is an init container only in a schedule with
  * remote storage.
  */
-#ifndef CONSUL_BACKUP_HAND_EDITS_H
-#define CONSUL_BACKUP_HAND_EDITS_H
+#ifndef TASKS_BACKUP_SCHEDULE_HAND_EDITS_H
+#define TASKS_BACKUP_SCHEDULE_HAND_EDITS_H
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
-/* consul/backup/job.h - starts a job of the snapshot schedule, and reads its result. */
-#ifndef CONSUL_BACKUP_JOB_H
-#define CONSUL_BACKUP_JOB_H
+/* tasks/backup/schedule/job.h - starts a job of the snapshot schedule, and reads its result. */
+#ifndef TASKS_BACKUP_SCHEDULE_JOB_H
+#define TASKS_BACKUP_SCHEDULE_JOB_H
 
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 #include "consul/model/journal/stored.h"
 #include "consul/observe/cronjob.h"
 

@@ -1,12 +1,12 @@
 /*
- * consul/backup/job_access.h - determines how snapshot jobs connect to servers that `deploy` did not create. This code
- * sends no requests.
+ * tasks/backup/schedule/job_access.h - determines how snapshot jobs connect to servers that `deploy` did not create.
+ * This code sends no requests.
  *
  * The jobs mount the required keys directly from the servers' Secrets or ConfigMaps, so they automatically use a
  * renewed certificate.
  */
-#ifndef CONSUL_BACKUP_JOB_ACCESS_H
-#define CONSUL_BACKUP_JOB_ACCESS_H
+#ifndef TASKS_BACKUP_SCHEDULE_JOB_ACCESS_H
+#define TASKS_BACKUP_SCHEDULE_JOB_ACCESS_H
 
 #include "consul/model/cluster_state.h"
 

@@ -1,15 +1,16 @@
 /*
- * consul/backup/schedule.h - reads a cluster's snapshot schedule, and builds the objects for a new or changed schedule.
+ * tasks/backup/schedule/schedule.h - reads a cluster's snapshot schedule, and builds the objects for a new or changed
+ * schedule.
  */
-#ifndef CONSUL_BACKUP_SCHEDULE_H
-#define CONSUL_BACKUP_SCHEDULE_H
+#ifndef TASKS_BACKUP_SCHEDULE_SCHEDULE_H
+#define TASKS_BACKUP_SCHEDULE_SCHEDULE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "consul/manifest/cronjob.h"
 #include "consul/observe/cluster.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "kube/apply/apply.h"
 #include "kube/rest/resource.h"
 
@@ -58,7 +59,7 @@ bool schedule_is_removed(const cJSON *last);
 
 /*
  * Saves a copy of the CronJob in the ConfigMap NAME-snapshot, so that the snapshots can still be found and the schedule
- * can be recreated after `uninstall`. The copy includes the manual edits (consul/backup/hand_edits.h).
+ * can be recreated after `uninstall`. The copy includes the manual edits (tasks/backup/schedule/hand_edits.h).
  */
 int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));

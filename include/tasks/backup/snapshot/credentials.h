@@ -1,11 +1,11 @@
 /*
- * consul/snapshot/credentials.h - extracts the parts of a snapshot that determine whether running clients keep working
- * after a restore: the mesh CA, the ACLs and the peerings. This code sends no requests.
+ * tasks/backup/snapshot/credentials.h - extracts the parts of a snapshot that determine whether running clients keep
+ * working after a restore: the mesh CA, the ACLs and the peerings. This code sends no requests.
  *
  * The record formats of the CA come from Consul's agent/structs/connect_ca.go.
  */
-#ifndef CONSUL_SNAPSHOT_CREDENTIALS_H
-#define CONSUL_SNAPSHOT_CREDENTIALS_H
+#ifndef TASKS_BACKUP_SNAPSHOT_CREDENTIALS_H
+#define TASKS_BACKUP_SNAPSHOT_CREDENTIALS_H
 
 #include "consul/model/tokens/acl_set.h"
 #include "util/buf.h"

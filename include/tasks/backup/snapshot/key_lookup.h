@@ -1,8 +1,8 @@
-/* consul/snapshot/key_lookup.h - finds one key in a snapshot while the snapshot is read. Sends no requests. */
-#ifndef CONSUL_SNAPSHOT_KEY_LOOKUP_H
-#define CONSUL_SNAPSHOT_KEY_LOOKUP_H
+/* tasks/backup/snapshot/key_lookup.h - finds one key in a snapshot while the snapshot is read. Sends no requests. */
+#ifndef TASKS_BACKUP_SNAPSHOT_KEY_LOOKUP_H
+#define TASKS_BACKUP_SNAPSHOT_KEY_LOOKUP_H
 
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 /* Zero-initialize the struct, and set `name`. The results are valid only after key_lookup_finish has succeeded. */
 struct key_lookup {

@@ -1,18 +1,18 @@
 /*
- * consul/snapshot/live_counts.h - counts the data in a running cluster, using the lengths of the lists in Consul's API.
- * Key values are not read.
+ * tasks/backup/snapshot/live_counts.h - counts the data in a running cluster, using the lengths of the lists in
+ * Consul's API. Key values are not read.
  *
  * All lists are requested in parallel through one tunnel, and are counted as they arrive. This requires the RBAC
  * permissions listed in kube/stream/tunnel.h.
  */
-#ifndef CONSUL_SNAPSHOT_LIVE_COUNTS_H
-#define CONSUL_SNAPSHOT_LIVE_COUNTS_H
+#ifndef TASKS_BACKUP_SNAPSHOT_LIVE_COUNTS_H
+#define TASKS_BACKUP_SNAPSHOT_LIVE_COUNTS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "consul/model/journal/stored.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 struct live_counts {
 	bool known[SNAPSHOT_KINDS]; /* False if Consul's API cannot list this kind, or did not respond in time. */

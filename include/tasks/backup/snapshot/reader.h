@@ -1,15 +1,15 @@
 /*
- * consul/snapshot/reader.h - verifies a snapshot, and keeps it available for a restore.
+ * tasks/backup/snapshot/reader.h - verifies a snapshot, and keeps it available for a restore.
  *
  * A stream is copied to a temporary file without a name, which the system frees even if the plugin is killed.
  */
-#ifndef CONSUL_SNAPSHOT_READER_H
-#define CONSUL_SNAPSHOT_READER_H
+#ifndef TASKS_BACKUP_SNAPSHOT_READER_H
+#define TASKS_BACKUP_SNAPSHOT_READER_H
 
 #include <stdio.h>
 
 #include "consul/run/progress.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 /* Holds a snapshot that has been read and verified. Initialize it with SNAPSHOT_FILE_INIT. */
 struct snapshot_file {

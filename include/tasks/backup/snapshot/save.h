@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/save.h - saves a snapshot of Consul's data to a local file, like `consul snapshot save`. An
+ * tasks/backup/snapshot/save.h - saves a snapshot of Consul's data to a local file, like `consul snapshot save`. An
  * incomplete file is never left behind.
  *
  * The snapshot is streamed, and is never held in memory. Through a tunnel, the plugin requests GET /v1/snapshot.
@@ -9,8 +9,8 @@
  * The archive is a gzip-compressed tar file that contains meta.json, state.bin and SHA256SUMS. SHA256SUMS has the
  * checksums of the other two files, in the format of sha256sum. See Consul's snapshot/archive.go.
  */
-#ifndef CONSUL_SNAPSHOT_SAVE_H
-#define CONSUL_SNAPSHOT_SAVE_H
+#ifndef TASKS_BACKUP_SNAPSHOT_SAVE_H
+#define TASKS_BACKUP_SNAPSHOT_SAVE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@
 #include "consul/agent/pod_command.h"
 #include "consul/model/cluster_state.h"
 #include "consul/model/journal/lineage.h"
-#include "consul/snapshot/credentials.h"
+#include "tasks/backup/snapshot/credentials.h"
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
 #include "util/err.h"

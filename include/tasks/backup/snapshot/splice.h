@@ -1,6 +1,6 @@
 /*
- * consul/snapshot/splice.h - builds the archive that a restore uploads. It has the data of one snapshot, and the access
- * records that the caller supplies. This code sends no requests, except through the Lease check.
+ * tasks/backup/snapshot/splice.h - builds the archive that a restore uploads. It has the data of one snapshot, and the
+ * access records that the caller supplies. This code sends no requests, except through the Lease check.
  *
  * There are two steps, because little time may pass between reading the cluster's ACLs and the upload. splice_begin
  * copies and compresses the data, and splice_finish only appends the access records and verifies the result. Memory
@@ -10,11 +10,11 @@
  * with ERR_CONFIG if that file cannot be written, with ERR_INTERRUPTED when interrupt_fd becomes readable, and with the
  * error of the Lease check, which they call between chunks.
  */
-#ifndef CONSUL_SNAPSHOT_SPLICE_H
-#define CONSUL_SNAPSHOT_SPLICE_H
+#ifndef TASKS_BACKUP_SNAPSHOT_SPLICE_H
+#define TASKS_BACKUP_SNAPSHOT_SPLICE_H
 
 #include "consul/run/progress.h"
-#include "consul/snapshot/reader.h"
+#include "tasks/backup/snapshot/reader.h"
 #include "util/buf.h"
 
 enum splice_part {

@@ -1,12 +1,12 @@
 /*
- * consul/backup/choice.h - selects one of the listed snapshots. This module sends no requests.
+ * tasks/backup/storage/choice.h - selects one of the listed snapshots. This module sends no requests.
  *
  * The results point into places->list. If both locations have a snapshot, the result is the copy in the PVC.
  */
-#ifndef CONSUL_BACKUP_CHOICE_H
-#define CONSUL_BACKUP_CHOICE_H
+#ifndef TASKS_BACKUP_STORAGE_CHOICE_H
+#define TASKS_BACKUP_STORAGE_CHOICE_H
 
-#include "consul/backup/places.h"
+#include "tasks/backup/storage/places.h"
 
 /* Each member is optional. An empty filter matches the snapshots of the cluster's own schedule. */
 struct choice_filter {

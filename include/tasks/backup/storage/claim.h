@@ -1,8 +1,8 @@
-/* consul/backup/claim.h - checks, awaits and deletes the PVC NAME-snapshots. */
-#ifndef CONSUL_BACKUP_CLAIM_H
-#define CONSUL_BACKUP_CLAIM_H
+/* tasks/backup/storage/claim.h - checks, awaits and deletes the PVC NAME-snapshots. */
+#ifndef TASKS_BACKUP_STORAGE_CLAIM_H
+#define TASKS_BACKUP_STORAGE_CLAIM_H
 
-#include "consul/backup/places.h"
+#include "tasks/backup/storage/places.h"
 
 /*
  * Fails with ERR_REFUSED if the StorageClass of this new PVC is known not to create volumes. Such a PVC would stay

@@ -1,16 +1,16 @@
 /*
- * consul/backup/places.h - reads the locations ("places") where scheduled snapshots are stored.
+ * tasks/backup/storage/places.h - reads the locations ("places") where scheduled snapshots are stored.
  *
  * The locations are the PVC and the rclone remote of a schedule, or only a remote that the user specifies. Each
  * location is read through a temporary pod, so no Consul server is needed.
  */
-#ifndef CONSUL_BACKUP_PLACES_H
-#define CONSUL_BACKUP_PLACES_H
+#ifndef TASKS_BACKUP_STORAGE_PLACES_H
+#define TASKS_BACKUP_STORAGE_PLACES_H
 
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 #include "consul/model/journal/stored.h"
-#include "consul/backup/temporary_pod.h"
-#include "consul/snapshot/reader.h"
+#include "tasks/backup/storage/temporary_pod.h"
+#include "tasks/backup/snapshot/reader.h"
 
 /*
  * Holds the locations and the snapshots found in them. Zero-initialize the struct, and set `cluster` and timeout_ms.

@@ -1,6 +1,8 @@
-/* consul/backup/remote_name.h - validates an rclone remote that the user specifies. This code sends no requests. */
-#ifndef CONSUL_BACKUP_REMOTE_NAME_H
-#define CONSUL_BACKUP_REMOTE_NAME_H
+/*
+ * tasks/backup/storage/remote_name.h - validates an rclone remote that the user specifies. This code sends no requests.
+ */
+#ifndef TASKS_BACKUP_STORAGE_REMOTE_NAME_H
+#define TASKS_BACKUP_STORAGE_REMOTE_NAME_H
 
 #include "util/err.h"
 

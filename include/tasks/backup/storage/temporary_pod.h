@@ -1,6 +1,6 @@
 /*
- * consul/backup/temporary_pod.h - manages a pod that exists only while one plugin command runs, and calls the snapshot
- * scripts in that pod.
+ * tasks/backup/storage/temporary_pod.h - manages a pod that exists only while one plugin command runs, and calls the
+ * snapshot scripts in that pod.
  *
  * The plugin keeps an exec connection open for as long as it needs the pod. If the plugin is killed, the connection
  * closes and the pod exits. The pod normally belongs to a Job, and Kubernetes then deletes both. If the user is not
@@ -10,8 +10,8 @@
  * The user needs RBAC permission for pods/exec. To use a Job, the user also needs create and delete on jobs (batch),
  * and list on pods. To use a plain pod, the user needs create, get and delete on pods.
  */
-#ifndef CONSUL_BACKUP_TEMPORARY_POD_H
-#define CONSUL_BACKUP_TEMPORARY_POD_H
+#ifndef TASKS_BACKUP_STORAGE_TEMPORARY_POD_H
+#define TASKS_BACKUP_STORAGE_TEMPORARY_POD_H
 
 #include "consul/agent/pod_command.h"
 #include "consul/manifest/snapshot_pod.h"

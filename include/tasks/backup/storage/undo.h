@@ -1,14 +1,15 @@
 /*
- * consul/backup/undo.h - saves the cluster's current data beside its scheduled snapshots, so that a restore or an upgrade
- * can be undone. consul/plan/undo.h decides when to do that, and undo_surplus.h beside it which copies are removed.
+ * tasks/backup/storage/undo.h - saves the cluster's current data beside its scheduled snapshots, so that a restore or
+ * an upgrade can be undone. consul/plan/undo.h decides when to do that, and undo_surplus.h beside it which copies are
+ * removed.
  *
  * The copy goes to the schedule's PVC, or else to its remote. It passes through a temporary file without a name, so
  * nothing remains on the workstation. The jobs ignore copies, unless the PVC is full (judge_copies in store.sh).
  */
-#ifndef CONSUL_BACKUP_UNDO_H
-#define CONSUL_BACKUP_UNDO_H
+#ifndef TASKS_BACKUP_STORAGE_UNDO_H
+#define TASKS_BACKUP_STORAGE_UNDO_H
 
-#include "consul/backup/places.h"
+#include "tasks/backup/storage/places.h"
 #include "consul/plan/undo.h"
 #include "consul/plan/undo_surplus.h"
 #include "consul/run/progress.h"

@@ -1,15 +1,15 @@
 /*
- * consul/deploy/plan/plan.h - computes the ordered list of stages from the wanted cluster and the observed cluster. The
+ * tasks/deploy/plan/plan.h - computes the ordered list of stages from the wanted cluster and the observed cluster. The
  * functions send no requests.
  *
- * `diff`, --dry-run, the preflight checks, the confirmation and the run itself (consul/deploy/execute.h) all use this
+ * `diff`, --dry-run, the preflight checks, the confirmation and the run itself (tasks/deploy/execute.h) all use this
  * list. A stage that has taken effect is absent from the next plan, so an interrupted run continues where it stopped.
  */
-#ifndef CONSUL_DEPLOY_PLAN_H
-#define CONSUL_DEPLOY_PLAN_H
+#ifndef TASKS_DEPLOY_PLAN_PLAN_H
+#define TASKS_DEPLOY_PLAN_PLAN_H
 
-#include "consul/deploy/plan/upgrade.h"
-#include "consul/deploy/want/wanted.h"
+#include "consul/plan/upgrade.h"
+#include "tasks/deploy/want/wanted.h"
 #include "consul/plan/volumes.h"
 
 /* The stages run in this order. Each comment gives the reason for the position of its stage. */
@@ -185,7 +185,7 @@ struct deploy_plan {
 struct deploy_observed {
 	struct deploy_existing existing;
 	bool has_servers;             /* Whether the servers were observed. They are observed only if a stage may need them. */
-	/* Whether `servers` also contains the results of the `inspect` callback (consul/deploy/execute.h). */
+	/* Whether `servers` also contains the results of the `inspect` callback (tasks/deploy/execute.h). */
 	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
 	struct undo_storage storage;  /* Read only if deploy_may_need_storage returns true. */

@@ -1,5 +1,5 @@
 /*
- * consul/preflight/preflight.h - finds all problems of a deploy at once, before the first change.
+ * tasks/deploy/preflight/preflight.h - finds all problems of a deploy at once, before the first change.
  *
  * The checks change nothing. Their POST requests are access reviews or dry runs, which are not stored. If the user
  * lacks permission to read something, the result is "unknown", which is not a problem. If the cluster is only assumed
@@ -8,10 +8,10 @@
  *
  * The checks are based on these parts of the Kubernetes API reference: authorization.k8s.io/v1 SelfSubjectAccessReview,
  * authentication.k8s.io/v1 SelfSubjectReview (from 1.28), storage.k8s.io/v1 StorageClass, core/v1 Node, and dryRun=All
- * for core/v1 Pod. For image names, see consul/manifest/image_reference.h.
+ * for core/v1 Pod. For image names, see consul/model/image_reference.h.
  */
-#ifndef CONSUL_PREFLIGHT_H
-#define CONSUL_PREFLIGHT_H
+#ifndef TASKS_DEPLOY_PREFLIGHT_PREFLIGHT_H
+#define TASKS_DEPLOY_PREFLIGHT_PREFLIGHT_H
 
 #include <stdbool.h>
 #include <stddef.h>

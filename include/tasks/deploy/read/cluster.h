@@ -1,8 +1,8 @@
-/* consul/deploy/read/cluster.h - reads everything that a deploy depends on. This is the first step of a deploy. */
-#ifndef CONSUL_DEPLOY_READ_CLUSTER_H
-#define CONSUL_DEPLOY_READ_CLUSTER_H
+/* tasks/deploy/read/cluster.h - reads everything that a deploy depends on. This is the first step of a deploy. */
+#ifndef TASKS_DEPLOY_READ_CLUSTER_H
+#define TASKS_DEPLOY_READ_CLUSTER_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 
 /*
  * Reads everything that a deploy depends on. If the StatefulSet was deleted, ret->set is a reconstruction of it, with

@@ -1,5 +1,5 @@
 /*
- * consul/deploy/read/last_run.h - records on the StatefulSet which values the last run has replaced. Pure.
+ * tasks/deploy/read/last_run.h - records on the StatefulSet which values the last run has replaced. Pure.
  *
  * The "run values" of a StatefulSet are a JSON object with everything that a rollback restores: the members image, tls,
  * aclDefaultPolicy, mesh, metrics, licenseSecret, config (Consul's settings) and values (the stored values).
@@ -11,10 +11,10 @@
  *
  * The caller frees all returned JSON.
  */
-#ifndef CONSUL_DEPLOY_READ_LAST_RUN_H
-#define CONSUL_DEPLOY_READ_LAST_RUN_H
+#ifndef TASKS_DEPLOY_READ_LAST_RUN_H
+#define TASKS_DEPLOY_READ_LAST_RUN_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 #include "consul/model/unfinished.h"
 
 /*

@@ -1,11 +1,11 @@
 /*
- * consul/deploy/want/exposure.h - determines how a cluster is reachable from outside Kubernetes, either through the Service
- * NAME-client or through the Service and the Ingress NAME-ui. The functions send no requests.
+ * tasks/deploy/want/exposure.h - determines how a cluster is reachable from outside Kubernetes, either through the
+ * Service NAME-client or through the Service and the Ingress NAME-ui. The functions send no requests.
  */
-#ifndef CONSUL_DEPLOY_EXPOSURE_H
-#define CONSUL_DEPLOY_EXPOSURE_H
+#ifndef TASKS_DEPLOY_WANT_EXPOSURE_H
+#define TASKS_DEPLOY_WANT_EXPOSURE_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 #include "consul/model/cluster_state.h"
 
 /*

@@ -1,11 +1,11 @@
 /*
- * consul/deploy/want/open_access.h - decides what a deploy records about servers that accept writes without a token
+ * tasks/deploy/want/open_access.h - decides what a deploy records about servers that accept writes without a token
  * (consul/model/open_access.h), and when their gossip key must be replaced. Pure.
  */
-#ifndef CONSUL_DEPLOY_OPEN_ACCESS_H
-#define CONSUL_DEPLOY_OPEN_ACCESS_H
+#ifndef TASKS_DEPLOY_WANT_OPEN_ACCESS_H
+#define TASKS_DEPLOY_WANT_OPEN_ACCESS_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /* Returns whether the request asks for the mode `acls`, and the cluster has not recorded that choice yet. */
 bool deploy_makes_access_choice(const struct deploy_request *request, const struct deploy_existing *existing,

@@ -1,8 +1,8 @@
-/* consul/deploy/want/schedule.h - decides what a deploy does with the snapshot schedule. Pure. */
-#ifndef CONSUL_DEPLOY_WANT_SCHEDULE_H
-#define CONSUL_DEPLOY_WANT_SCHEDULE_H
+/* tasks/deploy/want/schedule.h - decides what a deploy does with the snapshot schedule. Pure. */
+#ifndef TASKS_DEPLOY_WANT_SCHEDULE_H
+#define TASKS_DEPLOY_WANT_SCHEDULE_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 
 enum schedule_action {
 	SCHEDULE_LEAVE,   /* There is no schedule of the plugin, or deploy cannot update it. */

@@ -1,15 +1,15 @@
 /*
- * consul/deploy/want/wanted.h - computes the wanted cluster, which is the set of objects after the last stage, from a
+ * tasks/deploy/want/wanted.h - computes the wanted cluster, which is the set of objects after the last stage, from a
  * request and the existing objects. The functions are pure, except that they generate random keys.
  *
  * Applying the objects never changes the number of servers, existing Secrets, bootstrap_expect, the datacenter or the
- * PVC template. consul/deploy/plan/plan.h has separate stages for the number of servers and for the volumes.
+ * PVC template. tasks/deploy/plan/plan.h has separate stages for the number of servers and for the volumes.
  */
-#ifndef CONSUL_DEPLOY_WANTED_H
-#define CONSUL_DEPLOY_WANTED_H
+#ifndef TASKS_DEPLOY_WANT_WANTED_H
+#define TASKS_DEPLOY_WANT_WANTED_H
 
-#include "consul/deploy/read/definition.h"
-#include "consul/deploy/want/schedule.h"
+#include "consul/definition/definition.h"
+#include "tasks/deploy/want/schedule.h"
 #include "consul/model/tls/early_expiry.h"
 #include "consul/model/tls/lifetime.h"
 #include "consul/plan/promise.h"
@@ -105,7 +105,7 @@ struct deploy_changeover {
 	bool agents_must_follow;
 };
 
-/* Summarizes the plan for the declared clients (consul/clients/declared.h). */
+/* Summarizes the plan for the declared clients (tasks/clients/declared.h). */
 struct deploy_access {
 	bool is_managed;   /* The values file or the record declares clients. */
 	bool is_complete;  /* Consul was read. */
@@ -160,7 +160,7 @@ struct deploy_wanted {
 	struct deploy_secrets secrets;
 };
 
-/* Returns whether the record of a paused run (consul/deploy/read/last_run.h) must stay as it is. */
+/* Returns whether the record of a paused run (tasks/deploy/read/last_run.h) must stay as it is. */
 static inline bool deploy_keeps_last_run(const struct deploy_wanted *wanted)
 {
 	return wanted->keeps_pause && !wanted->follows_pause;

@@ -476,7 +476,7 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 		return;
 	/*
 	 * With the PVC retention policy whenDeleted: Delete, Kubernetes can delete a PVC despite --cascade=orphan. See
-	 * consul/deploy/read/claim_retention.h.
+	 * consul/definition/claim_retention.h.
 	 */
 	if (diagnosis->state->set.owns_claims) {
 		finding_set_cause(finding,

@@ -9,7 +9,7 @@ meta_number() { read_meta "$1" | grep -oE "\"$2\":[0-9]+" | sed -n '1s/.*://p'; 
 
 # Reads meta.json or the output of `consul snapshot inspect`, and prints the snapshot's Unix time, or nothing. The time
 # comes from the Raft snapshot ID, TERM-INDEX-MILLISECONDS. All commands show this time as "saved"
-# (consul/snapshot/verify.c).
+# (tasks/backup/snapshot/verify.c).
 time_in_id() { grep -oE 'ID[": ]+[0-9]+-[0-9]+-[0-9]{4,}' | sed -n '1s/.*-\([0-9]*\)[0-9][0-9][0-9]$/\1/p'; }
 
 saved_time() { # FILE

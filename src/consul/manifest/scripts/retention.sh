@@ -10,7 +10,7 @@
 #   spare    The snapshot is within the retention limits.
 #   surplus  The snapshot is beyond all retention limits.
 # A REASON that starts with "over-limit" describes a loss that is not held because MAX_HOLDS other losses are held.
-# MAX_HOLDS is a number or "all". For RELEASED, see schedule_release_until in consul/backup/schedule.h.
+# MAX_HOLDS is a number or "all". For RELEASED, see schedule_release_until in tasks/backup/schedule/schedule.h.
 # For RESTORED, see schedule_note_restore there.
 #
 # NEW is the name of the job's own snapshot. PENDING means that NEW does not fit into the PVC. The output is then "PRICE

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# These functions control the lifetime of a temporary pod (consul/backup/temporary_pod.h). The pod exits when the
+# These functions control the lifetime of a temporary pod (tasks/backup/storage/temporary_pod.h). The pod exits when the
 # plugin's connection to it closes.
 
 # This is the container's main command. It polls the process that runs `hold`, because that process can be killed

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# These functions store and remove the undo copies that `snapshot restore` saves (consul/backup/undo.h). The plugin runs
+# These functions store and remove the undo copies that `snapshot restore` saves (tasks/backup/storage/undo.h). The plugin runs
 # them in a temporary pod. Standard input never ends, so the size of a copy is an argument.
 
 receive_copy() { # FILE BYTES

@@ -67,7 +67,7 @@ static bool applies(enum once_kind kind, const struct cluster_state *state, cons
 		return is_primary(self);
 	case ONCE_MESH_CA:
 		return json_bool_at(self->loaded, "ConnectEnabled", false);
-	case ONCE_GOSSIP_KEY: /* consul/startcheck/gossip_key.h compares the key of servers from `deploy`. */
+	case ONCE_GOSSIP_KEY: /* consul/observe/start/gossip_key.h compares the key of servers from `deploy`. */
 		return self->gossip_encrypted && !statefulset_is_ours(&state->set);
 	case ONCE_MANAGEMENT_TOKEN:
 		return self->acls_enabled == 1 && is_primary(self);

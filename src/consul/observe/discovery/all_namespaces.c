@@ -1,6 +1,6 @@
-#include "consul/discovery/all_namespaces.h"
+#include "consul/observe/discovery/all_namespaces.h"
 
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,4 +1,4 @@
-#include "consul/discovery/configmaps.h"
+#include "consul/observe/discovery/configmaps.h"
 
 #include "kube/rest/batch.h"
 #include "util/mem.h"

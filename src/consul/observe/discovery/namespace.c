@@ -1,6 +1,6 @@
-#include "consul/discovery/namespace.h"
+#include "consul/observe/discovery/namespace.h"
 
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 

@@ -1,9 +1,9 @@
-#include "consul/discovery/sibling_workloads.h"
+#include "consul/observe/discovery/sibling_workloads.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "consul/model/settings/agent_settings.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,4 +1,4 @@
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 
 #include <string.h>
 

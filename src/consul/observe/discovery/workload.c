@@ -1,8 +1,8 @@
-#include "consul/discovery/workload.h"
+#include "consul/observe/discovery/workload.h"
 
 #include <stdlib.h>
 
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "consul/model/settings/agent_settings.h"
 #include "consul/model/labels.h"
 #include "util/json.h"

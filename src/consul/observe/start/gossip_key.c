@@ -1,4 +1,4 @@
-#include "consul/startcheck/gossip_key.h"
+#include "consul/observe/start/gossip_key.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "consul/startcheck/network.h"
+#include "consul/observe/start/network.h"
 
 #include "consul/model/labels.h"
 #include "consul/model/traffic.h"

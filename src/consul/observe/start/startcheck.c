@@ -1,4 +1,4 @@
-#include "consul/startcheck/startcheck.h"
+#include "consul/observe/start/startcheck.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -8,8 +8,8 @@
 #include "consul/observe/tls/certificates.h"
 #include "consul/observe/observe.h"
 #include "consul/observe/template/pod_references.h"
-#include "consul/startcheck/network.h"
-#include "consul/startcheck/storage.h"
+#include "consul/observe/start/network.h"
+#include "consul/observe/start/storage.h"
 #include "kube/objects/dry_run_pod.h"
 #include "kube/objects/host_ports.h"
 #include "kube/objects/quota.h"

@@ -1,4 +1,4 @@
-#include "consul/startcheck/storage.h"
+#include "consul/observe/start/storage.h"
 
 #include <inttypes.h>
 #include <string.h>

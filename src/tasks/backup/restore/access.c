@@ -1,6 +1,6 @@
-#include "consul/backup/restore_access.h"
+#include "tasks/backup/restore/access.h"
 
-#include "consul/clients/access.h"
+#include "tasks/clients/access.h"
 #include "consul/model/tokens/acl_merge.h"
 #include "consul/model/tokens/own_tokens.h"
 #include "consul/run/poller.h"

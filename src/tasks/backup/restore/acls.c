@@ -1,4 +1,4 @@
-#include "consul/backup/restore_acls.h"
+#include "tasks/backup/restore/acls.h"
 
 #include "consul/model/journal/stored.h"
 

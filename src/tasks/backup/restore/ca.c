@@ -1,4 +1,4 @@
-#include "consul/backup/restore_ca.h"
+#include "tasks/backup/restore/ca.h"
 
 #include "consul/model/inventory/ca_holders.h"
 #include "consul/model/inventory/restarts.h"

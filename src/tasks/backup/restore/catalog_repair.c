@@ -1,4 +1,4 @@
-#include "consul/snapshot/catalog_repair.h"
+#include "tasks/backup/restore/catalog_repair.h"
 
 #include "consul/agent/http.h"
 #include "consul/model/node_addresses.h"

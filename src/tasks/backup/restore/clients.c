@@ -1,6 +1,6 @@
-#include "consul/backup/restore_clients.h"
+#include "tasks/backup/restore/clients.h"
 
-#include "consul/backup/restore_peers.h"
+#include "tasks/backup/restore/peers.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/tokens/record.h"
 #include "consul/observe/inventory/token_holders.h"

@@ -1,8 +1,8 @@
-#include "consul/backup/key_history.h"
+#include "tasks/backup/restore/key_history.h"
 
 #include <openssl/sha.h>
 
-#include "consul/snapshot/key_lookup.h"
+#include "tasks/backup/snapshot/key_lookup.h"
 
 /* ----------------------------------------------------------------------------------------- listing */
 

@@ -1,4 +1,4 @@
-#include "consul/snapshot/keys.h"
+#include "tasks/backup/restore/keys.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include <openssl/sha.h>
 
 #include "consul/agent/http.h"
-#include "consul/snapshot/key_lookup.h"
+#include "tasks/backup/snapshot/key_lookup.h"
 #include "util/base64.h"
 #include "util/clock.h"
 #include "util/json_stream.h"

@@ -1,4 +1,4 @@
-#include "consul/snapshot/lost_services.h"
+#include "tasks/backup/restore/lost_services.h"
 
 #include "consul/agent/http.h"
 #include "util/format.h"

@@ -1,4 +1,4 @@
-#include "consul/snapshot/mesh_ca.h"
+#include "tasks/backup/restore/mesh_ca.h"
 
 #include <inttypes.h>
 

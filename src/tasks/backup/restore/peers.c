@@ -1,4 +1,4 @@
-#include "consul/backup/restore_peers.h"
+#include "tasks/backup/restore/peers.h"
 
 #include "consul/model/inventory/restarts.h"
 #include "consul/model/journal/stored.h"

@@ -1,4 +1,4 @@
-#include "consul/backup/restore_plan.h"
+#include "tasks/backup/restore/plan.h"
 
 #include <inttypes.h>
 

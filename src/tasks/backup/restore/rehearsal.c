@@ -1,7 +1,7 @@
-#include "consul/backup/rehearsal.h"
+#include "tasks/backup/restore/rehearsal.h"
 
 #include "consul/model/redact.h"
-#include "consul/snapshot/restore.h"
+#include "tasks/backup/restore/restore.h"
 #include "util/clock.h"
 
 #define EXPLAIN_MS ((int64_t)30 * 1000)

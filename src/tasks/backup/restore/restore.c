@@ -1,4 +1,4 @@
-#include "consul/snapshot/restore.h"
+#include "tasks/backup/restore/restore.h"
 
 #include "consul/agent/http.h"
 #include "consul/run/poller.h"

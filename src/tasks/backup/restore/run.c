@@ -1,14 +1,14 @@
-#include "consul/backup/restore_run.h"
+#include "tasks/backup/restore/run.h"
 
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 #include "consul/model/journal/leftover.h"
 #include "consul/plan/unblock.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/security/acl.h"
 #include "consul/security/owner_token.h"
-#include "consul/snapshot/catalog_repair.h"
-#include "consul/snapshot/lost_services.h"
-#include "consul/snapshot/restore.h"
+#include "tasks/backup/restore/catalog_repair.h"
+#include "tasks/backup/restore/lost_services.h"
+#include "tasks/backup/restore/restore.h"
 #include "util/clock.h"
 
 #define WANTS                                                                                                          \

@@ -2,14 +2,14 @@
  * Implements restore_run_upload. Writes between the undo copy and the upload are lost, so everything that is slow
  * happens before the copy or after the upload.
  */
-#include "consul/backup/restore_run.h"
+#include "tasks/backup/restore/run.h"
 
 #include <inttypes.h>
 
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/run/reconcile.h"
-#include "consul/snapshot/restore.h"
-#include "consul/snapshot/splice.h"
+#include "tasks/backup/restore/restore.h"
+#include "tasks/backup/snapshot/splice.h"
 #include "util/clock.h"
 
 /* The copy is taken at most this many times. In the last attempt, logins and logouts are no reason to stop. */

@@ -1,4 +1,4 @@
-#include "consul/backup/hand_edits.h"
+#include "tasks/backup/schedule/hand_edits.h"
 
 #include "consul/manifest/merge.h"
 #include "consul/manifest/settings.h"

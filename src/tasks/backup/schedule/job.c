@@ -1,4 +1,4 @@
-#include "consul/backup/job.h"
+#include "tasks/backup/schedule/job.h"
 
 #include "consul/model/inventory/events.h"
 #include "kube/rest/patch.h"

@@ -1,4 +1,4 @@
-#include "consul/backup/job_access.h"
+#include "tasks/backup/schedule/job_access.h"
 
 #include <inttypes.h>
 

@@ -1,8 +1,8 @@
-#include "consul/backup/schedule.h"
+#include "tasks/backup/schedule/schedule.h"
 
 #include <inttypes.h>
 
-#include "consul/backup/hand_edits.h"
+#include "tasks/backup/schedule/hand_edits.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/journal/stored.h"
 #include "consul/manifest/snapshot_resources.h"

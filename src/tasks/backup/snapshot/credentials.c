@@ -1,6 +1,6 @@
-#include "consul/snapshot/credentials.h"
+#include "tasks/backup/snapshot/credentials.h"
 
-#include "consul/snapshot/splice.h"
+#include "tasks/backup/snapshot/splice.h"
 
 enum { TYPE_CA_ROOT = 13, TYPE_CA_CONFIG = 15, PEERING_NAME_TAG = 0x12 };
 

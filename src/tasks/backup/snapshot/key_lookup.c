@@ -1,4 +1,4 @@
-#include "consul/snapshot/key_lookup.h"
+#include "tasks/backup/snapshot/key_lookup.h"
 
 const char *key_name_of(const char *argument)
 {

@@ -1,4 +1,4 @@
-#include "consul/snapshot/live_counts.h"
+#include "tasks/backup/snapshot/live_counts.h"
 
 #include "consul/agent/http.h"
 #include "util/json.h"

@@ -1,4 +1,4 @@
-#include "consul/snapshot/reader.h"
+#include "tasks/backup/snapshot/reader.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 /* Downloads a snapshot through a tunnel or through exec, and writes it to a file or a sink. */
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 #include <inttypes.h>
 #include <string.h>

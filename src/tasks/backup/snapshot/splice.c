@@ -3,7 +3,7 @@
  * Only its tar header and its end then depend on the appended records. Consul refuses any padding after the two blocks
  * that end the archive.
  */
-#include "consul/snapshot/splice.h"
+#include "tasks/backup/snapshot/splice.h"
 
 #include <inttypes.h>
 #include <string.h>

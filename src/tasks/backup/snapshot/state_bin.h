@@ -11,8 +11,8 @@
 #ifndef CONSUL_SNAPSHOT_STATE_BIN_H
 #define CONSUL_SNAPSHOT_STATE_BIN_H
 
-#include "consul/snapshot/credentials.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/credentials.h"
+#include "tasks/backup/snapshot/save.h"
 
 /*
  * Limits the size of a record that is held in memory. By default, Consul limits a key's value to 512 KiB, but the

@@ -1,5 +1,5 @@
 /* Verifies that a snapshot archive is complete, while the archive is being received. */
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 #include <assert.h>
 #include <inttypes.h>

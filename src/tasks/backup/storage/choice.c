@@ -1,4 +1,4 @@
-#include "consul/backup/choice.h"
+#include "tasks/backup/storage/choice.h"
 
 #include "util/clock.h"
 

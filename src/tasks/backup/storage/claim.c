@@ -1,4 +1,4 @@
-#include "consul/backup/claim.h"
+#include "tasks/backup/storage/claim.h"
 
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"

@@ -1,4 +1,4 @@
-#include "consul/backup/places.h"
+#include "tasks/backup/storage/places.h"
 
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"

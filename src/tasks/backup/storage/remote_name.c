@@ -1,4 +1,4 @@
-#include "consul/backup/remote_name.h"
+#include "tasks/backup/storage/remote_name.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
-#include "consul/backup/temporary_pod.h"
+#include "tasks/backup/storage/temporary_pod.h"
 
-#include "consul/backup/job.h"
+#include "tasks/backup/schedule/job.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"

@@ -1,9 +1,9 @@
-#include "consul/backup/undo.h"
+#include "tasks/backup/storage/undo.h"
 
-#include "consul/backup/choice.h"
+#include "tasks/backup/storage/choice.h"
 #include "consul/manifest/manifest.h"
-#include "consul/snapshot/live_counts.h"
-#include "consul/snapshot/reader.h"
+#include "tasks/backup/snapshot/live_counts.h"
+#include "tasks/backup/snapshot/reader.h"
 #include "kube/rest/batch.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"

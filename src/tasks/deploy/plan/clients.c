@@ -1,5 +1,5 @@
 /* This file determines how the changes of TLS and ACLs affect the clients. */
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/model/inventory/client_steps.h"
 #include "planner.h"
 

@@ -4,15 +4,15 @@
  */
 #include <inttypes.h>
 
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/deploy/read/last_run.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/host_ports.h"
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/parse.h"
 #include "consul/model/settings/rejoin_age.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "kube/objects/secret.h"
 #include "planner.h"
 

@@ -2,7 +2,7 @@
  * This file protects the peers that dial the servers' gRPC TLS port. Closing that port is refused, because no update of
  * the other side could help. The dialing side of a peering keeps working without TLS and without the service mesh.
  */
-#include "consul/deploy/want/exposure.h"
+#include "tasks/deploy/want/exposure.h"
 #include "consul/plan/datacenters.h"
 #include "planner.h"
 #include "util/json.h"

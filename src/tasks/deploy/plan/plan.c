@@ -1,12 +1,12 @@
 /* This file builds the list of stages. deploy_plan, at the end of the file, adds the stages in order. */
-#include "consul/deploy/plan/plan.h"
+#include "tasks/deploy/plan/plan.h"
 
 #include <inttypes.h>
 
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/deploy/want/exposure.h"
-#include "consul/deploy/want/open_access.h"
-#include "consul/preflight/preflight.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/want/exposure.h"
+#include "tasks/deploy/want/open_access.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "consul/model/damage.h"
 #include "planner.h"
 

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_PLANNER_H
 #define CONSUL_DEPLOY_PLANNER_H
 
-#include "consul/deploy/plan/plan.h"
+#include "tasks/deploy/plan/plan.h"
 #include "consul/model/inventory/client_modes.h"
 #include "consul/plan/plan.h"
 

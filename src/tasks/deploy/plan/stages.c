@@ -1,5 +1,5 @@
 /* This file maintains the list of stages. */
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "planner.h"
 
 void deploy_plan_release(struct deploy_plan *plan)

@@ -1,7 +1,7 @@
 /* This file plans STAGE_SNAPSHOT, and decides whether a change of the image needs an undo copy (consul/plan/undo.h). */
-#include "consul/deploy/read/last_run.h"
-#include "consul/deploy/want/upgrade_path.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/read/last_run.h"
+#include "consul/plan/upgrade_path.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "planner.h"
 
 #define STEP "a change to another or unknown minor version"

@@ -1,8 +1,8 @@
 /* This file plans the stages that change the size or StorageClass of the servers' volumes. */
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/health/conditions.h"
 #include "consul/model/settings/data_volume.h"
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "kube/objects/quota.h"
 #include "planner.h"
 #include "util/format.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/health/diagnosis.h"
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/manifest/manifest.h"
 #include "input.h"
 #include "util/clock.h"

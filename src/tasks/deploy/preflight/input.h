@@ -3,8 +3,8 @@
 #define CONSUL_PREFLIGHT_INPUT_H
 
 #include "consul/observe/tls/issuer.h"
-#include "consul/preflight/preflight.h"
-#include "consul/startcheck/startcheck.h"
+#include "tasks/deploy/preflight/preflight.h"
+#include "consul/observe/start/startcheck.h"
 #include "util/str.h"
 
 struct preflight_input {

@@ -6,7 +6,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "consul/model/traffic.h"
-#include "consul/startcheck/network.h"
+#include "consul/observe/start/network.h"
 #include "input.h"
 #include "util/format.h"
 #include "util/json.h"

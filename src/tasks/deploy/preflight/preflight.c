@@ -1,10 +1,10 @@
 /* This file sends all requests of the preflight in one batch, and runs the checks on the responses. */
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "consul/observe/observe.h"

@@ -7,7 +7,7 @@
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/template/pod_references.h"
-#include "consul/startcheck/storage.h"
+#include "consul/observe/start/storage.h"
 #include "input.h"
 #include "kube/objects/dry_run_pod.h"
 #include "kube/objects/host_ports.h"
@@ -296,7 +296,7 @@ int trials_run(struct kube_batch *batch, const char *namespace_name, const struc
  * Returns whether the dry run shows a real problem. A missing default ServiceAccount is not a problem, because
  * Kubernetes might not have created it yet in a new namespace. An exhausted quota is not a problem if the workload
  * already exists, because each old pod frees its part of the quota before it is replaced
- * (consul/startcheck/startcheck.h).
+ * (consul/observe/start/startcheck.h).
  */
 static bool is_refused(const struct trial *trial)
 {

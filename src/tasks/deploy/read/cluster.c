@@ -1,7 +1,7 @@
-#include "consul/deploy/read/cluster.h"
+#include "tasks/deploy/read/cluster.h"
 
-#include "consul/deploy/read/definition.h"
-#include "consul/deploy/read/last_run.h"
+#include "consul/definition/definition.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/ui_service.h"

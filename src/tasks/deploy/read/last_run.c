@@ -1,8 +1,8 @@
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 
 #include <zlib.h>
 
-#include "consul/deploy/read/definition.h"
+#include "consul/definition/definition.h"
 #include "consul/manifest/values.h"
 
 #define KEY_IMAGE  "image"

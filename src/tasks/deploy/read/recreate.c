@@ -3,8 +3,8 @@
  */
 #include "recreate.h"
 
-#include "consul/deploy/read/cluster.h"
-#include "consul/deploy/read/record_configmap.h"
+#include "tasks/deploy/read/cluster.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/objects/objects.h"

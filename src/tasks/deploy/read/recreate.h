@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_READ_RECREATE_H
 #define CONSUL_DEPLOY_READ_RECREATE_H
 
-#include "consul/deploy/read/existing.h"
+#include "consul/definition/existing.h"
 
 /* The cluster's name must be appended to this selector. */
 #define SERVER_SELECTOR                                                                                                \

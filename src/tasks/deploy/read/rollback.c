@@ -1,6 +1,6 @@
 #include "rollback.h"
 
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
 #include "consul/model/journal/journal.h"

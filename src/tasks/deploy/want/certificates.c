@@ -4,7 +4,7 @@
  */
 #include "certificates.h"
 
-#include "consul/deploy/read/agents_ca.h"
+#include "consul/definition/agents_ca.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_CERTIFICATES_H
 #define CONSUL_DEPLOY_WANT_CERTIFICATES_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /* Sets wanted->renewal, and the settings and warnings that depend on an external issuer. */
 void deploy_want_certificates(const struct deploy_existing *existing, struct deploy_wanted *wanted);

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_CHANGEOVER_H
 #define CONSUL_DEPLOY_WANT_CHANGEOVER_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Sets wanted->changeover, and stores in wanted->settings the old ports that pods still use. wanted->settings.values

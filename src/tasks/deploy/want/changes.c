@@ -1,6 +1,6 @@
 #include "changes.h"
 
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"

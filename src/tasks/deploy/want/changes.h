@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_CHANGES_H
 #define CONSUL_DEPLOY_WANT_CHANGES_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Sets wanted->definition, and lists the changed settings in wanted->changes. If the values file weakens a setting, the

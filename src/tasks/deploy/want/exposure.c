@@ -1,4 +1,4 @@
-#include "consul/deploy/want/exposure.h"
+#include "tasks/deploy/want/exposure.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_IMMUTABLE_H
 #define CONSUL_DEPLOY_WANT_IMMUTABLE_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /* Checks that the request does not change a setting that deploy cannot change, such as the datacenter. */
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)

@@ -1,6 +1,6 @@
-#include "consul/deploy/want/open_access.h"
+#include "tasks/deploy/want/open_access.h"
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "consul/model/open_access.h"
 
 /* A rollback asks for earlier values, whether or not a user had chosen them. */

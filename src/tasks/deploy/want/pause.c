@@ -1,6 +1,6 @@
 #include "pause.h"
 
-#include "consul/deploy/read/last_run.h"
+#include "tasks/deploy/read/last_run.h"
 
 void deploy_inherit_pause(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_PAUSE_H
 #define CONSUL_DEPLOY_WANT_PAUSE_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * If the run that this deploy completes was interrupted before its pause, changes wanted->request so that this deploy

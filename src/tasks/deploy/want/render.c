@@ -2,9 +2,9 @@
 
 #include <assert.h>
 
-#include "consul/deploy/read/last_run.h"
-#include "consul/deploy/want/open_access.h"
-#include "consul/deploy/want/schedule.h"
+#include "tasks/deploy/read/last_run.h"
+#include "tasks/deploy/want/open_access.h"
+#include "tasks/deploy/want/schedule.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/values.h"
 #include "selectors.h"

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_RENDER_H
 #define CONSUL_DEPLOY_WANT_RENDER_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Renders the objects, and preserves the fields that users and other tools have set in them (consul/manifest/merge.h).

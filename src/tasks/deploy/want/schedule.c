@@ -1,4 +1,4 @@
-#include "consul/deploy/want/schedule.h"
+#include "tasks/deploy/want/schedule.h"
 
 #include "consul/manifest/values.h"
 

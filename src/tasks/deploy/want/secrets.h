@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_SECRETS_H
 #define CONSUL_DEPLOY_WANT_SECRETS_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Generates the keys, certificates and tokens that `settings` requires and that do not exist yet. Stores them in ret,

@@ -5,7 +5,7 @@
 #ifndef CONSUL_DEPLOY_WANT_SELECTORS_H
 #define CONSUL_DEPLOY_WANT_SELECTORS_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Prepares a rendered Service for the merge (consul/manifest/merge.h), by setting the selector in service->json and in

@@ -1,6 +1,6 @@
 #include "unrecorded.h"
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 
 static int refuse_unknown(const struct deploy_request *request, const struct deploy_existing *existing,
                           const struct strv *unknown, const struct strv *options, struct err *err)

@@ -2,7 +2,7 @@
 #ifndef CONSUL_DEPLOY_WANT_UNRECORDED_H
 #define CONSUL_DEPLOY_WANT_UNRECORDED_H
 
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 /*
  * Handles a deploy that might reuse the data of an earlier cluster whose record ConfigMap is missing. Infers settings

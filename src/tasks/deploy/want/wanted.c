@@ -1,13 +1,13 @@
-#include "consul/deploy/want/wanted.h"
+#include "tasks/deploy/want/wanted.h"
 
 #include <inttypes.h>
 
 #include "certificates.h"
 #include "changeover.h"
 #include "changes.h"
-#include "consul/deploy/read/last_run.h"
-#include "consul/deploy/want/exposure.h"
-#include "consul/deploy/want/upgrade_path.h"
+#include "tasks/deploy/read/last_run.h"
+#include "tasks/deploy/want/exposure.h"
+#include "consul/plan/upgrade_path.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/managed_config.h"
 #include "consul/manifest/merge.h"

@@ -10,7 +10,7 @@ fits_the_screen() { [ "$(wc -l <<<"$out")" -le 25 ] && [ "$(wc -L <<<"$out")" -l
 
 json_has() { # FILTER: the last output matches the schema and the filter
 	jq -c 'del(.data.kinds)' <<<"$out"
-	[ "$code" = 0 ] && tests/tools/python tests/tools/validate json src/consul/top/top.schema.json <<<"$out" && jq -e "$1" <<<"$out"
+	[ "$code" = 0 ] && tests/tools/python tests/tools/validate json src/tasks/top/top.schema.json <<<"$out" && jq -e "$1" <<<"$out"
 }
 
 # Runs the plugin on a terminal of 80 columns, and keeps what remains on the screen in $out.

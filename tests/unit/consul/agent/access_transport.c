@@ -8,7 +8,7 @@
 #include "consul/agent/http.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/errors/permission_error.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -6,7 +6,7 @@
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/tls/certificate_pem.h"
 #include "consul/model/tls/client_copy.h"
-#include "consul/rotation/chart_checks.h"
+#include "tasks/rotate/chart_checks.h"
 #include "support/pki.h"
 #include "unit/consul/sample.h"
 #include "util/base64.h"

@@ -1,7 +1,7 @@
 /* What health says of an unfinished Helm revision, of missing objects, and of ACLs that have an owner. */
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "consul/health/cure.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/model/owners/producers.h"

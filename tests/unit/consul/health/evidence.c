@@ -2,7 +2,7 @@
  * marked. */
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics/diagnostics.h"

@@ -1,7 +1,7 @@
 /* Findings whose remedy must last: the page `move`, a missing join address, and addresses that are pod names. */
 #include <criterion/criterion.h>
 
-#include "consul/discovery/workload.h"
+#include "consul/observe/discovery/workload.h"
 #include "consul/health/diagnosis.h"
 #include "consul/model/catalog/judge.h"
 #include "unit/consul/sample.h"

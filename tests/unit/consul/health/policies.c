@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/plan/start_guard.h"
-#include "consul/startcheck/network.h"
+#include "consul/observe/start/network.h"
 #include "unit/consul/sample.h"
 #include "unit/parsed.h"
 #include "util/json.h"

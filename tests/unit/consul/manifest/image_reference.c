@@ -1,7 +1,7 @@
 /* Names of images, good ones and the slips people make. */
 #include <criterion/criterion.h>
 
-#include "consul/manifest/image_reference.h"
+#include "consul/model/image_reference.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/backup/hand_edits.h"
-#include "consul/deploy/validate.h"
+#include "tasks/backup/schedule/hand_edits.h"
+#include "tasks/deploy/validate.h"
 #include "consul/manifest/clients.h"
 #include "consul/manifest/cronjob.h"
 #include "consul/manifest/host_ports.h"

@@ -2,7 +2,7 @@
 #include "consul/model/tokens/acl_changes.h"
 
 #include "acl_scene.h"
-#include "consul/backup/restore_plan.h"
+#include "tasks/backup/restore/plan.h"
 #include "consul/model/tokens/client_key.h"
 
 #define MANAGES "'Policies':[{'ID':'" ACL_MANAGEMENT_POLICY "'}]"

@@ -1,7 +1,7 @@
 /* consul/model/tokens/acl_set.h */
 #include "../fixture.h"
 #include "acl_scene.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 
 #define WEB   "aaaaaaaa-0000-4000-8000-000000000001"
 #define ADMIN "aaaaaaaa-0000-4000-8000-000000000002"

@@ -3,7 +3,7 @@
 
 #include "consul/model/owners/secret_owner.h"
 #include "consul/security/ca.h"
-#include "consul/rotation/chart_checks.h"
+#include "tasks/rotate/chart_checks.h"
 #include "unit/parsed.h"
 #include "util/base64.h"
 #include "util/json.h"

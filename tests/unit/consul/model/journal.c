@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "../plan/plan_check.h"
-#include "consul/failover/drill.h"
+#include "tasks/failover/drill.h"
 #include "consul/model/journal/journal.h"
 #include "consul/model/journal/leftover.h"
 

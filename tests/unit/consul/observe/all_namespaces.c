@@ -1,9 +1,9 @@
 /* Which Consul clusters there are, for users with more and with fewer rights.
- * include/consul/discovery/all_namespaces.h. */
+ * include/consul/observe/discovery/all_namespaces.h. */
 #include <criterion/criterion.h>
 
 #include "unit/kube/connected.h"
-#include "consul/discovery/all_namespaces.h"
+#include "consul/observe/discovery/all_namespaces.h"
 
 static struct connected world;
 

@@ -1,7 +1,7 @@
 /* Which StatefulSet is meant: lists as the API server gives them. */
 #include <criterion/criterion.h>
 
-#include "consul/discovery/statefulset.h"
+#include "consul/observe/discovery/statefulset.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,5 +1,5 @@
 /* What runs Consul servers where no StatefulSet does. */
-#include "consul/discovery/workload.h"
+#include "consul/observe/discovery/workload.h"
 
 #include <criterion/criterion.h>
 

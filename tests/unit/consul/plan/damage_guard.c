@@ -3,12 +3,12 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
-#include "consul/failover/drill.h"
+#include "tasks/advice/advice.h"
+#include "tasks/failover/drill.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/damage.h"
 #include "plan_check.h"
-#include "unit/consul/recover/recovery_scene.h"
+#include "unit/tasks/recover/recovery_scene.h"
 #include "util/mem.h"
 
 #define WORDS_OF_DAMAGE "verification checksum FAILED: storage corruption"

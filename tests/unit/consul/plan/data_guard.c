@@ -6,9 +6,9 @@
 
 #include "unit/consul/run/act_script.h"
 #include "consul/health/remedies/snapshot_advice.h"
-#include "consul/failover/drill.h"
+#include "tasks/failover/drill.h"
 #include "plan_check.h"
-#include "unit/consul/recover/recovery_scene.h"
+#include "unit/tasks/recover/recovery_scene.h"
 #include "util/mem.h"
 
 TestSuite(data_guard, .timeout = 300);

@@ -1,11 +1,11 @@
 /*
  * Which version may follow which. No such upgrade was run here: the ways are written from Consul's documentation, as
- * include/consul/deploy/want/upgrade_path.h names it.
+ * include/consul/plan/upgrade_path.h names it.
  */
 #include <criterion/criterion.h>
 
 #include "consul/manifest/manifest.h"
-#include "consul/deploy/want/upgrade_path.h"
+#include "consul/plan/upgrade_path.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/str.h"

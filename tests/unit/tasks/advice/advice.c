@@ -1,12 +1,12 @@
-/* consul/advice/advice.h: no command is recommended that its planner refuses. */
+/* tasks/advice/advice.h: no command is recommended that its planner refuses. */
 #include <string.h>
 
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
-#include "consul/backup/restore_clients.h"
+#include "tasks/advice/advice.h"
+#include "tasks/backup/restore/clients.h"
 #include "consul/model/labels.h"
-#include "unit/consul/recover/recovery_scene.h"
+#include "unit/tasks/recover/recovery_scene.h"
 #include "util/mem.h"
 
 static struct cluster_state *const state = &outage.snapshot;

@@ -1,9 +1,9 @@
-/* Which nodes of the catalog keep agents from registering: include/consul/snapshot/catalog_repair.h. */
+/* Which nodes of the catalog keep agents from registering: include/tasks/backup/restore/catalog_repair.h. */
 #include <criterion/criterion.h>
 
 #include <string.h>
 
-#include "consul/snapshot/catalog_repair.h"
+#include "tasks/backup/restore/catalog_repair.h"
 #include "util/json.h"
 #include "util/mem.h"
 

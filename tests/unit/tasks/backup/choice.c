@@ -1,5 +1,5 @@
 /* Which snapshot `latest` stands for. Snapshots are identified by their day in January 2026. */
-#include "consul/backup/choice.h"
+#include "tasks/backup/storage/choice.h"
 
 #include <criterion/criterion.h>
 

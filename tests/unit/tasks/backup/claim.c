@@ -1,7 +1,7 @@
-/* When the PVC of the snapshots may be replaced. include/consul/backup/claim.h. */
+/* When the PVC of the snapshots may be replaced. include/tasks/backup/storage/claim.h. */
 #include <criterion/criterion.h>
 
-#include "consul/backup/claim.h"
+#include "tasks/backup/storage/claim.h"
 
 #define OURS_AT(time_)                                                                                                 \
 	"\"metadata\":{\"labels\":{\"app.kubernetes.io/managed-by\":\"kubectl-consul\"},"                              \

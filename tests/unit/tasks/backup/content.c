@@ -1,11 +1,11 @@
 /* What is in a snapshot, by kind: every form of MessagePack, in pieces of several sizes.
- * include/consul/snapshot/save.h. */
+ * include/tasks/backup/snapshot/save.h. */
 #include <criterion/criterion.h>
 
 #include <string.h>
 
 #include "support/archive.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "util/mem.h"
 
 TestSuite(backup_content, .timeout = 300);

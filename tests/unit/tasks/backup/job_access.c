@@ -1,7 +1,7 @@
-/* How jobs reach servers that deploy did not make. include/consul/backup/job_access.h. */
+/* How jobs reach servers that deploy did not make. include/tasks/backup/schedule/job_access.h. */
 #include <criterion/criterion.h>
 
-#include "consul/backup/job_access.h"
+#include "tasks/backup/schedule/job_access.h"
 #include "util/json.h"
 #include "util/yaml.h"
 

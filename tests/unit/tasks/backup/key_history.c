@@ -1,5 +1,5 @@
 /* How the versions of a key are ordered and compared. tests/cli/key_history.c reads real archives. */
-#include "consul/backup/key_history.h"
+#include "tasks/backup/restore/key_history.h"
 
 #include <criterion/criterion.h>
 

@@ -1,9 +1,9 @@
-/* Which remotes may stand in a CronJob. include/consul/backup/remote_name.h. */
+/* Which remotes may stand in a CronJob. include/tasks/backup/storage/remote_name.h. */
 #include <criterion/criterion.h>
 
 #include <string.h>
 
-#include "consul/backup/remote_name.h"
+#include "tasks/backup/storage/remote_name.h"
 #include "util/mem.h"
 
 Test(remote_name, takes_names_and_harmless_settings)

@@ -1,7 +1,7 @@
-/* consul/backup/restore_acls.h */
-#include "consul/backup/restore_acls.h"
+/* tasks/backup/restore/acls.h */
+#include "tasks/backup/restore/acls.h"
 
-#include "../model/acl_scene.h"
+#include "unit/consul/model/acl_scene.h"
 
 #define SAVED_SERVER "aaaaaaaa-0000-4000-8000-000000000000"
 

@@ -1,5 +1,5 @@
-/* The CA in the applications' Secrets after a restore, against a scripted API server. consul/backup/restore_ca.h. */
-#include "consul/backup/restore_ca.h"
+/* The CA in the applications' Secrets after a restore, against a scripted API server. tasks/backup/restore/ca.h. */
+#include "tasks/backup/restore/ca.h"
 
 #include <criterion/criterion.h>
 

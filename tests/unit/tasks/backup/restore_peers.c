@@ -1,9 +1,9 @@
 /* Which peerings a restore leaves, and what its plan says about other datacenters. */
-#include "consul/backup/restore_peers.h"
+#include "tasks/backup/restore/peers.h"
 
 #include <criterion/criterion.h>
 
-#include "../sample.h"
+#include "unit/consul/sample.h"
 
 #define PEERINGS                                                                                                       \
 	"[{\"ID\":\"1\",\"Name\":\"dials-us\",\"State\":\"ACTIVE\","                                                   \

@@ -1,5 +1,5 @@
 /* Whether a restore may run, and whether it saves an undo copy. */
-#include "consul/backup/restore_plan.h"
+#include "tasks/backup/restore/plan.h"
 
 #include <criterion/criterion.h>
 

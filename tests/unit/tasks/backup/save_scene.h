@@ -4,7 +4,7 @@
 
 #include <dirent.h>
 
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "unit/consul/fixture.h"
 #include "unit/files.h"
 #include "unit/kube/connected.h"

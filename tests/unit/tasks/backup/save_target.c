@@ -1,4 +1,4 @@
-/* Where a snapshot goes: over an old file, to a sink, to nowhere. include/consul/snapshot/save.h. */
+/* Where a snapshot goes: over an old file, to a sink, to nowhere. include/tasks/backup/snapshot/save.h. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

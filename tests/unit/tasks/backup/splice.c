@@ -1,6 +1,6 @@
 /*
- * consul/snapshot/splice.h. The generator knows which of its records are access records, and the result is unpacked
- * with zlib and fixed offsets, so the expectation shares no parser with the splice.
+ * tasks/backup/snapshot/splice.h. The generator knows which of its records are access records, and the result is
+ * unpacked with zlib and fixed offsets, so the expectation shares no parser with the splice.
  */
 #include <criterion/criterion.h>
 
@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "consul/snapshot/splice.h"
-#include "consul/snapshot/state_bin.h"
+#include "tasks/backup/snapshot/splice.h"
+#include "tasks/backup/snapshot/state_bin.h"
 #include "sim/random.h"
 #include "support/archive.h"
 #include "util/file.h"

@@ -1,5 +1,5 @@
 /* The names of undo copies. */
-#include "consul/backup/undo.h"
+#include "tasks/backup/storage/undo.h"
 
 #include <criterion/criterion.h>
 

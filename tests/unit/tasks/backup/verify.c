@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "support/archive.h"
-#include "consul/snapshot/save.h"
+#include "tasks/backup/snapshot/save.h"
 #include "unit/consul/fixture.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,7 +1,7 @@
 /* The plan of `client peer`. In the JSON texts, ' stands for ". */
 #include <criterion/criterion.h>
 
-#include "consul/clients/peer_plan.h"
+#include "tasks/clients/peer_plan.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 

@@ -1,8 +1,8 @@
-/* consul/deploy/plan/plan.h: whether a server that does not respond prevents the replacement of the pods. */
+/* tasks/deploy/plan/plan.h: whether a server that does not respond prevents the replacement of the pods. */
 #include <criterion/criterion.h>
 
-#include "../sample.h"
-#include "consul/deploy/plan/plan.h"
+#include "unit/consul/sample.h"
+#include "tasks/deploy/plan/plan.h"
 
 struct restart {
 	int64_t exit_code, ran_s; /* The previous run. */

@@ -1,5 +1,5 @@
-/* consul/deploy/want/exposure.h: the warnings before a deploy, and the addresses after it. */
-#include "consul/deploy/want/exposure.h"
+/* tasks/deploy/want/exposure.h: the warnings before a deploy, and the addresses after it. */
+#include "tasks/deploy/want/exposure.h"
 
 #include <criterion/criterion.h>
 

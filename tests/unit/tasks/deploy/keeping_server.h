@@ -4,8 +4,8 @@
 #ifndef TEST_KEEPING_SERVER_H
 #define TEST_KEEPING_SERVER_H
 
-#include "consul/deploy/execute.h"
-#include "consul/deploy/files.h"
+#include "tasks/deploy/execute.h"
+#include "tasks/deploy/files.h"
 #include "support/apiserver.h"
 
 struct store {

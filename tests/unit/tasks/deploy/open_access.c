@@ -1,9 +1,9 @@
-/* consul/deploy/want/open_access.h: the recorded choice, and the gossip key that the policy "deny" replaces. */
-#include "consul/deploy/want/open_access.h"
+/* tasks/deploy/want/open_access.h: the recorded choice, and the gossip key that the policy "deny" replaces. */
+#include "tasks/deploy/want/open_access.h"
 
 #include <criterion/criterion.h>
 
-#include "consul/deploy/read/record_configmap.h"
+#include "consul/definition/record_configmap.h"
 #include "keeping_server.h"
 
 TestSuite(open_access, .init = world_start, .fini = world_stop);

@@ -1,10 +1,10 @@
-/* consul/deploy/plan/plan.h: the list of stages. The servers are not observed, so the safety rules are not tested here.
+/* tasks/deploy/plan/plan.h: the list of stages. The servers are not observed, so the safety rules are not tested here.
  */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/deploy/read/record_configmap.h"
-#include "consul/preflight/preflight.h"
+#include "consul/definition/record_configmap.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "keeping_server.h"
 #include "util/base64.h"
 #include "util/json.h"

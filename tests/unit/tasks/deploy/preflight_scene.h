@@ -7,7 +7,7 @@
 #ifndef TEST_PREFLIGHT_SCENE_H
 #define TEST_PREFLIGHT_SCENE_H
 
-#include "consul/preflight/preflight.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "support/apiserver.h"
 
 /* What is different: NULL and 0 mean as usual. */

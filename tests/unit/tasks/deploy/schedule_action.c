@@ -1,7 +1,7 @@
-/* What a deploy does with the snapshot schedule. include/consul/deploy/want/schedule.h. */
+/* What a deploy does with the snapshot schedule. include/tasks/deploy/want/schedule.h. */
 #include <criterion/criterion.h>
 
-#include "consul/deploy/want/schedule.h"
+#include "tasks/deploy/want/schedule.h"
 
 static const struct deploy_request plain = { .backups = TRISTATE_YES }, declines = { .backups = TRISTATE_NO };
 

@@ -1,7 +1,7 @@
 /* What another image means to servers that run. The ways are those of upgrade_path.c. */
 #include <criterion/criterion.h>
 
-#include "consul/deploy/plan/upgrade.h"
+#include "consul/plan/upgrade.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,9 +1,9 @@
-/* consul/deploy/validate.h: what Consul is asked before a deploy, and what its answers mean. */
+/* tasks/deploy/validate.h: what Consul is asked before a deploy, and what its answers mean. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "consul/deploy/validate.h"
+#include "tasks/deploy/validate.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "util/json.h"

@@ -1,5 +1,5 @@
-/* consul/failover/drill.h: who may be crashed, and what is read from the looks after it. */
-#include "consul/failover/drill.h"
+/* tasks/failover/drill.h: who may be crashed, and what is read from the looks after it. */
+#include "tasks/failover/drill.h"
 
 #include <criterion/criterion.h>
 

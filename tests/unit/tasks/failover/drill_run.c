@@ -1,11 +1,11 @@
-/* The loop of consul/failover/drill.h, in a scripted world. */
-#include "consul/failover/drill.h"
+/* The loop of tasks/failover/drill.h, in a scripted world. */
+#include "tasks/failover/drill.h"
 
 #include <inttypes.h>
 
 #include <criterion/criterion.h>
 
-#include "../run/act_script.h"
+#include "unit/consul/run/act_script.h"
 #include "util/mem.h"
 
 #define DEADLINE_MS ((int64_t)60 * 1000)

@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/failover/kv_probe.h"
+#include "tasks/failover/kv_probe.h"
 #include "unit/consul/tell_scene.h"
 #include "util/clock.h"
 #include "util/mem.h"

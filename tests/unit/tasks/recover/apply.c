@@ -1,9 +1,9 @@
-/* consul/recover/apply.h: in a world of three servers that follows a script. */
+/* tasks/recover/apply.h: in a world of three servers that follows a script. */
 #include <string.h>
 
 #include <criterion/criterion.h>
 
-#include "consul/recover/apply.h"
+#include "tasks/recover/apply.h"
 #include "recovery_scene.h"
 #include "util/buf.h"
 #include "util/mem.h"

@@ -1,4 +1,4 @@
-/* consul/recover/recovery.h: what an interrupted recovery has left to do when there is a leader. */
+/* tasks/recover/recovery.h: what an interrupted recovery has left to do when there is a leader. */
 #include <string.h>
 
 #include <criterion/criterion.h>

@@ -1,4 +1,4 @@
-/* consul/recover/recovery.h: the commands that the user pastes. */
+/* tasks/recover/recovery.h: the commands that the user pastes. */
 #include <string.h>
 
 #include <criterion/criterion.h>

@@ -1,9 +1,9 @@
-/* consul/recover/recovery.h: servers that have their Raft data, but not the node ID that belongs to it. */
+/* tasks/recover/recovery.h: servers that have their Raft data, but not the node ID that belongs to it. */
 #include <string.h>
 
 #include <criterion/criterion.h>
 
-#include "consul/advice/advice.h"
+#include "tasks/advice/advice.h"
 #include "recovery_scene.h"
 #include "util/mem.h"
 

@@ -1,5 +1,5 @@
 /* consul/raft_copy: the real tar of a directory that is as still as Consul's, and of one that is not. */
-#include "consul/recover/raft_copy.h"
+#include "tasks/recover/raft_copy.h"
 
 #include <stdio.h>
 #include <string.h>

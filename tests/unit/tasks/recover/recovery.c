@@ -1,4 +1,4 @@
-/* consul/recover/recovery.h: the fate of each server, whose data is kept, and when the recovery is refused. */
+/* tasks/recover/recovery.h: the fate of each server, whose data is kept, and when the recovery is refused. */
 #include <string.h>
 
 #include <criterion/criterion.h>

@@ -1,4 +1,4 @@
-/* consul/recover/recovery.h: which servers may still have data on a claim or in a pod. */
+/* tasks/recover/recovery.h: which servers may still have data on a claim or in a pod. */
 #include <string.h>
 
 #include <criterion/criterion.h>

@@ -6,7 +6,7 @@
 #ifndef TEST_RECOVERY_SCENE_H
 #define TEST_RECOVERY_SCENE_H
 
-#include "consul/recover/recovery.h"
+#include "tasks/recover/recovery.h"
 #include "unit/consul/sample.h"
 
 #define SCENE_SERVERS_MAX 8

@@ -1,7 +1,7 @@
-/* consul/rotation/gossip_steps.h: when `deploy` may rotate the gossip key unasked. */
+/* tasks/rotate/gossip_steps.h: when `deploy` may rotate the gossip key unasked. */
 #include <criterion/criterion.h>
 
-#include "consul/rotation/gossip_steps.h"
+#include "tasks/rotate/gossip_steps.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 

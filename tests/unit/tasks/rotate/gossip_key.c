@@ -6,7 +6,7 @@
 #include "support/cluster_secrets.h"
 #include "support/patience.h"
 #include "consul/agent/gossip_keys.h"
-#include "consul/rotation/loops.h"
+#include "tasks/rotate/loops.h"
 #include "unit/consul/sample.h"
 #include "unit/consul/tell_scene.h"
 #include "util/clock.h"

@@ -6,7 +6,7 @@
 #ifndef TEST_RENEW_SCENE_H
 #define TEST_RENEW_SCENE_H
 
-#include "consul/rotation/execute.h"
+#include "tasks/rotate/execute.h"
 #include "consul/security/ca.h"
 #include "util/str.h"
 

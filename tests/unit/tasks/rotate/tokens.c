@@ -1,10 +1,10 @@
 /* The plan and the steps of `rotate tokens`. tests/sim/tokens.h runs them under faults. */
 #include <criterion/criterion.h>
 
-#include "../sample.h"
+#include "unit/consul/sample.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
-#include "consul/rotation/token_plan.h"
+#include "tasks/rotate/token_plan.h"
 #include "util/base64.h"
 #include "util/clock.h"
 

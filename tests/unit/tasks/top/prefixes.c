@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/top/prefixes.h"
+#include "tasks/top/prefixes.h"
 #include "util/buf.h"
 #include "util/str.h"
 

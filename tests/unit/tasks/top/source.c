@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "consul/top/cpu.h"
-#include "consul/top/source.h"
+#include "tasks/top/cpu.h"
+#include "tasks/top/source.h"
 #include "unit/consul/sample.h"
 
 #define MIB ((uint64_t)1024 * 1024)

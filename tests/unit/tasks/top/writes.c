@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/top/writes.h"
+#include "tasks/top/writes.h"
 #include "util/json.h"
 
 TestSuite(top_writes, .timeout = 300);
