@@ -165,8 +165,7 @@ Test(values_file, diff_tells_by_its_exit_code_and_changes_nothing)
 	patches = kept_patches(&kept);
 	kept_expect(kept.kubeconfig, diff, "replicas: 3", 0, "no object would change");
 	kept_expect(kept.kubeconfig, diff, "replicas: 5", 1, "replicas: 3 -> 5");
-	kept_expect(kept.kubeconfig, RUN_ARGV("diff", "--replicas", "5"), "", 1,
-	            "one at a time: consul-3 and consul-4");
+	kept_expect(kept.kubeconfig, RUN_ARGV("diff", "--replicas", "5"), "", 1, "add servers: consul-3 and consul-4");
 	kept_expect(kept.kubeconfig, diff, "tls: false", 1, "tls: true -> false");
 	kept_expect(kept.kubeconfig, diff, "tls: false", 1, "3. restart the servers to disable TLS (step 3 of 3)");
 	kept_expect(kept.kubeconfig, diff, "labels: {a: b}", 1, "labels: added");
