@@ -7,8 +7,8 @@
  * into a call to the lower layers, and prints the result. Logic that needs unit tests belongs in the lower layers.
  *
  * A command that accesses a cluster calls connect_open (cmd/common/connect.h), which applies the global options such as
- * -n and --name. choose_server (cmd/common/choose_server.h) returns a server that responds. A command that changes a
- * cluster uses cmd/common/change.h.
+ * -n and --name. connect_server also returns a server that responds. A command that changes a cluster uses
+ * cmd/common/change.h.
  *
  * Results go to context->output (standard output). Progress and warnings go to context->messages (standard error).
  * Commands return errors, and only main prints them.

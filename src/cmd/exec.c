@@ -10,7 +10,6 @@
 #include "cmd/cmd.h"
 #include "cmd/common/address_format.h"
 #include "cmd/common/app_token.h"
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/forward.h"
 #include "consul/agent/cli.h"
@@ -310,7 +309,7 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 		return err_set(err, ERR_USAGE, "%s requires --local",
 		               options->application ? "--app" : "--address-format");
 	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &cluster, err) < 0 ||
-	    choose_server_for_user(context, options->pod, &state, &server, err) < 0) {
+	    connect_server(context, SERVER_FOR_USER(options->pod), &state, &server, err) < 0) {
 		_cleanup_free_ char *misplaced = misplaced_option_hint(context);
 
 		if (misplaced && err->kind != ERR_INTERRUPTED)

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "consul/model/logs/merged_log.h"
 #include "consul/model/logs/log_lines.h"
@@ -108,7 +107,7 @@ static int check_pods(const struct strv *pods, const struct cluster_state *state
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
 		if (!cluster_state_server_by_name(state, *pod)) {
 			err_set(err, ERR_NOT_FOUND, "no server is named %s", *pod);
-			return choose_hint_servers(state, err);
+			return server_hint_names(state, err);
 		}
 	return 0;
 }

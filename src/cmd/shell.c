@@ -3,7 +3,6 @@
  * consul CLI.
  */
 #include "cmd/cmd.h"
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "consul/agent/cli.h"
@@ -66,7 +65,7 @@ static int run_shell(const struct cmd_context *context, int *ret_exit_code, stru
 		return err_hint(err, "to run a single consul command without a terminal, use the `exec` command");
 	}
 	if (connect_open(context, &cluster, err) < 0 ||
-	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
+	    connect_server(context, SERVER_FOR_USER(options->pod), &state, &server, err) < 0)
 		return -1;
 	return open_shell(context, cluster, server, ret_exit_code, err);
 }

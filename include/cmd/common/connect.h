@@ -9,6 +9,7 @@
 
 #include "cmd/cmd.h"
 #include "consul/observe/cluster.h"
+#include "consul/run/server_choice.h"
 #include "util/err.h"
 #include "util/term.h"
 
@@ -50,6 +51,10 @@ int connect_open_other(const struct cmd_context *context, struct connect_other *
  * Helm chart's Secret, prints the name of that Secret. Only the first call in a run prints anything.
  */
 void connect_notify_found(const struct cmd_context *context, const struct cluster_state *state);
+
+/* Calls connect_open, and then server_choose. */
+int connect_server(const struct cmd_context *context, struct server_choice choice, struct cluster_state *ret_state,
+		   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Acquires the Lease with cluster_lock on behalf of the current user. Other users see `label`, such as "scale 5", as

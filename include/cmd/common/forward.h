@@ -28,7 +28,7 @@ struct forward {
 };
 
 /*
- * Selects a server as choose_server_for_user does, and finds the endpoint at which the server responds to `call`. The
+ * Selects a server with SERVER_FOR_USER, and finds the endpoint at which the server responds to `call`. The
  * call is sent without a token. Plain HTTP is preferred if the agent offers it inside the pod, because local programs
  * do not trust the cluster's CA, and the connection to the API server is already encrypted.
  */

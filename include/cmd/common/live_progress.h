@@ -23,7 +23,7 @@ void live_log(struct term_live *live, const char *line);
 
 /*
  * These functions return the struct progress for a change to `cluster`. live_progress prints its lines with live_log,
- * and plain_progress prints them with cmd_notify.
+ * and plain_progress prints them with cmd_notify. Only plain_progress also prints results and the discovered servers.
  */
 struct progress live_progress(struct term_live *live, struct consul_cluster *cluster);
 struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster);

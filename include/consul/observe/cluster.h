@@ -99,6 +99,12 @@ int64_t cluster_deadline(const struct consul_cluster *cluster, enum request_clas
 /* Returns the end of a wait of `milliseconds` from now, or the cluster's deadline if that is earlier. */
 int64_t cluster_wait_end(const struct consul_cluster *cluster, int64_t milliseconds);
 
+/* Returns the user's --timeout, or default_ms if the user has not specified one. */
+int64_t cluster_timeout_ms(const struct consul_cluster *cluster, int64_t default_ms);
+
+/* Returns the deadline for work that starts now and may take cluster_timeout_ms. */
+int64_t cluster_timeout_end(const struct consul_cluster *cluster, int64_t default_ms);
+
 /*
  * Sleeps, and renews the Lease in the meantime. If the user's Kubernetes credentials have expired, also waits until the
  * user has logged in again (see kube_client_sleep). Fails only when interrupted.

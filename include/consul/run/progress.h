@@ -26,11 +26,17 @@ int lease_check(const struct lease_check *lease, struct err *err) __attribute__(
 
 struct progress {
 	void (*notify)(void *context, const char *line); /* Receives one line for each action. May be NULL. */
+	/* Receives one line for each result that belongs on standard output, such as a created object. May be NULL. */
+	void (*print)(void *context, const char *line);
+	/* Receives an observation, so that the user learns which servers the plugin has discovered. May be NULL. */
+	void (*found)(void *context, const struct cluster_state *state);
 	void *context;
 	struct lease_check lease;
 	bool *would_write; /* NULL in a real run. The dry run of tasks/clients/manifests.h stores its result here. */
 };
 
 __attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void progress_print(const struct progress *progress, const char *format, ...);
+void progress_found(const struct progress *progress, const struct cluster_state *state);
 
 #endif

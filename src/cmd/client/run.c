@@ -1,6 +1,6 @@
 #include "run.h"
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "consul/model/inventory/client_secrets.h"
@@ -82,7 +82,7 @@ int client_open(struct client_run *run, struct err *err)
 		return -1;
 	if (connect_open(context, &run->cluster, err) < 0)
 		return -1;
-	if (choose_server(context, NULL, &run->state, &leader, err) < 0)
+	if (connect_server(context, SERVER_ANY, &run->state, &leader, err) < 0)
 		return run->may_lack_servers && err->kind == ERR_NOT_FOUND ? open_without_servers(run, err) : -1;
 	run->self = &leader->view.self;
 	if (run->self->role != RAFT_LEADER) {

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
@@ -638,7 +638,7 @@ static int check_names(const struct goal *goal, const struct cluster_state *stat
 		const struct server *server = cluster_state_server_by_name(state, goal->servers->items[i]);
 
 		if (!server)
-			return choose_fail_unknown(state, goal->servers->items[i], err);
+			return server_fail_unknown(state, goal->servers->items[i], err);
 		if (goal->old_claims && !server->other && !cluster_state_wants_ordinal(state, server->ordinal))
 			return err_set(err, ERR_USAGE,
 			               "%s is outside the StatefulSet's desired replicas, so it cannot be replaced",

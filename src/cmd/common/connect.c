@@ -288,6 +288,18 @@ void connect_notify_found(const struct cmd_context *context, const struct cluste
 		cmd_notify(context, "Using the ACL token in secret/%s.", state->owner.token_secret);
 }
 
+int connect_server(const struct cmd_context *context, struct server_choice choice, struct cluster_state *ret_state,
+                   const struct server **ret_server, struct err *err)
+{
+	struct consul_cluster *cluster = NULL;
+	struct progress progress;
+
+	if (connect_open(context, &cluster, err) < 0)
+		return -1;
+	progress = plain_progress(context, cluster);
+	return server_choose(cluster, choice, &progress, ret_state, ret_server, err);
+}
+
 struct connection *connect_new(void)
 {
 	return xcalloc(1, sizeof(struct connection));

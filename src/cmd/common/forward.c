@@ -1,6 +1,6 @@
 #include "cmd/common/forward.h"
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "consul/model/ports.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
@@ -27,7 +27,7 @@ int forward_choose(struct forward *forward, struct agent_call *call, struct clus
 	struct agent_settings plain;
 
 	if (connect_open(forward->context, &forward->cluster, err) < 0 ||
-	    choose_server_for_user(forward->context, forward->pod, ret_state, ret_server, err) < 0)
+	    connect_server(forward->context, SERVER_FOR_USER(forward->pod), ret_state, ret_server, err) < 0)
 		return -1;
 	forward->server = xstrdup((*ret_server)->name);
 	plain = (*ret_server)->agent;
@@ -89,7 +89,7 @@ static void find_another(struct forward *forward)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	const struct server *server;
 
-	if (choose_server_for_user(forward->context, forward->pod, &state, &server, &ignored) < 0)
+	if (connect_server(forward->context, SERVER_FOR_USER(forward->pod), &state, &server, &ignored) < 0)
 		return;
 	if (forward->has_failed || !str_equal(server->name, forward->server))
 		fprintf(forward->context->messages, "Connected to %s.\n", server->name);

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "cmd/common/connect.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/system.h"
@@ -80,6 +81,20 @@ static void notify_plain(void *context, const char *line)
 	cmd_notify(context, "%s", line);
 }
 
+/* The line is flushed, so that it keeps its place among the messages if both streams go to one pipe. */
+static void print_plain(void *context, const char *line)
+{
+	const struct cmd_context *command = context;
+
+	cmd_print(command, "%s", line);
+	fflush(command->output);
+}
+
+static void notify_found(void *context, const struct cluster_state *state)
+{
+	connect_notify_found(context, state);
+}
+
 struct progress live_progress(struct term_live *live, struct consul_cluster *cluster)
 {
 	return (struct progress){ .notify = notify_live, .context = live, .lease = lease_check_of(cluster) };
@@ -88,6 +103,8 @@ struct progress live_progress(struct term_live *live, struct consul_cluster *clu
 struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster)
 {
 	return (struct progress){ .notify = notify_plain,
+		                  .print = print_plain,
+		                  .found = notify_found,
 		                  .context = (void *)(uintptr_t)context,
 		                  .lease = lease_check_of(cluster) };
 }

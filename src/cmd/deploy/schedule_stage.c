@@ -1,6 +1,6 @@
 #include "schedule_stage.h"
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "tasks/backup/storage/claim.h"
 #include "consul/manifest/merge.h"
 #include "consul/security/acl.h"
@@ -14,7 +14,7 @@ int deploy_add_snapshot_token(const struct deploy_run *run, struct err *err)
 	const struct server *server;
 
 	if (connect_open(run->context, &cluster, err) < 0 ||
-	    choose_server(run->context, NULL, &state, &server, err) < 0 ||
+	    connect_server(run->context, SERVER_ANY, &state, &server, err) < 0 ||
 	    snapshot_token_add(cluster->client, &state, server, &cluster->access, &(struct lease_check){ 0 },
 	                       deploy_deadline_ms(run), err) < 0)
 		return err_wrap(err, "the snapshot jobs have no ACL token yet");

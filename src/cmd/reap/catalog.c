@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
@@ -88,7 +88,7 @@ static int read_survey(struct reap_run *run, struct survey *survey, struct err *
 	const struct server *server = NULL;
 	int status;
 
-	if (choose_server(run->base.context, NULL, &survey->state, &server, err) < 0)
+	if (connect_server(run->base.context, SERVER_ANY, &survey->state, &server, err) < 0)
 		return -1;
 	if (run->base.live.term.is_tty)
 		live_show(&run->base.live, "reading Consul's entries and the pods\n",

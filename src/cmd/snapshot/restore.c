@@ -6,7 +6,7 @@
 
 #include <unistd.h>
 
-#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
@@ -50,7 +50,8 @@ static const struct option restore_option_table[] = {
 static int find_server(const void *context, unsigned wants, struct cluster_state *ret_state,
                        const struct server **ret_server, struct err *err)
 {
-	return choose_server_observing(context, wants, ret_state, ret_server, err);
+	return connect_server(context, (struct server_choice){ .wants = wants, .accepts_denial = true }, ret_state,
+	                      ret_server, err);
 }
 
 static void print_result(const void *context, const char *line)

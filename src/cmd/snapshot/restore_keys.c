@@ -2,7 +2,6 @@
  * Implements `kubectl consul snapshot restore` with --key or --key-prefix. The command shows which keys are missing or
  * differ, asks for confirmation, and writes only those keys.
  */
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/health/remedies/snapshot_advice.h"
@@ -37,7 +36,8 @@ static int find_server(struct keys_run *run, struct err *err)
 	const struct server *server;
 
 	cluster_state_release(&run->state);
-	if (choose_server_for_user(run->context, NULL, &run->state, &server, err) < 0)
+	if (connect_server(run->context, (struct server_choice){ .accepts_denial = true }, &run->state, &server, err) <
+	    0)
 		return -1;
 	run->keys.idle_ms = run->cluster->idle_ms;
 	run->keys.caller =

@@ -2,7 +2,6 @@
  * Implements `kubectl consul snapshot save`, which writes a snapshot of Consul's data to a file or to standard output.
  */
 #include "cmd/cmd.h"
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "consul/health/remedies/snapshot_advice.h"
@@ -121,7 +120,8 @@ static int run_save(const struct cmd_context *context, int *ret_exit_code, struc
 	(void)ret_exit_code;
 	if (path && snapshot_file_check_output(context, path, err) < 0)
 		return -1;
-	if (connect_open(context, &run.cluster, err) < 0 || choose_server(context, NULL, &state, &run.server, err) < 0)
+	if (connect_open(context, &run.cluster, err) < 0 ||
+	    connect_server(context, SERVER_ANY, &state, &run.server, err) < 0)
 		return -1;
 	if (damage_read(run.cluster, &state, err) < 0)
 		return -1;

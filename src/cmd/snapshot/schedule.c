@@ -7,7 +7,6 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "tasks/backup/storage/claim.h"
 #include "consul/manifest/manifest.h"
@@ -524,7 +523,7 @@ static int create_or_update(struct schedule_run *run, struct err *err)
 	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
 	bool is_new, starts_job;
 
-	if (choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
+	if (connect_server(run->context, SERVER_ANY, &run->state, &run->server, err) < 0 ||
 	    schedule_read_last(run->cluster, run->deadline_ms, &run->last, err) < 0)
 		return -1;
 	is_new = !run->last || schedule_is_removed(run->last);

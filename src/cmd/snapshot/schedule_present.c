@@ -4,7 +4,6 @@
  */
 #include <inttypes.h>
 
-#include "cmd/common/choose_server.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/schedule.h"
@@ -229,7 +228,7 @@ static int remove_token(const struct cmd_context *context, struct consul_cluster
 	_cleanup_free_ char *again = printed_command(cluster_target(cluster), "snapshot schedule --remove");
 	const struct server *server;
 
-	if (!is_real || (choose_server(context, NULL, &state, &server, err) == 0 &&
+	if (!is_real || (connect_server(context, SERVER_ANY, &state, &server, err) == 0 &&
 	                 (server->view.self.acls_enabled == 0 ||
 	                  snapshot_token_remove(cluster->client, &state, server, &cluster->access, deadline_of(context),
 	                                        err) == 0)))
@@ -340,7 +339,7 @@ static int measure(const struct cmd_context *context, struct consul_cluster *clu
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *server;
 
-	if (choose_server(context, NULL, &state, &server, err) < 0 ||
+	if (connect_server(context, SERVER_ANY, &state, &server, err) < 0 ||
 	    snapshot_download(cluster->client, server, &cluster->access,
 	                      &(struct snapshot_target){ .idle_ms = cluster->idle_ms }, deadline_of(context), ret_info,
 	                      err) < 0)

@@ -3,7 +3,6 @@
 #include <fnmatch.h>
 #include <sys/stat.h>
 
-#include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/resume.h"
 #include "tasks/backup/storage/choice.h"
@@ -147,7 +146,8 @@ static int read_scheduled(const struct cmd_context *context, const char *operand
 	int status;
 
 	/* A snapshot that is named needs no servers. */
-	if (choose_server_observing(context, OBSERVE_FOR_LOSS, &state, &server, err) < 0) {
+	if (connect_server(context, (struct server_choice){ .wants = OBSERVE_FOR_LOSS, .accepts_denial = true }, &state,
+	                   &server, err) < 0) {
 		if (is_latest || (err->kind != ERR_NOT_FOUND && err->kind != ERR_UNAVAILABLE))
 			return -1;
 		err_release(err);

@@ -96,6 +96,18 @@ int64_t cluster_wait_end(const struct consul_cluster *cluster, int64_t milliseco
 	return clock_sooner(end_of(cluster), milliseconds);
 }
 
+int64_t cluster_timeout_ms(const struct consul_cluster *cluster, int64_t default_ms)
+{
+	const int64_t given_ms = kube_client_timeout_ms(cluster->client);
+
+	return given_ms > 0 ? given_ms : default_ms;
+}
+
+int64_t cluster_timeout_end(const struct consul_cluster *cluster, int64_t default_ms)
+{
+	return clock_monotonic_ms() + cluster_timeout_ms(cluster, default_ms);
+}
+
 int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, struct err *err)
 {
 	return kube_client_sleep(cluster->client, milliseconds, cluster_wait_end(cluster, KUBE_LOGIN_MS), err);

@@ -12,6 +12,22 @@ void progress_notify(const struct progress *progress, const char *format, ...)
 	progress->notify(progress->context, line);
 }
 
+void progress_print(const struct progress *progress, const char *format, ...)
+{
+	_cleanup_free_ char *line = NULL;
+
+	if (!progress->print)
+		return;
+	line = FORMAT_ARGUMENTS(format);
+	progress->print(progress->context, line);
+}
+
+void progress_found(const struct progress *progress, const struct cluster_state *state)
+{
+	if (progress->found)
+		progress->found(progress->context, state);
+}
+
 static int check_cluster(void *cluster, struct err *err)
 {
 	return cluster_check_lease(cluster, err);

@@ -1,4 +1,4 @@
-#include "cmd/common/choose_server.h"
+#include "consul/run/server_choice.h"
 
 #include "consul/model/errors/permission_error.h"
 #include "util/format.h"
@@ -33,7 +33,7 @@ static const struct server *find_refusing(const struct cluster_state *state)
 	return NULL;
 }
 
-int choose_hint_servers(const struct cluster_state *state, struct err *err)
+int server_hint_names(const struct cluster_state *state, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
@@ -46,10 +46,10 @@ int choose_hint_servers(const struct cluster_state *state, struct err *err)
 	return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
 }
 
-int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err)
+int server_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err)
 {
 	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, state->namespace_name);
-	return choose_hint_servers(state, err);
+	return server_hint_names(state, err);
 }
 
 static int fail_silent(const struct cluster_state *state, struct err *err)
@@ -65,44 +65,24 @@ static int fail_silent(const struct cluster_state *state, struct err *err)
 	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 }
 
-static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, unsigned wants,
-                struct cluster_state *ret_state, const struct server **ret_server, struct err *err)
+int server_choose(struct consul_cluster *cluster, struct server_choice choice, const struct progress *progress,
+                  struct cluster_state *ret_state, const struct server **ret_server, struct err *err)
 {
-	int64_t timeout_ms = global_timeout_ms(context->global, CLUSTER_OBSERVE_MS);
-	struct consul_cluster *cluster = NULL;
+	const int64_t timeout_ms = cluster_timeout_ms(cluster, CLUSTER_OBSERVE_MS);
 	const struct server *server;
 
-	if (connect_open(context, &cluster, err) < 0 ||
-	    cluster_observe(cluster, OBSERVE_ANY_WORKLOAD | wants, timeout_ms, ret_state, err) < 0)
+	if (cluster_observe(cluster, OBSERVE_ANY_WORKLOAD | choice.wants, timeout_ms, ret_state, err) < 0)
 		return -1;
-	server = pod ? cluster_state_server_by_name(ret_state, pod) : find_answering(ret_state);
-	if (!server && !pod && may_refuse)
+	server = choice.pod ? cluster_state_server_by_name(ret_state, choice.pod) : find_answering(ret_state);
+	if (!server && choice.pod)
+		return server_fail_unknown(ret_state, choice.pod, err);
+	if (!server && choice.accepts_denial)
 		server = find_refusing(ret_state);
-	if (!server && pod)
-		return choose_fail_unknown(ret_state, pod, err);
 	if (!server)
 		return fail_silent(ret_state, err);
 	if (!is_running(server))
 		return err_set(err, ERR_UNAVAILABLE, "the Consul container of pod %s is not running", server->name);
-	connect_notify_found(context, ret_state);
+	progress_found(progress, ret_state);
 	*ret_server = server;
 	return 0;
-}
-
-int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
-                  const struct server **ret_server, struct err *err)
-{
-	return pick(context, pod, false, 0, ret_state, ret_server, err);
-}
-
-int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
-                           const struct server **ret_server, struct err *err)
-{
-	return pick(context, pod, true, 0, ret_state, ret_server, err);
-}
-
-int choose_server_observing(const struct cmd_context *context, unsigned wants, struct cluster_state *ret_state,
-                            const struct server **ret_server, struct err *err)
-{
-	return pick(context, NULL, true, wants, ret_state, ret_server, err);
 }
