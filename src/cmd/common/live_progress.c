@@ -76,12 +76,15 @@ static void notify_live(void *live, const char *line)
 	live_log(live, line);
 }
 
+/* Results and messages keep their order if both streams go to one pipe, because the results are flushed. */
 static void notify_plain(void *context, const char *line)
 {
-	cmd_notify(context, "%s", line);
+	const struct cmd_context *command = context;
+
+	fflush(command->output);
+	cmd_notify(command, "%s", line);
 }
 
-/* The line is flushed, so that it keeps its place among the messages if both streams go to one pipe. */
 static void print_plain(void *context, const char *line)
 {
 	const struct cmd_context *command = context;

@@ -22,6 +22,8 @@
 #include "render.h"
 #include "schedule_stage.h"
 #include "servers.h"
+#include "cmd/common/live_progress.h"
+#include "tasks/backup/schedule/status.h"
 
 /*
  * Adds annotations that keep GitOps tools from pruning the object. The user may have committed the object to Git as
@@ -139,13 +141,14 @@ static int adopt_state(const struct deploy_run *run, struct err *err)
  */
 static void notify_of_new_schedule(const struct deploy_run *run)
 {
+	const struct progress progress = plain_progress(run->context, run->cluster);
 	_cleanup_err_ struct err unread = ERR_INIT;
 	_cleanup_json_ cJSON *cron_job = NULL;
 
 	if (run->options->schedule.request.is_of_file &&
 	    schedule_read_last(run->cluster, deploy_deadline_ms(run), &cron_job, &unread) == 0 && cron_job &&
 	    !schedule_is_removed(cron_job) && !json_at(cron_job, "status.lastSuccessfulTime"))
-		schedule_notify_no_backup(run->context, run->cluster);
+		schedule_notify_no_backup(run->cluster, &progress);
 }
 
 static int replace_exposed_key(struct deploy_run *run, const struct deploy_round *round, struct err *err)

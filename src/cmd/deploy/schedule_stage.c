@@ -1,7 +1,12 @@
 #include "schedule_stage.h"
 
 #include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "tasks/backup/schedule/apply.h"
+#include "tasks/backup/schedule/job_run.h"
+#include "tasks/backup/schedule/remove.h"
 #include "tasks/backup/storage/claim.h"
+#include "tasks/deploy/preflight/preflight.h"
 #include "consul/manifest/merge.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"
@@ -80,11 +85,12 @@ static int finish(const struct deploy_run *run, const struct deploy_round *round
 	const cJSON *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL)->json;
 	/* In an older PVC, a snapshot of the empty cluster would hide the snapshots that the user wants to restore. */
 	const bool has_new_claim = claim && claim->change == APPLY_CREATED;
+	const struct progress progress = plain_progress(run->context, run->cluster);
 
 	if (copy && schedule_restore_edits(run->cluster, copy, cron_job, true, deploy_deadline_ms(run), err) < 0)
 		return -1;
 	if (has_new_claim && run->options->wait && !json_bool_at(copy ? copy : cron_job->live, "spec.suspend", false) &&
-	    schedule_start_first_job(run->context, run->cluster, err) < 0)
+	    schedule_start_first_job(run->cluster, run->context->output_term.is_tty, &progress, err) < 0)
 		return -1;
 	if (round->observed.existing.schedule.has_copy && delete_copy(run, err) < 0)
 		return -1;
@@ -189,12 +195,23 @@ static int apply_implied(struct deploy_run *run, struct deploy_round *round, str
 
 static int apply_requested(const struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
-	struct schedule_options schedule = run->options->schedule;
+	const struct schedule_change change = {
+		.request = run->options->schedule.request,
+		.skips_trial = run->options->skip_preflight,
+		.overwrites = run->overwrites_schedule,
+		.starts_first_job = round->observed.existing.state == DEPLOY_NEW,
+		.is_brief = run->context->output_term.is_tty,
+		.check_pods = preflight_pods,
+	};
+	struct consul_cluster *cluster;
+	struct progress progress;
 
-	schedule.overwrites = run->overwrites_schedule;
-	schedule.skips_try = run->options->skip_preflight;
-	schedule.starts_first_job = round->observed.existing.state == DEPLOY_NEW;
-	return schedule_run(run->context, &schedule, err);
+	if (connect_open(run->context, &cluster, err) < 0)
+		return -1;
+	progress = plain_progress(run->context, cluster);
+	if (run->options->schedule.remove)
+		return schedule_remove(cluster, (struct schedule_removal){ .may_be_absent = true }, &progress, err);
+	return schedule_apply(cluster, &change, &progress, err);
 }
 
 int deploy_apply_schedule(struct deploy_run *run, struct deploy_round *round, struct err *err)

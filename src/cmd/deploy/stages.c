@@ -29,6 +29,7 @@
 #include "schedule_stage.h"
 #include "servers.h"
 #include "upgrade.h"
+#include "tasks/backup/schedule/status.h"
 
 /* -------------------------------------------------------------------------------------- before the first write */
 
@@ -326,6 +327,13 @@ static void print_pause(const struct deploy_run *run, const struct deploy_round 
 	cmd_print(run->context, "  %s", command);
 }
 
+static void warn_if_schedule_is_off(const struct deploy_run *run)
+{
+	const struct progress progress = plain_progress(run->context, run->cluster);
+
+	schedule_warn_if_off(run->cluster, &progress);
+}
+
 static void print_result(struct deploy_run *run, const struct deploy_round *round)
 {
 	if (round->plan.stages[0].pauses) {
@@ -346,7 +354,7 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 		advise_agents(run, &round->wanted.changeover);
 	deploy_warn_access(run, round->wanted.settings.acls);
 	if (run->options->wait && round->observed.existing.set)
-		schedule_warn_if_off(run->context, run->cluster);
+		warn_if_schedule_is_off(run);
 	if (strv_contains(&run->said, "owner"))
 		owner_warn(run->context, &run->owner);
 	print_client_steps(run, "Warning: unless you have updated the clients, follow these steps now:");

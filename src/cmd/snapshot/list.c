@@ -5,6 +5,8 @@
 #include "tasks/backup/snapshot/key_lookup.h"
 #include "list_key.h"
 #include "listing.h"
+#include "cmd/common/live_progress.h"
+#include "tasks/backup/schedule/status.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -307,7 +309,9 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 		notify_held(context, &places);
 	}
 	if (options->output != LIST_JSON && !options->from.path) {
-		schedule_warn_if_off(context, places.cluster);
+		const struct progress progress = plain_progress(context, places.cluster);
+
+		schedule_warn_if_off(places.cluster, &progress);
 		notify_loss(context, &places);
 	}
 	*ret_exit_code = places.is_partial;

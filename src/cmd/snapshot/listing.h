@@ -11,10 +11,7 @@
 	               "schedule is required."),                                                                       \
 	    SCHEDULE_REMOTE_OPTIONS(type_, from)
 
-/*
- * Lists the snapshots. The last temporary pod keeps running until places_close or places_release is called. The caller
- * must call places_release, even after a failure. Unless ret->timeout_ms is set, --timeout applies.
- */
+/* Checks the options in `from`, connects to the cluster, and calls places_read. */
 int listing_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret, struct err *err)
 	__attribute__((warn_unused_result));
 

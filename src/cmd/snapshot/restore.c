@@ -10,19 +10,9 @@
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
-#include "cmd/schedule.h"
 #include "cmd/screen/health.h"
-#include "consul/health/assess.h"
-#include "consul/run/poller.h"
-#include "util/clock.h"
+#include "tasks/backup/schedule/status.h"
 #include "util/format.h"
-
-/*
- * After a restore, the command waits at most this long for the cluster to become healthy. The wait is needed because
- * the readiness probes must pass and the servers must register again.
- */
-#define HEALTHY_MS  ((int64_t)60 * 1000)
-#define INTERVAL_MS ((int64_t)1000)
 
 static const struct option restore_option_table[] = {
 	OPTION(struct restore_options, keys, OPTION_LIST, "key", .value_name = "KEY",
@@ -47,25 +37,15 @@ static const struct option restore_option_table[] = {
 	{ 0 },
 };
 
-static int find_server(const void *context, unsigned wants, struct cluster_state *ret_state,
-                       const struct server **ret_server, struct err *err)
-{
-	return connect_server(context, (struct server_choice){ .wants = wants, .accepts_denial = true }, ret_state,
-	                      ret_server, err);
-}
-
-static void print_result(const void *context, const char *line)
-{
-	FILE *output = ((const struct cmd_context *)context)->output;
-	_cleanup_free_ char *shown = str_visible(line, 0);
-
-	fprintf(output, "%s\n", shown);
-	fflush(output);
-}
+/* Connects the restore to the approval's callbacks. */
+struct restore_command {
+	const struct cmd_context *context;
+	struct restore_run *run;
+};
 
 static int show_plan(void *context, const struct cmd_context *screen, bool asks, struct err *err)
 {
-	struct restore_run *run = context;
+	struct restore_run *run = ((struct restore_command *)context)->run;
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 
 	(void)asks;
@@ -85,14 +65,15 @@ static int show_plan(void *context, const struct cmd_context *screen, bool asks,
 
 static int make_plan(void *context, struct promises *ret, struct err *err)
 {
-	struct restore_run *run = context;
+	const struct restore_command *command = context;
+	struct restore_run *run = command->run;
 	_cleanup_err_ struct err unshown = ERR_INIT;
 
 	run->deadline_ms = run->cluster->deadline_ms;
 	if (restore_run_plan(run, ret, err) == 0)
 		return 0;
 	/* The user needs the plan to choose an option. */
-	if (err->cause == ERR_CAUSE_OPTION && show_plan(context, run->context, false, &unshown) < 0)
+	if (err->cause == ERR_CAUSE_OPTION && show_plan(context, command->context, false, &unshown) < 0)
 		err_release(&unshown);
 	return -1;
 }
@@ -105,7 +86,8 @@ static int approve(const struct cmd_context *context, struct restore_run *run, b
 		                       .yes = options->yes,
 		                       .dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		                       .timeout_ms = global_timeout_ms(context->global, RESTORE_TIMEOUT_MS) };
-	const struct change_planner planner = { .context = run, .plan = make_plan, .show = show_plan };
+	struct restore_command command = { context, run };
+	const struct change_planner planner = { .context = &command, .plan = make_plan, .show = show_plan };
 	_cleanup_(change_end) struct change_run base = CHANGE_RUN_INIT(context, &change);
 
 	if (change_begin(&base, err) < 0)
@@ -162,104 +144,72 @@ static int hint_options(const struct cmd_context *context, const struct restore_
 	return -1;
 }
 
-/*
- * Waits up to HEALTHY_MS for the cluster to become healthy, and prints the result. If the cluster is still unhealthy,
- * the findings explain why.
- */
+/* If the cluster has not become healthy, the findings explain why. */
 static int show_health(const struct cmd_context *context, const struct restore_run *run, int *ret_exit_code,
                        struct err *err)
 {
-	struct poller poller = poller_on(run->cluster, INTERVAL_MS, clock_sooner(run->deadline_ms, HEALTHY_MS));
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	enum verdict verdict;
 
-	while (poller_next(&poller, err)) {
-		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
-		bool is_last = poller_is_last(&poller);
-
-		if (cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, CLUSTER_OBSERVE_MS, &state,
-		                    err) < 0)
-			return -1;
-		assess(&state, &assessment);
-		if (is_last || assessment.verdict == VERDICT_HEALTHY) {
-			change_print_outcome(context, &state);
-			*ret_exit_code = health_exit_code(assessment.verdict);
-			return 0;
-		}
-	}
-	return -1;
+	if (restore_run_await_health(run, &state, &verdict, err) < 0)
+		return -1;
+	change_print_outcome(context, &state);
+	*ret_exit_code = health_exit_code(verdict);
+	return 0;
 }
 
-static void print_restored(const struct cmd_context *context, const struct restore_run *run)
+/* Prints what follows restore_run_execute, whose result is `status`. */
+static int report(const struct cmd_context *context, const struct restore_run *run, int status, int *ret_exit_code,
+                  struct err *err)
 {
-	_cleanup_free_ char *line =
-	    xasprintf("snapshot restored: %s", run->file.label ? run->file.label : run->file.shown);
-
-	print_result(context, line);
-}
-
-static int restore(const struct cmd_context *context, struct restore_run *run, int *ret_exit_code, struct err *err)
-{
-	const struct progress progress = plain_progress(context, run->cluster);
-	const struct journal_restore *record = &run->cluster->journal.run.restore;
-	int status = restore_run_revive_token(run, &progress, err);
-
-	if (status == 0)
-		status = restore_run_upload(run, &progress, err);
-	if (record->is_uploaded)
-		print_restored(context, run);
-	if (status == 0)
-		status = restore_run_finish(run, &progress, err);
 	if (status < 0 && run->is_sent)
 		hint_finish(context, run, err);
 	else if (status < 0)
 		hint_options(context, run, err);
-	cluster_unlock(run->cluster);
 	if (status == 0)
 		status = show_health(context, run, ret_exit_code, err);
 	if (status == 0)
-		schedule_warn_if_off(context, run->cluster);
-	if (record->is_finished)
+		schedule_warn_if_off(run->cluster, run->progress);
+	if (run->cluster->journal.run.restore.is_finished)
 		restore_print_steps(context, run);
 	if (run->is_sent)
 		restore_print_undo(context, run);
 	return status;
 }
 
-static int plan_and_restore(const struct cmd_context *context, struct restore_run *run, int *ret_exit_code,
-                            struct err *err)
-{
-	bool may_run = false;
-
-	if (approve(context, run, &may_run, err) < 0) {
-		cluster_unlock(run->cluster);
-		return hint_options(context, run, err);
-	}
-	if (may_run)
-		return restore(context, run, ret_exit_code, err);
-	fputs("dry run: nothing was changed\n", context->output);
-	return 0;
-}
-
 static int restore_all(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct restore_options *options = context->options;
 	_cleanup_(restore_run_release) struct restore_run run;
+	struct progress progress;
+	bool may_run = false;
+	int status;
 
 	restore_run_init(&run);
-	run.observe = find_server;
-	run.print = print_result;
-	run.context = context;
+	if (source_read(context, true, &run.file, err) < 0)
+		return err_wrap(err, "nothing was restored");
+	if (connect_open(context, &run.cluster, err) < 0)
+		return -1;
+	progress = plain_progress(context, run.cluster);
+	run.progress = &progress;
 	run.interrupt_fd = context->interrupt_fd;
 	run.target.acls.request = options->restores_acls;
 	run.request.undo = options->undo;
-	if (source_read(context, true, &run.file, err) < 0)
-		return err_wrap(err, "nothing was restored");
 	run.request.stored_name = run.file.stored_name;
 	run.request.is_latest = source_is_latest(context, &run.file);
 	run.request.operand = source_operand(context, &run.file);
-	if (connect_open(context, &run.cluster, err) < 0)
-		return -1;
-	return plan_and_restore(context, &run, ret_exit_code, err);
+
+	if (approve(context, &run, &may_run, err) < 0) {
+		cluster_unlock(run.cluster);
+		return hint_options(context, &run, err);
+	}
+	if (!may_run) {
+		fputs("dry run: nothing was changed\n", context->output);
+		return 0;
+	}
+	status = restore_run_execute(&run, err);
+	cluster_unlock(run.cluster);
+	return report(context, &run, status, ret_exit_code, err);
 }
 
 static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)

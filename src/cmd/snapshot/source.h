@@ -2,10 +2,9 @@
 #ifndef CMD_SNAPSHOT_SOURCE_H
 #define CMD_SNAPSHOT_SOURCE_H
 
-#include "consul/observe/cluster.h"
 #include "file.h"
+#include "tasks/backup/restore/source.h"
 
-#define SOURCE_LATEST   "latest"
 #define SOURCE_OPERANDS "latest|NAME|TIME|FILE|-"
 
 /*

@@ -1,11 +1,10 @@
 /*
- * tasks/backup/restore/run.h - the steps of a restore that replaces all data. tasks/backup/restore/plan.h decides, and
- * these functions read and change the cluster. They block, and the caller runs them in this order:
+ * tasks/backup/restore/run.h - a restore that replaces all data. tasks/backup/restore/plan.h decides, and these functions
+ * read and change the cluster. They block, and the caller runs them in this order:
  *
  *     restore_run_plan, restore_run_describe    for the approval (consul/run/approval.h)
- *     restore_run_revive_token                  with the Lease, which the remaining steps also need
- *     restore_run_upload                        uploads nothing if the plan only finishes a restore
- *     restore_run_finish                        can be repeated
+ *     restore_run_execute                       with the Lease
+ *     restore_run_await_health                  without the Lease
  *
  * The cluster gets its data and its ACLs in one upload (tasks/backup/snapshot/splice.h), so there is no moment at which
  * it accepts a revoked token or denies a current one. The current ACLs come from the undo copy.
@@ -13,6 +12,7 @@
 #ifndef TASKS_BACKUP_RESTORE_RUN_H
 #define TASKS_BACKUP_RESTORE_RUN_H
 
+#include "consul/health/assess.h"
 #include "tasks/backup/restore/access.h"
 #include "tasks/backup/restore/clients.h"
 #include "tasks/backup/restore/plan.h"
@@ -21,17 +21,11 @@
 /* A restore fails if it makes no progress for this long, unless the user has set another limit. */
 #define RESTORE_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 
-/* Observes the cluster, and chooses its leader or else a server that responds. */
-typedef int restore_observe_fn(const void *context, unsigned wants, struct cluster_state *ret_state,
-                               const struct server **ret_server, struct err *err);
-
 /* The struct must not be moved in memory. */
 struct restore_run {
 	/* The caller sets the members of this group and target.acls.request, and reads the snapshot into `file`. */
 	struct consul_cluster *cluster;
-	restore_observe_fn *observe;
-	void (*print)(const void *context, const char *line); /* Receives the results, such as the saved copy. */
-	const void *context;
+	const struct progress *progress;
 	int interrupt_fd;
 	struct restore_request request;
 	int64_t deadline_ms;
@@ -63,16 +57,19 @@ int restore_run_plan(struct restore_run *run, struct promises *ret, struct err *
 /* Adds sentences about access, and about what applications will lose. */
 int restore_run_describe(struct restore_run *run, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
 
-/* If the management token is lost, recreates it, and then plans again with the data counted. */
-int restore_run_revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
-	__attribute__((warn_unused_result));
+/*
+ * Recreates a lost management token, saves the undo copy, uploads the snapshot, and makes the restored data match the
+ * running cluster. After a failure, run->is_sent says whether the data may have been replaced. If Consul has already
+ * confirmed the upload in an earlier run, only the last step is repeated.
+ */
+int restore_run_execute(struct restore_run *run, struct err *err) __attribute__((warn_unused_result));
 
-/* Saves the undo copy, and uploads the snapshot. Defined in restore_upload.c. */
+/* Waits up to a minute for the verdict HEALTHY. The caller releases *ret_state, which is the last observation. */
+int restore_run_await_health(const struct restore_run *run, struct cluster_state *ret_state, enum verdict *ret_verdict,
+			     struct err *err) __attribute__((warn_unused_result));
+
+/* Saves the undo copy, and uploads the snapshot. This step of restore_run_execute is defined in upload.c. */
 int restore_run_upload(struct restore_run *run, const struct progress *progress, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Makes the restored data match the running cluster, checks the clients, and ends a reported loss. */
-int restore_run_finish(struct restore_run *run, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Returns the caller for requests to the leader. It borrows from `run`. */

@@ -25,8 +25,4 @@ void backup_job_release(struct backup_job *job);
 int backup_job_find_running(const struct consul_cluster *cluster, char **ret_name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Sets *ret_words to a copy of the last warning event's message for the Job or pod with this name, if there is one. */
-int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms, char **ret_words,
-			    struct err *err) __attribute__((warn_unused_result));
-
 #endif

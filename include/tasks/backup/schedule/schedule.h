@@ -8,11 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "consul/manifest/cronjob.h"
-#include "consul/observe/cluster.h"
 #include "tasks/backup/snapshot/save.h"
+#include "tasks/backup/storage/cron_job.h"
 #include "kube/apply/apply.h"
-#include "kube/rest/resource.h"
+
+/* This is the section of the values file that holds the schedule's options. */
+#define SCHEDULE_KEY "snapshotSchedule"
 
 /*
  * Holds the settings that the user requests. The strings are borrowed. NULL or 0 means that a setting was not
@@ -34,29 +35,6 @@ struct schedule_request {
 	bool is_implied; /* The user has requested no change, so even the settings of an earlier release are kept. */
 };
 
-/* Return the name and the API path of the schedule's CronJob, Secret, ConfigMap or PVC. The caller frees the result. */
-char *schedule_object_name(const struct consul_cluster *cluster, enum kube_resource resource)
-	__attribute__((warn_unused_result));
-char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource)
-	__attribute__((warn_unused_result));
-
-/* Reads an object. If the object does not exist, succeeds and sets *ret_json to NULL. */
-int schedule_read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
-			 struct err *err) __attribute__((warn_unused_result));
-
-/*
- * Reads the snapshot CronJob or, if it does not exist, the copy that `uninstall` kept. Objects that the plugin did not
- * create are ignored. *ret_json is NULL if neither is found.
- */
-int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * Returns true if `last`, a result of schedule_read_last, is the copy of the CronJob that `uninstall` saved. Returns
- * false for an existing CronJob or NULL.
- */
-bool schedule_is_removed(const cJSON *last);
-
 /*
  * Saves a copy of the CronJob in the ConfigMap NAME-snapshot, so that the snapshots can still be found and the schedule
  * can be recreated after `uninstall`. The copy includes the manual edits (tasks/backup/schedule/hand_edits.h).
@@ -70,12 +48,6 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
  */
 int schedule_restore_edits(const struct consul_cluster *cluster, const cJSON *copy, struct apply_object *cron_job,
 			   bool overrides, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
-
-/*
- * Sets cluster->name for a cluster that has no servers. The name is taken from the labels of the snapshot CronJobs,
- * ConfigMaps and PVCs in the namespace. Fails with ERR_USAGE if those objects belong to several clusters.
- */
-int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Allows the snapshot jobs to delete held snapshots again. A held snapshot is an older snapshot that the jobs keep
@@ -97,19 +69,6 @@ int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s,
  */
 int schedule_note_restore(const struct consul_cluster *cluster, const struct snapshot_info *saved,
 			  const struct agent_view *leader, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
-
-/* Held snapshots up to RELEASED_UNTIL are no longer protected. RELEASED_AT is when the user released them. */
-enum release_time { RELEASED_UNTIL, RELEASED_AT };
-
-/* Returns a time that schedule_release_until has stored in a job's pod template, or 0 if there is none. */
-int64_t schedule_release_time(const cJSON *template, enum release_time field);
-
-/*
- * Reads the namespace's ResourceQuotas and LimitRanges, and passes them to snapshot_resources to compute the CPU and
- * memory requests and limits for snapshot pods. Fails only when interrupted.
- */
-int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
-	__attribute__((warn_unused_result));
 
 /* Returns the retention policy as text, such as "7" or "24 + 7 daily + 4 weekly". The caller frees the result. */
 char *schedule_kept_text(const struct schedule_settings *settings) __attribute__((warn_unused_result));

@@ -7,7 +7,7 @@
 #ifndef TASKS_BACKUP_STORAGE_PLACES_H
 #define TASKS_BACKUP_STORAGE_PLACES_H
 
-#include "tasks/backup/schedule/schedule.h"
+#include "tasks/backup/storage/cron_job.h"
 #include "consul/model/journal/stored.h"
 #include "tasks/backup/storage/temporary_pod.h"
 #include "tasks/backup/snapshot/reader.h"
@@ -34,6 +34,15 @@ struct places {
 	struct stored_list list;
 	bool is_partial; /* True if only one of the PVC and the remote storage could be read. A warning was printed. */
 };
+
+#define PLACES_OF_SCHEDULE (&(const struct snapshot_remote){ 0 })
+
+/*
+ * Finds the locations, which are the remote `from` or PLACES_OF_SCHEDULE, and lists them. If timeout_ms is 0, --timeout
+ * applies. The last temporary pod keeps running until places_close. Call places_release even after a failure.
+ */
+int places_read(struct places *places, const struct snapshot_remote *from, const struct progress *progress,
+		struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Determines the locations. They are the remote `from` if it has a path, or else the locations of `last`, a result of

@@ -15,7 +15,7 @@
 
 #include "consul/agent/pod_command.h"
 #include "consul/manifest/snapshot_pod.h"
-#include "consul/observe/cluster.h"
+#include "consul/run/progress.h"
 #include "kube/stream/exec.h"
 
 /*
@@ -67,5 +67,12 @@ char *temporary_pod_end(struct temporary_pod *pod) __attribute__((warn_unused_re
 void temporary_pod_close(struct temporary_pod *pod);
 
 #define _cleanup_temporary_pod_ _cleanup_(temporary_pod_close)
+
+/* Reports those lines of a snapshot script's output that start with "warning: ". */
+void temporary_pod_notify_warnings(const struct progress *progress, const char *output);
+
+/* Sets *ret_words to a copy of the last warning event's message for the Job or pod with this name, if there is one. */
+int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms, char **ret_words,
+			    struct err *err) __attribute__((warn_unused_result));
 
 #endif

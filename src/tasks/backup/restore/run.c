@@ -4,6 +4,8 @@
 #include "consul/model/journal/leftover.h"
 #include "consul/plan/unblock.h"
 #include "consul/run/agents_rejoin.h"
+#include "consul/run/poller.h"
+#include "consul/run/server_choice.h"
 #include "consul/security/acl.h"
 #include "consul/security/owner_token.h"
 #include "tasks/backup/restore/catalog_repair.h"
@@ -16,6 +18,13 @@
 
 /* Limits the time for reading the service names. If they cannot be read, the plan is only less detailed. */
 #define SERVICES_MS ((int64_t)30 * 1000)
+
+/*
+ * After a restore, the command waits at most this long for the cluster to become healthy. The wait is needed because
+ * the readiness probes must pass and the servers must register again.
+ */
+#define HEALTHY_MS  ((int64_t)60 * 1000)
+#define INTERVAL_MS ((int64_t)1000)
 
 void restore_run_init(struct restore_run *run)
 {
@@ -82,11 +91,12 @@ static bool knows_token_of_file(const struct restore_run *run)
  */
 static int read_present(struct restore_run *run, struct err *err)
 {
+	const struct server_choice choice = { .wants = WANTS, .accepts_denial = true };
 	const struct access *access = &run->cluster->access;
 	bool token_unknown;
 
 	cluster_state_release(&run->state);
-	if (run->observe(run->context, WANTS, &run->state, &run->leader, err) < 0 ||
+	if (server_choose(run->cluster, choice, run->progress, &run->state, &run->leader, err) < 0 ||
 	    (run->leader->view.self_known && check_leader(run, err) < 0))
 		return -1;
 	if (live_counts_read(run->cluster->client, run->leader, access, run->deadline_ms, &run->target.counts,
@@ -273,7 +283,8 @@ static int revive_token(struct restore_run *run, const struct progress *progress
 	return restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err);
 }
 
-int restore_run_revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
+/* If the management token is lost, recreates it, and then plans again with the data counted. */
+static int revive_token_and_plan(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	const struct restore_plan approved = run->plan;
 
@@ -366,7 +377,8 @@ static int update_ca(struct restore_run *run, const struct progress *progress, s
 	return restore_ca_write(&caller, run->clients.state, &run->clients.ca, progress, err);
 }
 
-int restore_run_finish(struct restore_run *run, const struct progress *progress, struct err *err)
+/* Makes the restored data match the running cluster, checks the clients, and ends a reported loss. */
+static int finish(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	struct journal_restore *record = &run->cluster->journal.run.restore;
 
@@ -378,4 +390,40 @@ int restore_run_finish(struct restore_run *run, const struct progress *progress,
 		return err_wrap(err, "the data was restored, but the remaining steps did not finish");
 	record->is_finished = true;
 	return cluster_accept_data(run->cluster, err);
+}
+
+int restore_run_execute(struct restore_run *run, struct err *err)
+{
+	const struct progress *progress = run->progress;
+	int status = revive_token_and_plan(run, progress, err);
+
+	if (status == 0)
+		status = restore_run_upload(run, progress, err);
+	/* The data is restored even if the journal could not record the upload. */
+	if (run->cluster->journal.run.restore.is_uploaded)
+		progress_print(progress, "snapshot restored: %s", run->file.label ? run->file.label : run->file.shown);
+	if (status < 0)
+		return -1;
+	return finish(run, progress, err);
+}
+
+int restore_run_await_health(const struct restore_run *run, struct cluster_state *ret_state, enum verdict *ret_verdict,
+                             struct err *err)
+{
+	struct poller poller = poller_on(run->cluster, INTERVAL_MS, clock_sooner(run->deadline_ms, HEALTHY_MS));
+
+	while (poller_next(&poller, err)) {
+		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+		const bool is_last = poller_is_last(&poller);
+
+		cluster_state_release(ret_state);
+		if (cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, CLUSTER_OBSERVE_MS, ret_state,
+		                    err) < 0)
+			return -1;
+		assess(ret_state, &assessment);
+		*ret_verdict = assessment.verdict;
+		if (is_last || assessment.verdict == VERDICT_HEALTHY)
+			return 0;
+	}
+	return -1;
 }

@@ -69,14 +69,12 @@ static int fail_to_store(struct err *err)
 static int store_copy(struct upload *upload, struct err *err)
 {
 	const struct restore_run *run = upload->run;
-	_cleanup_free_ char *line = NULL;
 
 	if (undo_download(run->cluster, &upload->request, &upload->copy, err) < 0)
 		return fail_to_store(err);
 	if (undo_store_add(&upload->store, &upload->request, &upload->copy, upload->progress, &upload->stored, err) < 0)
 		return fail_to_store(err);
-	line = xasprintf("undo copy saved: %s", upload->stored.label);
-	run->print(run->context, line);
+	progress_print(upload->progress, "undo copy saved: %s", upload->stored.label);
 	return 0;
 }
 
@@ -89,7 +87,6 @@ static int download_copy(struct upload *upload, const char *path, struct err *er
 		                                .credentials = &upload->copy.credentials,
 		                                .idle_ms = run->cluster->idle_ms };
 	const struct snapshot_info *info = &upload->copy.info;
-	_cleanup_free_ char *line = NULL;
 
 	if (snapshot_download(run->cluster->client, upload->request.leader, &run->cluster->access, &target,
 	                      run->deadline_ms, &upload->copy.info, err) < 0)
@@ -97,8 +94,8 @@ static int download_copy(struct upload *upload, const char *path, struct err *er
 		                path ? "cannot save a snapshot" : "cannot read the cluster's ACLs from a snapshot");
 	if (!path)
 		return 0;
-	line = xasprintf("snapshot saved: %s (index %" PRIu64 ", %" PRIu64 " bytes)", path, info->index, info->bytes);
-	run->print(run->context, line);
+	progress_print(upload->progress, "snapshot saved: %s (index %" PRIu64 ", %" PRIu64 " bytes)", path, info->index,
+	               info->bytes);
 	return 0;
 }
 

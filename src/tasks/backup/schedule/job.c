@@ -2,6 +2,7 @@
 
 #include "consul/model/inventory/events.h"
 #include "kube/rest/patch.h"
+#include "tasks/backup/storage/temporary_pod.h"
 #include "util/clock.h"
 #include "util/json.h"
 
@@ -46,20 +47,6 @@ int backup_job_create(const struct consul_cluster *cluster, char **ret_name, str
 		return -1;
 	*ret_name = xstrdup_null(json_string_at(created, "metadata.name"));
 	return *ret_name ? 0 : err_set(err, ERR_PROTOCOL, "the API server's response contains no object name");
-}
-
-int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms,
-                            char **ret_words, struct err *err)
-{
-	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s", name);
-	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, cluster->namespace_name, query);
-	_cleanup_json_ cJSON *events = NULL;
-
-	if (kube_get_optional(cluster->client, path, deadline_ms, &events, err) < 0)
-		return -1;
-	JSON_FOR_EACH (event, json_get(events, "items"))
-		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
-	return 0;
 }
 
 int backup_job_read(const struct consul_cluster *cluster, const char *name, struct backup_job *ret, struct err *err)

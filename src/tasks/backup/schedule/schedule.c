@@ -17,59 +17,6 @@
 #include "util/mem.h"
 #include "util/random.h"
 
-#define COPY_KEY "cronjob"
-
-char *schedule_object_name(const struct consul_cluster *cluster, enum kube_resource resource)
-{
-	if (resource == KUBE_CRONJOBS)
-		return schedule_cron_job_name(cluster_name(cluster));
-	return xasprintf("%s-%s", cluster_name(cluster), resource == KUBE_CLAIMS ? "snapshots" : "snapshot");
-}
-
-char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource)
-{
-	_cleanup_free_ char *name = schedule_object_name(cluster, resource);
-
-	return kube_object_path(resource, cluster->namespace_name, name);
-}
-
-int schedule_read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
-                         struct err *err)
-{
-	*ret_json = NULL;
-	if (kube_client_get(cluster->client, path, deadline_ms, ret_json, err) < 0)
-		return err_ignore(err, ERR_NOT_FOUND);
-	return 0;
-}
-
-int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
-{
-	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS);
-	_cleanup_free_ char *path_of_copy = schedule_object_path(cluster, KUBE_CONFIGMAPS);
-	_cleanup_json_ cJSON *copy = NULL;
-	const char *text;
-
-	if (!cluster->client)
-		return 0;
-	if (schedule_read_object(cluster, path, deadline_ms, ret_json, err) < 0)
-		return -1;
-	if (manifest_is_ours(*ret_json))
-		return 0;
-	cJSON_Delete(TAKE(*ret_json));
-	if (schedule_read_object(cluster, path_of_copy, deadline_ms, &copy, err) < 0 &&
-	    err_ignore(err, ERR_FORBIDDEN) < 0)
-		return -1;
-	text = json_string_at(copy, "data." COPY_KEY);
-	if (text && manifest_is_ours(copy))
-		*ret_json = json_parse_or_null(text, strlen(text));
-	return 0;
-}
-
-bool schedule_is_removed(const cJSON *last)
-{
-	return last && !json_get(last, "metadata");
-}
-
 int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms,
                        struct err *err)
 {
@@ -92,7 +39,8 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 	metadata = json_object("name", json_stringf("%s-snapshot", cluster_name(cluster)), "labels",
 	                       json_copy_at(cron_job, "metadata.labels"), NULL);
 	return kube_patch(cluster->client, &patch,
-	                  manifest_config_map(metadata, json_object(COPY_KEY, json_string(text), NULL)), NULL, err);
+	                  manifest_config_map(metadata, json_object(SCHEDULE_COPY_KEY, json_string(text), NULL)), NULL,
+	                  err);
 }
 
 int schedule_restore_edits(const struct consul_cluster *cluster, const cJSON *copy, struct apply_object *cron_job,
@@ -114,34 +62,6 @@ int schedule_restore_edits(const struct consul_cluster *cluster, const cJSON *co
 	return 0;
 }
 
-int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)
-{
-	static const enum kube_resource kinds[] = { KUBE_CRONJOBS, KUBE_CONFIGMAPS, KUBE_CLAIMS };
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, deadline_ms);
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		kube_batch_get(&batch, kube_selector_path(kinds[i], cluster->namespace_name,
-		                                          "app.kubernetes.io/component=" SCHEDULE_COMPONENT));
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	for (size_t i = 0; i < batch.count; i++)
-		JSON_FOR_EACH (item, json_get(batch.calls[i]->json, "items")) {
-			const char *name = json_string_at(item, "metadata.labels|app.kubernetes.io/instance");
-
-			if (name && manifest_is_ours(item))
-				strv_add_once(&names, name);
-		}
-	if (names.count == 1)
-		replace_string(&cluster->name, xstrdup(names.items[0]));
-	if (names.count <= 1)
-		return 0;
-	list = list_names(&names);
-	return err_set(err, ERR_USAGE, "namespace %s has snapshots of several clusters (%s): select one with --name",
-	               cluster->namespace_name, list);
-}
-
 static char *release_text(int64_t time_s, const struct snapshot_info *present)
 {
 	_cleanup_free_ char *time = clock_format_rfc3339(time_s), *measured_at = NULL;
@@ -152,16 +72,6 @@ static char *release_text(int64_t time_s, const struct snapshot_info *present)
 	return xasprintf("%s %s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, time, measured_at,
 	                 present->counts[SNAPSHOT_KEYS], present->counts[SNAPSHOT_SERVICES],
 	                 present->counts[SNAPSHOT_TOKENS], present->index, present->bytes);
-}
-
-int64_t schedule_release_time(const cJSON *template, enum release_time field)
-{
-	const char *text = json_string_at(template, "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED);
-	_cleanup_strv_ struct strv fields = STRV_INIT;
-	int64_t time_s;
-
-	strv_split(&fields, text ? text : "", ' ');
-	return field < fields.count && clock_parse_rfc3339(fields.items[field], &time_s) == 0 ? time_s : 0;
 }
 
 /*
@@ -217,24 +127,6 @@ int schedule_note_restore(const struct consul_cluster *cluster, const struct sna
 	if (!text || annotate_jobs(cluster, SCHEDULE_ANNOTATION_RESTORED, text, deadline_ms, &failure) == 0)
 		return 0;
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
-}
-
-int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
-{
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, kube_deadline(cluster->client, REQUEST_REQUIRED, CLOCK_NEVER));
-	const struct kube_call *quotas, *ranges;
-
-	if (!cluster->client) {
-		*ret_json = snapshot_resources(set, NULL, NULL);
-		return 0;
-	}
-	quotas = kube_batch_get(&batch, kube_list_path(KUBE_QUOTAS, cluster->namespace_name, NULL));
-	ranges = kube_batch_get(&batch, kube_list_path(KUBE_LIMIT_RANGES, cluster->namespace_name, NULL));
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	*ret_json = snapshot_resources(set, quotas->json, ranges->json);
-	return 0;
 }
 
 /*

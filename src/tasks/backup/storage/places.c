@@ -6,6 +6,9 @@
 #include "util/clock.h"
 #include "util/json.h"
 
+/* This is the default limit for each pod of places_read. */
+#define LISTING_MS ((int64_t)5 * 60 * 1000)
+
 /*
  * A snapshot job runs for at most this long. Earlier releases named a file after the time at which its download
  * finished, so the time in a file's name can be up to this much later than the time of the snapshot.
@@ -269,4 +272,53 @@ void places_release(struct places *places)
 	stored_list_release(&places->list);
 	cJSON_Delete(places->template);
 	free(places->series);
+}
+
+static int list_and_warn(struct places *places, bool is_remote, const struct progress *progress, struct err *err)
+{
+	_cleanup_free_ char *output = NULL;
+
+	if (places_list(places, is_remote, &output, err) < 0)
+		return -1;
+	temporary_pod_notify_warnings(progress, output);
+	return 0;
+}
+
+/*
+ * Only one temporary pod exists at a time, and the last one keeps running. The PVC is read last, so that a download,
+ * which prefers the PVC, can reuse that pod.
+ */
+static int list_both(struct places *places, const struct progress *progress, struct err *err)
+{
+	for (int is_remote = 1; is_remote >= 0; is_remote--) {
+		if (list_and_warn(places, is_remote, progress, err) == 0)
+			continue;
+		if (places->is_partial || err->kind == ERR_INTERRUPTED)
+			return -1;
+		progress_notify(progress, "Warning: %s", err->message);
+		err_release(err);
+		places->is_partial = true;
+	}
+	return 0;
+}
+
+int places_read(struct places *places, const struct snapshot_remote *from, const struct progress *progress,
+                struct err *err)
+{
+	const bool uses_schedule = str_is_empty(from->path);
+	_cleanup_json_ cJSON *last = NULL;
+
+	if (places->timeout_ms == 0)
+		places->timeout_ms = cluster_timeout_ms(places->cluster, LISTING_MS);
+	if (uses_schedule && schedule_find(places->cluster, progress, &last, err) < 0)
+		return -1;
+	if (places_find(places, from, last, err) < 0)
+		return -1;
+	if (uses_schedule && !last)
+		progress_notify(progress,
+		                "No snapshot schedule exists, so only persistentvolumeclaim/%s-snapshots is read.",
+		                cluster_name(places->cluster));
+	if (places->settings.has_claim && places->settings.remote.path)
+		return list_both(places, progress, err);
+	return list_and_warn(places, !places->settings.has_claim, progress, err);
 }

@@ -1,6 +1,6 @@
 #include "tasks/backup/storage/temporary_pod.h"
 
-#include "tasks/backup/schedule/job.h"
+#include "tasks/backup/storage/cron_job.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"
@@ -240,4 +240,30 @@ void temporary_pod_close(struct temporary_pod *pod)
 	kube_pod_release(&pod->server.pod);
 	pod->server = (struct server){ 0 };
 	replace_string(&pod->path, NULL);
+}
+
+int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms,
+                            char **ret_words, struct err *err)
+{
+	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s", name);
+	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, cluster->namespace_name, query);
+	_cleanup_json_ cJSON *events = NULL;
+
+	if (kube_get_optional(cluster->client, path, deadline_ms, &events, err) < 0)
+		return -1;
+	JSON_FOR_EACH (event, json_get(events, "items"))
+		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
+	return 0;
+}
+
+void temporary_pod_notify_warnings(const struct progress *progress, const char *output)
+{
+	while (*output) {
+		_cleanup_free_ char *line = str_next_line(&output);
+		_cleanup_free_ char *shown =
+		    str_starts_with(line, "warning: ") ? redact_quote(line + strlen("warning: ")) : NULL;
+
+		if (shown)
+			progress_notify(progress, "Warning: %s", shown);
+	}
 }

@@ -1,8 +1,9 @@
-/* Implements `snapshot schedule --now`, which starts a job of the schedule and waits for its result. */
-#include "tasks/backup/storage/choice.h"
-#include "tasks/backup/schedule/job.h"
+#include "tasks/backup/schedule/job_run.h"
+
 #include "consul/run/poller.h"
-#include "listing.h"
+#include "tasks/backup/schedule/job.h"
+#include "tasks/backup/schedule/status.h"
+#include "tasks/backup/storage/choice.h"
 #include "util/clock.h"
 
 /* This is longer than a job's own deadline, so that the job's result is known by then. */
@@ -13,40 +14,42 @@
 /* The user is told if the job has not started after this time. */
 #define START_MS ((int64_t)15 * 1000)
 
-static void warn_of_hold(const struct cmd_context *context, const struct consul_cluster *cluster, const char *reason)
+static void warn_of_hold(const struct consul_cluster *cluster, const struct progress *progress, const char *reason)
 {
 	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot list");
 
-	cmd_notify(context,
-	           "Warning: data may have been lost, because %s. To see the earlier snapshots that are held:", reason);
-	cmd_notify(context, "  %s", command);
+	progress_notify(
+	    progress,
+	    "Warning: data may have been lost, because %s. To see the earlier snapshots that are held:", reason);
+	progress_notify(progress, "  %s", command);
 }
 
 /* The backup has succeeded, so it is not an error if its snapshot cannot be described. */
-static void print_snapshot(const struct cmd_context *context, const struct backup_job *job)
+static void print_snapshot(struct consul_cluster *cluster, const struct progress *progress,
+                           const struct backup_job *job)
 {
-	_cleanup_(places_release) struct places places = { .timeout_ms = LISTING_MS };
+	_cleanup_(places_release) struct places places = { .cluster = cluster, .timeout_ms = LISTING_MS };
 	_cleanup_err_ struct err unread = ERR_INIT;
 	_cleanup_free_ char *time = NULL, *contents = NULL;
 	const struct stored_snapshot *item = job->stored.items;
 
-	if (!item && listing_read(context, &(struct snapshot_remote){ 0 }, &places, &unread) == 0)
+	if (!item && places_read(&places, PLACES_OF_SCHEDULE, progress, &unread) == 0)
 		item = choice_newest(&places, (struct choice_filter){ 0 });
 	if (!item || (job->stored.count == 0 && item->saved_at < job->created_at)) {
-		cmd_notify(context, "The snapshot's size and contents are unknown: %s",
-		           unread.message ? unread.message : "no listed snapshot is newer than the job");
+		progress_notify(progress, "The snapshot's size and contents are unknown: %s",
+		                unread.message ? unread.message : "no listed snapshot is newer than the job");
 		return;
 	}
 	time = clock_format_rfc3339(item->saved_at);
 	contents = stored_describe(item);
-	cmd_print(context, "snapshot %s: %s", time, contents);
+	progress_print(progress, "snapshot %s: %s", time, contents);
 }
 
-static int wait_for_job(const struct cmd_context *context, struct consul_cluster *cluster, const char *name,
+static int wait_for_job(struct consul_cluster *cluster, const struct progress *progress, const char *name,
                         struct err *err)
 {
 	_cleanup_(poller_release) struct poller poller =
-	    poller_on(cluster, INTERVAL_MS, cmd_deadline_ms(context, TIMEOUT_MS));
+	    poller_on(cluster, INTERVAL_MS, cluster_timeout_end(cluster, TIMEOUT_MS));
 	const int64_t start_ms = clock_monotonic_ms() + START_MS;
 
 	while (poller_next(&poller, err)) {
@@ -58,15 +61,15 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
 			return err_set(err, ERR_FAILED, "job %s failed: %s", name,
 			               job.message ? job.message : "no reason was reported");
 		if (job.message && poller_wait(&poller, job.message))
-			cmd_notify(context, "Warning: %s", job.message);
+			progress_notify(progress, "Warning: %s", job.message);
 		if (job.obstacle && (clock_monotonic_ms() > start_ms || poller_is_late(&poller)) &&
 		    poller_wait(&poller, job.obstacle))
-			cmd_notify(context, "The job has not started yet: %s", job.obstacle);
+			progress_notify(progress, "The job has not started yet: %s", job.obstacle);
 		if (job.phase == JOB_COMPLETE) {
 			if (job.hold)
-				warn_of_hold(context, cluster, job.hold);
-			cmd_print(context, "job.batch/%s completed", name);
-			print_snapshot(context, &job);
+				warn_of_hold(cluster, progress, job.hold);
+			progress_print(progress, "job.batch/%s completed", name);
+			print_snapshot(cluster, progress, &job);
 			return 0;
 		}
 		if (poller_is_late(&poller))
@@ -75,30 +78,30 @@ static int wait_for_job(const struct cmd_context *context, struct consul_cluster
 	return -1;
 }
 
-int schedule_start_first_job(const struct cmd_context *context, const struct consul_cluster *cluster, struct err *err)
+int schedule_start_first_job(const struct consul_cluster *cluster, bool is_brief, const struct progress *progress,
+                             struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_free_ char *name = NULL;
 
 	if (backup_job_create(cluster, &name, &failure) == 0) {
-		if (!context->output_term.is_tty)
-			cmd_print(context, "job.batch/%s created", name);
+		if (!is_brief)
+			progress_print(progress, "job.batch/%s created", name);
 		return 0;
 	}
 	if (failure.kind == ERR_INTERRUPTED || failure.kind == ERR_UNAVAILABLE) {
 		err_move(err, &failure);
 		return err_wrap(err, "the schedule exists, but its first job was not started");
 	}
-	fflush(context->output);
-	cmd_notify(context, "Warning: the first snapshot job was not started: %s", failure.message);
-	schedule_notify_no_backup(context, cluster);
+	progress_notify(progress, "Warning: the first snapshot job was not started: %s", failure.message);
+	schedule_notify_no_backup(cluster, progress);
 	return 0;
 }
 
-int schedule_await_first_job(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+int schedule_await_first_job(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
 	_cleanup_(poller_release) struct poller poller =
-	    poller_on(cluster, INTERVAL_MS, clock_sooner(cmd_deadline_ms(context, FIRST_JOB_MS), FIRST_JOB_MS));
+	    poller_on(cluster, INTERVAL_MS, clock_sooner(cluster_timeout_end(cluster, FIRST_JOB_MS), FIRST_JOB_MS));
 
 	while (poller_next(&poller, err)) {
 		_cleanup_free_ char *name = NULL;
@@ -108,21 +111,20 @@ int schedule_await_first_job(const struct cmd_context *context, struct consul_cl
 		if (!name || poller_is_late(&poller))
 			return 0;
 		if (poller_wait(&poller, name))
-			cmd_notify(context, "Waiting for job %s, which saves the first snapshot.", name);
+			progress_notify(progress, "Waiting for job %s, which saves the first snapshot.", name);
 	}
 	return -1;
 }
 
-int schedule_run_job(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+int schedule_run_job(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
 	_cleanup_free_ char *name = NULL;
 
 	if (backup_job_create(cluster, &name, err) < 0)
 		return err_wrap(err, "the schedule exists, but its job could not be started");
-	cmd_print(context, "job.batch/%s created", name);
-	fflush(context->output);
-	cmd_notify(context, "Waiting for the backup. If you press Ctrl-C, the job continues.");
-	if (wait_for_job(context, cluster, name, err) == 0)
+	progress_print(progress, "job.batch/%s created", name);
+	progress_notify(progress, "Waiting for the backup. If you press Ctrl-C, the job continues.");
+	if (wait_for_job(cluster, progress, name, err) == 0)
 		return 0;
 	if (err->kind == ERR_NOT_FOUND)
 		return printed_hint_command(err, cluster_target(cluster), "to see the backups", "snapshot list");
