@@ -3,6 +3,7 @@
  */
 #include "consul/model/inventory/client_secrets.h"
 #include "run.h"
+#include "tasks/clients/app_network.h"
 #include "util/json.h"
 
 static const char *const through_choices[] = { "auto", "agent", "servers", NULL };
@@ -35,7 +36,7 @@ static const struct option app_option_table[] = {
 
 static int check_service_rights(const struct client_run *run, struct err *err)
 {
-	const char *service = run->secret.grant.service;
+	const char *service = run->session.secret.grant.service;
 	_cleanup_free_ char *proxy = xasprintf("%s-sidecar-proxy", service);
 	struct acl_right rights[] = {
 		{ "service", service, "write", false },
@@ -44,10 +45,11 @@ static int check_service_rights(const struct client_run *run, struct err *err)
 		{ "node", "", "read", false },
 	};
 
-	if (run->grants.is_read_only)
-		return client_check_read_only(run, err);
+	if (run->session.grants.is_read_only)
+		return client_check_read_only(&run->session, err);
 	return client_check_rights(
-	    run, "The token can register this service and its sidecar proxy, and read all services and nodes.", rights,
+	    &run->session,
+	    "The token can register this service and its sidecar proxy, and read all services and nodes.", rights,
 	    ARRAY_SIZE(rights), err);
 }
 
@@ -59,9 +61,9 @@ static int connect_app(struct client_run *run, struct err *err)
 
 	if (client_add_address(run, &texts, &advice, err) < 0 ||
 	    client_give(run, &run->options->grants, texts, &changed, err) < 0 || check_service_rights(run, err) < 0 ||
-	    (run->secret.has_token && client_tell_grants(run, err) < 0))
+	    (run->session.secret.has_token && client_tell_grants(&run->session, err) < 0))
 		return -1;
-	if (!run->secret.has_token && grants_count(&run->grants) > 0)
+	if (!run->session.secret.has_token && grants_count(&run->session.grants) > 0)
 		cmd_notify(run->context, "Warning: prefixes and policies have no effect because ACLs are disabled. Run "
 		                         "this command again after you enable ACLs.");
 	for (size_t i = 0; i < advice.count; i++)
@@ -69,27 +71,28 @@ static int connect_app(struct client_run *run, struct err *err)
 	if (changed)
 		cmd_notify(run->context,
 		           "Restart the pods that use the Secret, because most applications read it only at startup.");
-	json_set(run->values, "secret", json_string(run->secret.name));
+	json_set(run->values, "secret", json_string(run->session.secret.name));
 	manual_print_text(run->context->output, "app", run->values, "");
-	return client_check_network(run, err);
+	return app_network_check(&run->session, err);
 }
 
 static int run_app(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const char *service = context->words->operands.items[0];
 	const struct client_options *options = context->options;
-	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = options->remove };
+	_cleanup_(client_release) struct client_run run = { .context = context,
+		                                            .session.may_lack_servers = options->remove };
 
 	(void)ret_exit_code;
 	if (str_equal(service, "consul"))
 		return err_set(err, ERR_USAGE, "invalid service name \"consul\": the name is reserved for the servers");
 	if (client_check_options(options, "service", service, err) < 0 || client_open(&run, err) < 0)
 		return -1;
-	run.secret.kind = "app";
-	run.secret.name = run.secret_name = client_secret_app_name(run.state.set.name, service);
-	run.secret.token_key = APP_KEY_TOKEN;
-	run.secret.grant.service = service;
-	return options->remove ? client_access_revoke(&run.secret, !options->namespace_name, err)
+	run.session.secret.kind = "app";
+	run.session.secret.name = run.session.secret_name = client_secret_app_name(run.session.state.set.name, service);
+	run.session.secret.token_key = APP_KEY_TOKEN;
+	run.session.secret.grant.service = service;
+	return options->remove ? client_access_revoke(&run.session.secret, !options->namespace_name, err)
 	                       : connect_app(&run, err);
 }
 

@@ -103,8 +103,8 @@ static void render_clients(const struct client_run *run, const cJSON *json, size
 	endless.width = 0;
 	table_set_wide(table, run->options->detail == CMD_WIDE);
 	JSON_FOR_EACH (item, json_get(json, "items"))
-		add_client(table, item, run->state.taken_at, width);
-	add_client(table, json_get(json, "anonymous"), run->state.taken_at, width);
+		add_client(table, item, run->session.state.taken_at, width);
+	add_client(table, json_get(json, "anonymous"), run->session.state.taken_at, width);
 	table_render(table, &endless, true, out);
 }
 
@@ -137,8 +137,8 @@ static void print_others(const struct client_run *run, const cJSON *others)
 	table_set_wide(table, true);
 	JSON_FOR_EACH (token, others) {
 		const int64_t created_at = json_time_at(token, "created"), expires_at = json_time_at(token, "expires");
-		_cleanup_free_ char *age = clock_format_age(run->state.taken_at - created_at);
-		_cleanup_free_ char *left = clock_format_age(expires_at - run->state.taken_at);
+		_cleanup_free_ char *age = clock_format_age(run->session.state.taken_at - created_at);
+		_cleanup_free_ char *left = clock_format_age(expires_at - run->session.state.taken_at);
 
 		table_add(table, json_string_at(token, "accessor"));
 		table_add(table, created_at ? age : "-");
@@ -194,7 +194,7 @@ static void print_table(const struct client_run *run, const struct client_list *
 	print_clients(run, json);
 	if (list->count == 0 && !json_get(json, "peers"))
 		cmd_print(context, "Found no client that the plugin has set up.");
-	if (run->secret.has_token)
+	if (run->session.secret.has_token)
 		cmd_print(context, "Tokens that others created: %d (%zu from logins)",
 		          (int)json_int_at(json, "otherTokens", 0), list->login_tokens);
 	if (is_wide && json_first(json_get(json, "others")))
@@ -202,23 +202,23 @@ static void print_table(const struct client_run *run, const struct client_list *
 	if (json_get(json, "peers"))
 		print_peers(run, json_get(json, "peers"));
 	fflush(context->output);
-	if (run->self && (!run->self->acls_enabled || run->self->acls_allow == 1))
-		client_tell_rights(run, "Each client has only the listed permissions.");
+	if (run->session.self && (!run->session.self->acls_enabled || run->session.self->acls_allow == 1))
+		client_tell_rights(&run->session, "Each client has only the listed permissions.");
 	ARRAY_FOR_EACH (note, list->notes.items, list->notes.count)
 		cmd_notify(context, "Not checked: %s", *note);
 }
 
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = true };
-	_cleanup_(client_list_release) struct client_list list = { .client = &run.secret };
+	_cleanup_(client_release) struct client_run run = { .context = context, .session.may_lack_servers = true };
+	_cleanup_(client_list_release) struct client_list list = { .client = &run.session.secret };
 	_cleanup_json_ cJSON *json = NULL;
 
 	(void)ret_exit_code;
 	if (client_open(&run, err) < 0 || client_list_read(&list, true, err) < 0 ||
 	    client_list_describe(&list, &json, err) < 0)
 		return -1;
-	if (list.count == 0 && err_move(err, &run.no_servers) < 0)
+	if (list.count == 0 && err_move(err, &run.session.no_servers) < 0)
 		return -1;
 	if (run.options->detail == CMD_JSON)
 		cmd_print_json(context, TAKE(json));

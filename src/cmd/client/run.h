@@ -13,11 +13,8 @@
 #include "cmd/common/address_format.h"
 #include "cmd/common/change.h"
 #include "cmd/common/key_files.h"
-#include "consul/agent/acl_rights.h"
-#include "tasks/clients/access.h"
-#include "tasks/clients/secret_texts.h"
-
-enum client_through { THROUGH_AUTO, THROUGH_AGENT, THROUGH_SERVERS };
+#include "tasks/clients/app_address.h"
+#include "tasks/clients/rights.h"
 
 struct client_options {
 	const char *namespace_name;
@@ -59,20 +56,7 @@ struct client_options {
 struct client_run {
 	const struct cmd_context *context;
 	const struct client_options *options; /* If NULL, client_open sets this to the options of `context`. */
-	bool may_lack_servers; /* client_open also succeeds after `uninstall`. It then sets no_servers, and leaves self NULL. */
-	struct err no_servers;
-	struct grants grants; /* The options that the client has. */
-	struct consul_cluster *cluster;
-	struct cluster_state state;
-	const struct self *self;  /* The leader's settings. */
-	struct acl_caller caller; /* Sends ACL requests to the leader. */
-	struct progress progress;
-	/* The Secret for the client. Before writing it, a subcommand sets its kind, name, token key and grant. */
-	struct client_secret secret;
-	struct client_endpoint endpoint;
-	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
-	char *user;
-	char *secret_name; /* Owns the string in secret.name. */
+	struct client_session session;
 	cJSON *values; /* The values for the placeholders in the templates. */
 };
 
@@ -86,55 +70,22 @@ void client_release(struct client_run *run);
 /* Fails with ERR_USAGE if the value of --to-namespace is invalid. */
 int client_check_namespace(const char *name, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Calls client_access_give for run->secret, and sets run->grants and run->token. `given` and `texts` may be NULL. So may
- * ret_changed, which tells whether an existing Secret has changed.
- */
+/* Calls client_session_give with the real user. */
 int client_give(struct client_run *run, const struct grants *given, const cJSON *texts, bool *ret_changed, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Calls client_endpoint_read_ca. If the servers use HTTPS, adds "tls" and "server_name" to run->values. */
-int client_read_ca(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
+/* If the servers use HTTPS, adds "tls" and "server_name" to run->values. The endpoint's CA must have been read. */
+void client_add_tls_values(struct client_run *run);
 
-/*
- * Prints `rights`, a sentence that describes a token's permissions. If ACLs are disabled, prints a notice about that
- * instead. If the default ACL policy is "allow", adds that the permissions apply only once the policy is "deny".
- */
-void client_tell_rights(const struct client_run *run, const char *rights);
-
-/*
- * Checks whether Consul grants all `rights` to run->token. `sentence` describes these rights to the user, and is
- * printed with client_tell_rights if all are granted. Otherwise, the function warns about each denied permission. If
- * the check is not possible, it prints `sentence` with a note that the rights were not checked. Fails only when
- * interrupted.
- */
-int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
-			struct err *err) __attribute__((warn_unused_result));
-
-/* These functions are defined in grants.c. `noun` says what the name stands for, such as "service". */
+/* Checks the options of `client app` and `client token`. `noun` says what the name stands for, such as "service". */
 int client_check_options(const struct client_options *options, const char *noun, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
-int client_check_read_only(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
-int client_tell_grants(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Returns the name that HashiCorp's Helm chart gives to the object with this suffix, as a new string. For example, the
- * StatefulSet "consul-server" and the suffix "-dns" result in "consul-dns".
- */
-char *client_chart_name(const struct client_run *run, const char *suffix) __attribute__((warn_unused_result));
-
-/*
- * Chooses whether the application connects to the servers or to the client agents. Returns the entries of its Secret as a
- * new object, and adds to run->values. Prints the address, and adds notes about it for the user to `advice`. Defined in
- * app_address.c.
+ * Calls app_address_choose. Returns the entries of the application's Secret as a new object, and adds to run->values.
+ * Prints the address, and adds notes about it for the user to `advice`. Defined in app_address.c.
  */
 int client_add_address(struct client_run *run, cJSON **ret_texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));
-
-/*
- * Warns if NetworkPolicies block traffic to the address that client_add_address has chosen. Fails only when
- * interrupted. Defined in app_network.c.
- */
-int client_check_network(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif

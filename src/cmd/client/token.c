@@ -25,21 +25,22 @@ static const struct option token_option_table[] = {
 /* Consul itself enforces the maximum lifetime, because a patch release may have removed the limit. */
 static int give_token(struct client_run *run, const struct grants *given, struct err *err)
 {
-	if (!run->secret.has_token) {
-		err_set(err, ERR_REFUSED, "cannot create a token: ACLs are disabled in %s", run->state.set.name);
+	if (!run->session.secret.has_token) {
+		err_set(err, ERR_REFUSED, "cannot create a token: ACLs are disabled in %s",
+		        run->session.state.set.name);
 		return err_hint(err, "to enable ACLs, see: kubectl consul explain security");
 	}
-	if (given->lifetime_s > OLD_LIFETIME_MAX_S && parse_version_minor(run->self->version) < UNLIMITED_MINOR)
+	if (given->lifetime_s > OLD_LIFETIME_MAX_S && parse_version_minor(run->session.self->version) < UNLIMITED_MINOR)
 		cmd_notify(run->context, "Warning: before version 1.%d, Consul usually allows at most --expires 24h.",
 		           UNLIMITED_MINOR);
 	if (client_give(run, given, NULL, NULL, err) < 0)
 		return -1;
-	if (run->grants.is_read_only && client_check_read_only(run, err) < 0)
+	if (run->session.grants.is_read_only && client_check_read_only(&run->session, err) < 0)
 		return -1;
-	if (client_tell_grants(run, err) < 0)
+	if (client_tell_grants(&run->session, err) < 0)
 		return -1;
-	if (run->token)
-		fprintf(run->context->output, "%s\n", run->token);
+	if (run->session.token)
+		fprintf(run->context->output, "%s\n", run->session.token);
 	return 0;
 }
 
@@ -47,7 +48,8 @@ static int run_token(const struct cmd_context *context, int *ret_exit_code, stru
 {
 	const struct client_options *options = context->options;
 	const char *name = context->words->operands.items[0];
-	_cleanup_(client_release) struct client_run run = { .context = context, .may_lack_servers = options->remove };
+	_cleanup_(client_release) struct client_run run = { .context = context,
+		                                            .session.may_lack_servers = options->remove };
 	struct grants given = options->grants;
 
 	(void)ret_exit_code;
@@ -56,10 +58,10 @@ static int run_token(const struct cmd_context *context, int *ret_exit_code, stru
 		return err_set(err, ERR_USAGE, "--expires must be a duration of at least 1m, such as 8h or 30d");
 	if (client_check_options(options, "token", name, err) < 0 || client_open(&run, err) < 0)
 		return -1;
-	run.secret.kind = CLIENT_KIND_TOKEN;
-	run.secret.namespace_name = NULL;
-	run.secret.grant.service = name;
-	return options->remove ? client_access_revoke(&run.secret, false, err) : give_token(&run, &given, err);
+	run.session.secret.kind = CLIENT_KIND_TOKEN;
+	run.session.secret.namespace_name = NULL;
+	run.session.secret.grant.service = name;
+	return options->remove ? client_access_revoke(&run.session.secret, false, err) : give_token(&run, &given, err);
 }
 
 const struct command cmd_client_token = {

@@ -1,11 +1,9 @@
-/*
- * Warns if NetworkPolicies block traffic from an application's namespace to the address that `client app` has chosen.
- */
+#include "tasks/clients/app_network.h"
+
 #include "consul/health/app/policy_advice.h"
 #include "consul/model/ports.h"
 #include "consul/model/tls/encryption.h"
 #include "kube/rest/batch.h"
-#include "run.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -27,10 +25,10 @@ static bool is_denied(const cJSON *policies, struct kube_flow flow, enum kube_di
 	return kube_policies_deny_flow(policies, &flow, direction, names);
 }
 
-static void warn(const struct client_run *run, const cJSON *policies, const struct kube_flow *flow,
+static void warn(const struct client_session *session, const cJSON *policies, const struct kube_flow *flow,
                  enum kube_direction direction, const cJSON *selector)
 {
-	const char *peers = run->secret.uses_agent ? "client agents" : "servers";
+	const char *peers = session->secret.uses_agent ? "client agents" : "servers";
 	_cleanup_strv_ struct strv names = STRV_INIT, commands = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *advice = NULL;
 	const char *kind;
@@ -41,43 +39,44 @@ static void warn(const struct client_run *run, const cJSON *policies, const stru
 	kind = names.count == 1 ? "NetworkPolicy" : "NetworkPolicies";
 	list = list_names(&names);
 	if (is_for_some) {
-		cmd_notify(
-		    run->context,
+		progress_notify(
+		    &session->progress,
 		    "Note: the %s %s in namespace %s can block the application. A pod in namespace %s can connect to "
 		    "the %s only if it has labels that a policy allows. To check the application, run:",
 		    kind, list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
 		    flow->from.namespace_name, peers);
-		strv_take(&commands, printed_text(cluster_target(run->cluster),
+		strv_take(&commands, printed_text(cluster_target(session->cluster),
 		                                  "kubectl consul health --from %s/deployment/NAME {set}",
 		                                  flow->from.namespace_name));
 	} else {
-		advice =
-		    policy_advice(&(struct policy_denial){ flow, direction, &names, selector }, &run->state, &commands);
-		cmd_notify(run->context, "Warning: the %s %s %s every connection from namespace %s to the %s. %s", kind,
-		           list, names.count == 1 ? "denies" : "deny", flow->from.namespace_name, peers, advice);
+		advice = policy_advice(&(struct policy_denial){ flow, direction, &names, selector }, &session->state,
+		                       &commands);
+		progress_notify(&session->progress,
+		                "Warning: the %s %s %s every connection from namespace %s to the %s. %s", kind, list,
+		                names.count == 1 ? "denies" : "deny", flow->from.namespace_name, peers, advice);
 	}
 	ARRAY_FOR_EACH (command, commands.items, commands.count)
-		cmd_notify(run->context, "  %s", *command);
+		progress_notify(&session->progress, "  %s", *command);
 }
 
-int client_check_network(const struct client_run *run, struct err *err)
+int app_network_check(const struct client_session *session, struct err *err)
 {
-	const char *home = run->state.namespace_name, *own = run->secret.namespace_name;
-	const bool uses_agent = run->secret.uses_agent;
-	_cleanup_free_ char *agents = xasprintf("%s-agent", run->state.set.name);
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(run->caller.client, run->caller.deadline_ms);
+	const char *home = session->state.namespace_name, *own = session->secret.namespace_name;
+	const bool uses_agent = session->secret.uses_agent;
+	_cleanup_free_ char *agents = xasprintf("%s-agent", session->state.set.name);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(session->caller.client, session->caller.deadline_ms);
 	const struct kube_call *workload, *ingress, *egress, *source, *destination;
-	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->endpoint.port };
+	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)session->endpoint.port };
 
 	/*
 	 * Skip the check for agents that the plugin did not create. They are reached through a host port, and
 	 * Kubernetes does not define how NetworkPolicies affect host ports.
 	 */
-	if (uses_agent && !statefulset_is_ours(&run->state.set))
+	if (uses_agent && !statefulset_is_ours(&session->state.set))
 		return 0;
 	workload = kube_batch_get(
 	    &batch, uses_agent ? kube_object_path(KUBE_DAEMONSETS, home, agents)
-	                       : observe_workload_path(run->state.set.workload, home, run->state.set.name));
+	                       : observe_workload_path(session->state.set.workload, home, session->state.set.name));
 	ingress = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, home, NULL));
 	egress = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, own, NULL));
 	source = kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, own));
@@ -89,8 +88,8 @@ int client_check_network(const struct client_run *run, struct err *err)
 		                          json_at(workload->json, "spec.template") };
 	if (!flow.to.pod)
 		return 0;
-	warn(run, json_get(ingress->json, "items"), &flow, KUBE_INGRESS,
+	warn(session, json_get(ingress->json, "items"), &flow, KUBE_INGRESS,
 	     json_at(workload->json, "spec.selector.matchLabels"));
-	warn(run, json_get(egress->json, "items"), &flow, KUBE_EGRESS, NULL);
+	warn(session, json_get(egress->json, "items"), &flow, KUBE_EGRESS, NULL);
 	return 0;
 }
