@@ -1,17 +1,9 @@
 /*
- * cmd/common/change.h - the procedure that commands such as `scale`, `reap` and `deploy` follow to change a cluster.
+ * cmd/common/change.h - the options and the output of a command that changes a cluster.
  *
- * A failure skips the remaining steps, except that the Lease is released and the failure is reported:
- *
- *  1. Observe the cluster, compute the whole plan (consul/plan/plan.h), and print it on context->output. If that
- *     output is redirected and a prompt follows, print the plan on context->messages instead.
- *  2. Stop if the plan is refused or empty, or if --dry-run was specified. Except in a dry run, an empty plan still
- *     undoes the temporary changes that an earlier run made to the StatefulSet.
- *  3. Obtain the approval (consul/run/approval.h), which also acquires the Lease "SET-kubectl-consul".
- *  4. Save a snapshot of Consul's data, if --snapshot was specified.
- *  5. Execute the plan (consul/run/reconcile.h), print progress on context->messages, and release the Lease.
- *  6. Report the state of the cluster. After a failure, also print the finished and started steps, and the command to
- *     resume.
+ * A command with a goal, such as `scale`, calls change_run, which displays consul/run/goal_run.h. The plan and the result
+ * go to context->output. If that output is redirected and a prompt follows, the plan goes to context->messages instead,
+ * as the progress always does. A command with its own planner calls change_approve.
  */
 #ifndef CMD_COMMON_CHANGE_H
 #define CMD_COMMON_CHANGE_H
@@ -22,9 +14,8 @@
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
 #include "consul/plan/applications.h"
-#include "consul/run/approval.h"
+#include "consul/run/goal_run.h"
 #include "consul/run/ops_kube.h"
-#include "consul/run/reconcile.h"
 #include "util/err.h"
 #include "util/term.h"
 
@@ -58,19 +49,13 @@ struct change {
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 
-/*
- * Runs the procedure described above. Returns 0 if the goal was reached, if there was nothing to do, or after a dry
- * run. Fails with the errors of consul/run/reconcile.h and consul/run/approval.h.
- */
+/* Calls goal_run. After a failure, also prints the finished and started steps, and adds the command to resume. */
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- parts, for `recover` */
 
-/*
- * This struct holds the state of one call of the function change_run. Commands such as `recover`, `failover` and
- * `uninstall` also use the struct. They call the individual functions below instead of change_run.
- */
+/* This struct holds the state of a command with its own planner, such as `recover`, `failover` or `uninstall`. */
 struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
@@ -81,12 +66,7 @@ struct change_run {
 	struct cluster_ops ops;
 	struct term_live live;  /* The progress display on context->messages. */
 	char *title;            /* The display's first line: "scale 5 in namespace consul". */
-	bool saved;             /* The snapshot was saved to change->snapshot_path. */
-	bool lacks_minimum;     /* A failed request has kept `scale` from updating autopilot's min_quorum. */
-	int64_t replicas;       /* The replica count before the first step, or 0 if unknown. */
 	int64_t planned_steps;  /* The number of steps in the last plan, or 0 if unknown. */
-	struct strv copied;     /* The servers whose service registrations the plan copies. */
-	struct strv services;   /* The services expected to be registered again after the change. */
 	int64_t started_ms;     /* The time of the last call to change_begin_clock. */
 	int64_t deadline_ms;
 };
@@ -164,6 +144,20 @@ void change_notify(void *context, const struct reconcile_event *event);
 /* Shows "checking all servers". Call it before the first observation, which takes several seconds if a server hangs. */
 void change_notify_observing(struct change_output *output);
 void change_output_release(struct change_output *output);
+
+/* This struct holds what the display of a goal_run remembers. One display can show several runs in turn. */
+struct change_display {
+	struct change_run run;
+	struct change stage; /* Describes a run that has no struct change. */
+	struct change_output output;
+	struct buf head; /* The cluster's state, which precedes the steps. */
+};
+
+/* `change_` may be NULL. The display needs no release. */
+#define CHANGE_DISPLAY_INIT(context_, change_) { .run = CHANGE_RUN_INIT(context_, change_) }
+
+/* Returns the user for consul/run/goal_run.h. The result borrows the display. */
+struct goal_user change_user(struct change_display *display, struct consul_cluster *cluster, bool yes);
 
 /*
  * Prints the verdict on context->output, in the format of `health`. Also prints the findings unless the verdict is

@@ -19,6 +19,7 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/labels.h"
+#include "consul/observe/cluster.h"
 #include "kube/apply/apply.h"
 #include "util/err.h"
 
@@ -56,6 +57,12 @@ bool record_is_current(const cJSON *config_map, const cJSON *set);
  */
 int record_save(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
                 enum apply_change *ret_change, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Calls record_save after scaling. Errors are ignored, because a user who can scale might not have permission to write
+ * the ConfigMap. `uninstall` and the next `deploy` also update it.
+ */
+void record_save_if_possible(const struct consul_cluster *cluster);
 
 /*
  * Writes the record for set, a StatefulSet that has been deleted, with the current time as the time at which its

@@ -1,5 +1,6 @@
 #include "upgrade.h"
 
+#include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
 #include "util/format.h"
 
@@ -122,7 +123,7 @@ int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const str
 {
 	struct consul_cluster *cluster = deploy_cluster(run, set_name);
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_(undo_copy_release) struct undo_copy copy = { 0 };
+	const struct progress progress = plain_progress(run->context, cluster);
 	_cleanup_free_ char *file = file_for(run, set_name);
 	struct undo_request request = { .state = &state,
 		                        .precedes_upgrade = true,
@@ -131,7 +132,9 @@ int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const str
 	if (deploy_check_undo(undo, storage, NULL, err) < 0 ||
 	    save_find_leader(cluster, &state, &request.leader, err) < 0)
 		return -1;
-	if (save_undo_copy(run->context, cluster, file, &request, &copy, err) < 0)
+	if (file && save_to_file(cluster, request.leader, file, request.deadline_ms, &progress, err) < 0)
+		return -1;
+	if (!file && save_undo_copy(cluster, &request, &progress, err) < 0)
 		return -1;
 	strv_add(&run->saved_sets, set_name);
 	run->has_irreversible_step |= undo->is_irreversible;

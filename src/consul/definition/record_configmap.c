@@ -145,6 +145,15 @@ int record_save(struct kube_client *client, const char *namespace_name, const ch
 	return 0;
 }
 
+void record_save_if_possible(const struct consul_cluster *cluster)
+{
+	_cleanup_err_ struct err ignored = ERR_INIT;
+
+	if (record_save(cluster->client, cluster->namespace_name, cluster->name,
+	                cluster_deadline(cluster, REQUEST_VERDICT), NULL, &ignored) < 0)
+		err_release(&ignored);
+}
+
 int record_save_stopped(struct kube_client *client, const char *namespace_name, const char *name, const cJSON *set,
                         int64_t deadline_ms, struct err *err)
 {
