@@ -7,7 +7,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/model/settings/data_volume.h"
-#include "consul/observe/start/storage.h"
+#include "consul/run/start_check.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -127,7 +127,7 @@ static int check_volumes_again(void *context, struct err *err)
 	for (size_t i = 0; i < state.claim_count; i++)
 		if (state.claims[i].uid && strv_contains(&choice->uids, state.claims[i].uid))
 			strv_add(&names, state.claims[i].name);
-	return startcheck_new_volumes(choice->cluster, &state, &names, NULL, err);
+	return start_check_new_volumes(choice->cluster, &state, &names, NULL, err);
 }
 
 static int check_operands(const struct cmd_context *context, struct err *err)
@@ -171,7 +171,7 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 		return -1;
 	connect_notify_found(context, &state);
 	if (choose(context, &state, change.older_than_s, &choice, err) < 0 ||
-	    (!options->skip_preflight && startcheck_new_volumes(cluster, &state, &choice.names, NULL, err) < 0))
+	    (!options->skip_preflight && start_check_new_volumes(cluster, &state, &choice.names, NULL, err) < 0))
 		return -1;
 	choice.cluster = cluster;
 	return change_run(context, &change, err);

@@ -50,6 +50,10 @@
 	"is-default-class\":\"true\"}},"                                                                               \
 	"\"provisioner\":\"kubernetes.io/no-provisioner\"}"
 
+#define DEFAULT_CLASS(name)                                                                                            \
+	"{\"metadata\":{\"name\":\"" name "\",\"annotations\":{"                                                       \
+	"\"storageclass.kubernetes.io/is-default-class\":\"true\"}},\"provisioner\":\"csi\"}"
+
 #define MOUNTS(more) "{\"volumes\":[{\"name\":\"v\",\"secret\":{\"secretName\":\"gossip\"" more "}}]}"
 #define READS        "{\"containers\":[{\"name\":\"consul\",\"envFrom\":[{\"secretRef\":{\"name\":\"gossip\"}}]}]}"
 #define APART                                                                                                          \
@@ -119,6 +123,11 @@ static const struct {
 
 	/* a lost answer */
 	{ RESTART, NULL, { TRIAL(503, "busy") }, 1, "cannot check whether new pods can start" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, DENY("GET", "*/storageclasses", 503, "busy") },
+	  1,
+	  "cannot check whether new pods can start" },
 
 	/* quotas */
 	{ DRY("restart"),
@@ -201,6 +210,11 @@ static const struct {
 	  "no permission to list persistentvolumes" },
 
 	/* new volumes */
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, CLASSES(DEFAULT_CLASS("a") "," DEFAULT_CLASS("b")) },
+	  4,
+	  "uses none of them" },
 	{ DRY("replace", "consul-1"), NULL, { CLAIM, CLASSES("") }, 4, "there is no default StorageClass" },
 	{ DRY("replace", "consul-1"),
 	  NULL,
@@ -255,7 +269,7 @@ Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 			                                 .path = "*/statefulsets/consul",
 			                                 .make = get_edited_set,
 			                                 .context = &edited },
-			                               GET("/version", "{}"),
+			                               GET("/version", "{\"major\":\"1\",\"minor\":\"25\"}"),
 			                               { 0 } };
 		_cleanup_result_ struct run_result result = { 0 };
 

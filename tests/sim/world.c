@@ -170,8 +170,9 @@ static int world_check_start(void *context, struct cluster_state *seen, struct e
 	if (world_api_fails(sim))
 		return world_api_error(sim, err);
 	if (sim->model->now < sim->model->barred_until)
-		start_blockers_add(&seen->blockers, BLOCKER_POD, "the namespace refuses a new pod")->hint =
-		    xstrdup("wait");
+		start_blockers_add(&seen->blockers, BLOCKER_POD, BLOCKED_BY_ADMISSION,
+		                   "the namespace refuses a new pod")
+		    ->hint = xstrdup("wait");
 	if (sim->amend.check_start)
 		sim->amend.check_start(sim->amend.context, seen);
 	return 0;

@@ -44,7 +44,8 @@ void year_keys_check_start(void *context, struct cluster_state *state)
 	key = keys_stored_gossip_key(&year->keys);
 	keys_read_keyring(&year->keys, &ring);
 	if (!keyring_admits(&ring, key))
-		start_blockers_add(&state->blockers, BLOCKER_EMPTY, "the servers do not use the Secret's gossip key")
+		start_blockers_add(&state->blockers, BLOCKER_EMPTY, BLOCKED_BY_GOSSIP_KEY,
+		                   "the servers do not use the Secret's gossip key")
 		    ->hint = xstrdup("kubectl consul rotate gossip-key -n sim");
 }
 

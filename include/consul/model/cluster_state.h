@@ -213,7 +213,7 @@ struct cluster_state {
 	struct schedule_state schedule;   /* Read only with OBSERVE_SCHEDULE. */
 	/*
 	 * These problems would prevent a server from starting. OBSERVE_NEEDS finds only missing objects, and
-	 * consul/observe/start/startcheck.h finds all kinds.
+	 * consul/run/start_check.h finds all kinds.
 	 */
 	struct start_blockers blockers;
 	struct unfinished_changes unfinished;

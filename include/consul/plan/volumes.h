@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "consul/model/cluster_state.h"
-#include "consul/observe/start/storage.h"
+#include "consul/model/volume_spec.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -32,7 +32,7 @@ struct cluster_ops {
 	int (*read_damage)(void *context, struct cluster_state *seen, struct err *err);
 
 	/*
-	 * Checks whether new pods can start, and fills seen->blockers (consul/observe/start/). This member may
+	 * Checks whether new pods can start, and fills seen->blockers (consul/run/start_check.h). This member may
 	 * be NULL.
 	 */
 	int (*check_start)(void *context, struct cluster_state *seen, struct err *err);

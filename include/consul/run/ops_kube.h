@@ -16,7 +16,7 @@
  *
  * In addition to the RBAC permissions for observing, these are required: patch on statefulsets/scale and configmaps,
  * and delete on persistentvolumeclaims and (for a rollout) pods. explain optionally uses list on events. Further
- * permissions are listed in consul/observe/start/startcheck.h, kube/objects/lease.h, consul/agent/operation.h,
+ * permissions are listed in consul/observe/start/read.h, kube/objects/lease.h, consul/agent/operation.h,
  * consul/run/registration_files.h, consul/agent/crash.h and consul/observe/diagnostics/data_dir.h.
  */
 #ifndef CONSUL_RUN_OPS_KUBE_H

@@ -12,6 +12,8 @@
 
 #include "kube/rest/batch.h"
 
+#define POD_SECURITY_LABEL "pod-security.kubernetes.io/enforce"
+
 enum kube_admission {
 	KUBE_ADMITTED,
 	KUBE_ADMISSION_UNKNOWN,    /* The user is not allowed to create pods, or the request failed. */

@@ -13,6 +13,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "kube/rest/resource.h"
 #include "util/str.h"
 
 /*
@@ -22,6 +23,9 @@
  */
 cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name) __attribute__((warn_unused_result));
 
+/* Returns the name of the ServiceAccount of a template's pods, which is "default" if the template names none. */
+const char *kube_template_account(const cJSON *template);
+
 /* This struct describes an object that must exist before the pod can start. The struct owns its name and keys. */
 struct kube_need {
 	const char *kind; /* The static string "secret", "configmap" or "serviceaccount". */
@@ -29,6 +33,8 @@ struct kube_need {
 	struct strv keys;   /* The keys that the object must contain. */
 	bool for_variables; /* True if a non-init container reads environment variables from it on every start. */
 };
+
+enum kube_resource kube_need_resource(const struct kube_need *need);
 
 struct kube_needs {
 	struct kube_need *items;

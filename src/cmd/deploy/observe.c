@@ -6,6 +6,8 @@
 #include "consul/model/errors/permission_error.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/registration_files.h"
+#include "consul/run/start_check.h"
+#include "consul/run/volume_expansion.h"
 #include "consul/observe/start/gossip_key.h"
 #include "schedule.h"
 
@@ -91,7 +93,8 @@ static int check_new_volumes(const struct deploy_run *run, struct deploy_observe
 
 	if (!next.class)
 		next.class = volume_spec_of(deploy_live_claim(observed->existing.set)).class;
-	if (startcheck_new_volumes(run->cluster, &observed->servers, &observed->volumes.replaced, &next, refusal) < 0 &&
+	if (start_check_new_volumes(run->cluster, &observed->servers, &observed->volumes.replaced, &next, refusal) <
+	        0 &&
 	    refusal->kind != ERR_REFUSED)
 		return err_move(err, refusal);
 	observed->new_volumes = observed->servers.blockers;
@@ -112,8 +115,8 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 	 * Prefer the pod template from the server-side dry run, because it includes the fields that other field
 	 * managers have set.
 	 */
-	const struct startcheck_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
-		                                 &objects, &wanted->objects.applied, &wanted->objects.removed };
+	const struct start_check_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
+		                                  &objects, &wanted->objects.applied, &wanted->objects.removed };
 	const bool adds_servers = wanted->definition.replicas > round->observed.servers.set.replicas;
 
 	ARRAY_FOR_EACH (object, wanted->objects.applied.items, wanted->objects.applied.count)
@@ -122,9 +125,9 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 		strv_addf(&objects, "secret/%s", wanted->tls_secret);
 	if (wanted->settings.acls)
 		strv_addf(&objects, "secret/%s-acl", run->request.name);
-	if (startcheck(run->cluster->client, &planned, adds_servers,
-	               kube_deadline(run->cluster->client, REQUEST_VERDICT, CLOCK_NEVER), &round->observed.servers,
-	               err) < 0)
+	if (start_check_servers(run->cluster->client, &planned, adds_servers,
+	                        kube_deadline(run->cluster->client, REQUEST_VERDICT, CLOCK_NEVER),
+	                        &round->observed.servers, err) < 0)
 		return -1;
 	return startcheck_gossip_key(run->cluster, &round->observed.servers, NULL, err);
 }

@@ -16,6 +16,7 @@
 #include "consul/definition/claim_retention.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/state_annotations.h"
+#include "consul/run/volume_expansion.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"

@@ -3,18 +3,30 @@
 #include <stdlib.h>
 
 #include "consul/model/tls/encryption.h"
+#include "kube/objects/template.h"
 #include "util/mem.h"
 
 #define NOT_CHECKED "could not fully check whether new pods can start: "
 
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind,
-                                         const char *format, ...)
+                                         enum start_blocker_cause cause, const char *format, ...)
 {
 	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 
 	*ARRAY_PUSH(blockers->items, blockers->count) =
-	    (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
+	    (struct start_blocker){ .kind = kind, .cause = cause, .text = str_visible(text, 0) };
 	return &blockers->items[blockers->count - 1];
+}
+
+void start_blockers_add_missing(struct start_blockers *blockers, const struct kube_need *need)
+{
+	const enum start_blocker_kind kind = need->for_variables ? BLOCKER_CONTAINER : BLOCKER_POD;
+	char *object = xasprintf("%s/%s", need->kind, need->name);
+	struct start_blocker *blocker =
+	    start_blockers_add(blockers, kind, BLOCKED_BY_MISSING_OBJECT, "%s does not exist", object);
+
+	blocker->object = object;
+	blocker->hint = xstrdup("recreate it first; for instructions: kubectl consul explain object-missing");
 }
 
 bool start_blocker_is_fixed_by_deploy(const struct start_blocker *blocker, const struct kube_statefulset *set)

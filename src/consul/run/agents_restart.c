@@ -5,11 +5,11 @@
 #include "consul/model/labels.h"
 #include "consul/observe/catalog/applications.h"
 #include "consul/observe/inventory/inventory.h"
-#include "consul/observe/template/pod_references.h"
+#include "consul/observe/start/read.h"
 #include "consul/plan/applications.h"
+#include "consul/plan/start/judge.h"
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"
-#include "kube/objects/dry_run_pod.h"
 #include "kube/objects/template.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
@@ -106,14 +106,58 @@ static int refuse(const struct inventory_workload *workload, const char *reason,
 	return err_label(err, "refused");
 }
 
-static int check_new_pod(struct kube_batch *batch, const struct inventory_workload *workload, const cJSON *daemon_set,
-                         struct strv *notes, struct err *err)
+/* An exhausted quota does not block the restart, because deleting the old pod frees its share of the quota. */
+static int refuse_blocked(const struct agents_restart *restart, const struct inventory_workload *workload,
+                          const struct start_facts *facts, const struct start_verdict *verdict, struct err *err)
+{
+	_cleanup_free_ char *command = client_agents_reset_command(cluster_target(restart->cluster));
+
+	if (start_verdict_find(verdict, BLOCKED_BY_ADMISSION) ||
+	    start_verdict_find(verdict, BLOCKED_BY_MISSING_ACCOUNT))
+		return refuse(workload, facts->admission.reason, err);
+	ARRAY_FOR_EACH (blocker, verdict->blockers.items, verdict->blockers.count) {
+		if (blocker->kind == BLOCKER_GROWTH)
+			continue;
+		refuse(workload, blocker->text, err);
+		if (workload->is_ours)
+			replace_string(&err->hint, xasprintf("to recreate the agents' objects first: %s", command));
+		return -1;
+	}
+	return 0;
+}
+
+static void note_unchecked(const struct inventory_workload *workload, const struct start_facts *facts,
+                           struct strv *notes)
+{
+	if (facts->admission.pod.state == START_FACT_UNREAD)
+		strv_addf(notes, "could not check whether Kubernetes admits new pods of %s: %s", workload->name,
+		          facts->admission.reason);
+	ARRAY_FOR_EACH (reference, facts->references, facts->reference_count) {
+		if (reference->object.state != START_FACT_UNREAD)
+			continue;
+		strv_addf(notes, "could not check all objects that new pods of %s need", workload->name);
+		return;
+	}
+}
+
+/* A DaemonSet's pod stays on its node, so only admission and the objects that the pod refers to are checked. */
+static int check_new_pod(struct agents_restart *restart, struct kube_batch *batch,
+                         const struct inventory_workload *workload, const cJSON *daemon_set, struct err *err)
 {
 	struct kube_dry_run run = { .batch = batch, .namespace_name = workload->namespace_name };
 	_cleanup_free_ char *name = xasprintf("%s-check", strchr(workload->name, '/') + 1);
 	const cJSON *template = json_at(daemon_set, "spec.template");
+	_cleanup_json_ cJSON *test_pod = kube_template_pod(template, daemon_set, name);
+	struct start_question question = { .topics = START_REFERENCES | START_ADMISSION,
+		                           .target = cluster_target(restart->cluster),
+		                           .change = START_SAME_TEMPLATE,
+		                           .kind = "DaemonSet",
+		                           .workload = daemon_set,
+		                           .template = template,
+		                           .test_pod = test_pod };
+	_cleanup_start_facts_ struct start_facts facts = { 0 };
+	_cleanup_start_verdict_ struct start_verdict verdict = { 0 };
 	enum component component;
-	struct kube_pod_test test;
 
 	/*
 	 * Refuse if the pod template has no recognizable client agent. The inventory would ignore pods from such a
@@ -121,39 +165,14 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	 */
 	if (!collect_classify(template, &component))
 		return refuse(workload, "found no client agent in the current pod template", err);
-	if (kube_dry_run_pod(&run, "DaemonSet", kube_template_pod(template, daemon_set, name), &test, err) < 0)
+	question.target.namespace_name = workload->namespace_name;
+	if (start_facts_read(&run, &question, &facts, err) < 0)
 		return -1;
-	if (test.admission == KUBE_ADMISSION_UNKNOWN)
-		strv_addf(notes, "could not check whether Kubernetes admits new pods of %s: %s", workload->name,
-		          test.reason);
-	/* An exhausted quota does not block the restart, because deleting the old pod frees its share of the quota. */
-	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ACCOUNT)
-		return refuse(workload, test.reason, err);
-	return 0;
-}
-
-/* Refuses if a new pod would wait for a Secret or ConfigMap, or for one of its keys. */
-static int check_references(struct agents_restart *restart, const struct inventory_workload *workload,
-                            const cJSON *daemon_set, struct err *err)
-{
-	_cleanup_(pod_references_release) struct pod_references reading = { .client = restart->cluster->client,
-		                                                            .with_keys = true };
-	_cleanup_(cluster_state_release) struct cluster_state found = CLUSTER_STATE_INIT;
-	_cleanup_free_ char *command = client_agents_reset_command(cluster_target(restart->cluster));
-
-	found.namespace_name = xstrdup(workload->namespace_name);
-	pod_references_start(&reading, found.namespace_name, json_at(daemon_set, "spec.template"),
-	                     cluster_deadline(restart->cluster, REQUEST_REQUIRED));
-	if (pod_references_finish(&reading, &found, err) < 0)
+	verdict = start_judge(&question, &facts);
+	note_unchecked(workload, &facts, &restart->notes);
+	if (refuse_blocked(restart, workload, &facts, &verdict, err) < 0)
 		return -1;
-	if (found.blockers.gaps.count > 0)
-		strv_addf(&restart->notes, "could not check all objects that new pods of %s need", workload->name);
-	if (found.blockers.count == 0)
-		return 0;
-	refuse(workload, found.blockers.items[0].text, err);
-	if (workload->is_ours)
-		replace_string(&err->hint, xasprintf("to recreate the agents' objects first: %s", command));
-	return -1;
+	return start_facts_check_answered(&facts, err);
 }
 
 /*
@@ -206,9 +225,7 @@ static int read_daemon_set(struct agents_restart *restart, const struct inventor
 	take_template(restart, workload, call->json);
 	if (!checks_new_pods || restart->plan.count == 0)
 		return 0;
-	if (check_new_pod(&batch, workload, call->json, &restart->notes, err) < 0)
-		return -1;
-	return check_references(restart, workload, call->json, err);
+	return check_new_pod(restart, &batch, workload, call->json, err);
 }
 
 static int read_nodes(const struct agents_restart *restart, const struct node_query *query, struct err *err)

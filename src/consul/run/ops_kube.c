@@ -15,8 +15,8 @@
 #include "consul/observe/diagnostics/not_ready_reason.h"
 #include "consul/plan/applications.h"
 #include "consul/run/registration_files.h"
+#include "consul/run/start_check.h"
 #include "consul/observe/start/gossip_key.h"
-#include "consul/observe/start/startcheck.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
@@ -71,8 +71,8 @@ static int ops_check_start(void *context, struct cluster_state *seen, struct err
 {
 	const struct consul_cluster *cluster = context;
 
-	if (startcheck(cluster->client, NULL, cluster->adds_servers, cluster_deadline(cluster, REQUEST_VERDICT), seen,
-	               err) < 0)
+	if (start_check_servers(cluster->client, NULL, cluster->adds_servers,
+	                        cluster_deadline(cluster, REQUEST_VERDICT), seen, err) < 0)
 		return -1;
 	return startcheck_gossip_key(cluster, seen, NULL, err);
 }

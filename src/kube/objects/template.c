@@ -136,6 +136,22 @@ void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 	add_variables(needs, json_get(spec, "containers"));
 }
 
+const char *kube_template_account(const cJSON *template)
+{
+	const char *name = json_string_at(template, "spec.serviceAccountName");
+
+	if (str_is_empty(name))
+		name = json_string_at(template, "spec.serviceAccount");
+	return str_is_empty(name) ? "default" : name;
+}
+
+enum kube_resource kube_need_resource(const struct kube_need *need)
+{
+	if (str_equal(need->kind, "secret"))
+		return KUBE_SECRETS;
+	return str_equal(need->kind, "configmap") ? KUBE_CONFIGMAPS : KUBE_SERVICE_ACCOUNTS;
+}
+
 void kube_needs_release(struct kube_needs *needs)
 {
 	for (size_t i = 0; i < needs->count; i++) {

@@ -1,6 +1,6 @@
 /*
  * pod_references.h - checks whether the Secrets, ConfigMaps and ServiceAccount that a pod template uses exist. The
- * requests run in parallel with the caller's own requests.
+ * requests run in parallel with the caller's own requests, and read only metadata, never a Secret's content.
  */
 #ifndef CONSUL_OBSERVE_POD_REFERENCES_H
 #define CONSUL_OBSERVE_POD_REFERENCES_H
@@ -9,11 +9,9 @@
 #include "kube/objects/template.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first five members, and zero-initializes the rest. */
+/* The caller sets the first three members, and zero-initializes the rest. */
 struct pod_references {
 	struct kube_client *client;
-	bool with_keys;              /* Whether to check keys. If false, only metadata is read, never a Secret's content. */
-	const struct strv *provided; /* Objects to skip, such as "secret/consul-tls". May be NULL. */
 	/*
 	 * Another batch that may already request some of the objects, or NULL. Those objects are not requested again.
 	 * That batch must finish before pod_references_finish is called.
@@ -29,15 +27,12 @@ void pod_references_start(struct pod_references *reading, const char *namespace_
 			  int64_t deadline_ms);
 
 /*
- * Waits for any pending responses, and adds the problems to state->blockers. Without with_keys, also records when each
- * object was last changed. Fails only when interrupted.
+ * Waits for any pending responses, and adds the problems to state->blockers. Also records when each object was last
+ * changed. Fails only when interrupted.
  */
 int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 void pod_references_release(struct pod_references *reading);
-
-/* Records that a check was not possible. `right` is the action that failed, such as "list nodes". */
-void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why);
 
 #endif

@@ -58,7 +58,7 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 		return -1;
 	state->blockers.is_key_unchecked = ring.entry_count == 0;
 	if (!keyring_admits(&ring, key))
-		start_blockers_add(&state->blockers, BLOCKER_EMPTY,
+		start_blockers_add(&state->blockers, BLOCKER_EMPTY, BLOCKED_BY_GOSSIP_KEY,
 		                   "secret/%s has a gossip key that not all agents use, so a server or client "
 		                   "agent that starts with that key cannot join",
 		                   name)

@@ -80,7 +80,7 @@ static bool take_claim(const struct preflight_input *input, const cJSON *claim, 
 
 static void collect_leftovers(const struct preflight_input *input, const cJSON *claims, struct leftovers *leftovers)
 {
-	const cJSON *pods = start_facts_list(&input->facts, START_PODS).items;
+	const cJSON *pods = input->pods.json;
 	struct ordinals ordinals = preflight_ordinals(leftovers->set);
 
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
@@ -294,17 +294,19 @@ static void judge_leftovers(const struct preflight_input *input, const struct ap
 void check_leftover_claims(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct apply_list *objects = input->request->objects;
-	struct start_list claims = start_facts_list(&input->facts, START_CLAIMS),
-	                  pods = start_facts_list(&input->facts, START_PODS);
 
-	if (claims.err || pods.err) {
-		check_unknown(check, claims.err ? "claims" : "pods", claims.err ? claims.err : pods.err);
+	if (input->claims.state == START_FACT_UNREAD) {
+		check_unread(input, &input->claims, "claims", check);
+		return;
+	}
+	if (input->pods.state == START_FACT_UNREAD) {
+		check_unread(input, &input->pods, "pods", check);
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
 		if (apply_is_kind(&objects->items[i], "StatefulSet"))
-			judge_leftovers(input, &objects->items[i], claims.items, check);
-	if (claims.is_cut || pods.is_cut)
+			judge_leftovers(input, &objects->items[i], input->claims.json, check);
+	if (input->claims.state == START_FACT_TRUNCATED || input->pods.state == START_FACT_TRUNCATED)
 		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many PVCs or pods to check them all");
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "none");

@@ -2,22 +2,24 @@
 #ifndef CONSUL_PREFLIGHT_INPUT_H
 #define CONSUL_PREFLIGHT_INPUT_H
 
+#include "consul/observe/start/read.h"
 #include "consul/observe/tls/issuer.h"
+#include "consul/plan/start/judge.h"
 #include "tasks/deploy/preflight/preflight.h"
-#include "consul/observe/start/startcheck.h"
 #include "util/str.h"
 
 struct preflight_input {
 	const struct preflight_request *request;
+	struct kube_batch *batch;     /* Owns all responses. */
 	struct command_target target; /* The connection options, namespace and StatefulSet for commands in hints. */
 	int64_t now_s;
-	int64_t minor;            /* The minor version of the API server, or 0 if it is unknown. */
-	/*
-	 * The Kubernetes objects, such as nodes and PVCs, that are needed to check whether pods can start.
-	 * ResourceQuotas are omitted, because the dry run of a pod covers them.
-	 */
+	int64_t minor;                /* The minor version of the API server, or 0 if it is unknown. */
+	/* The facts for start_judge. ResourceQuotas are omitted, because the dry run of a pod covers them. */
 	struct start_facts facts;
-	const struct kube_call *namespace_call, *policies_call;
+	struct strv provided;         /* This member and the policies are for struct start_question. */
+	cJSON *applied_policies, *removed_policies;
+	struct start_fact claims, pods;         /* All PVCs and pods of the namespace. Their gaps are in `facts`. */
+	const struct kube_call *namespace_call; /* NULL in preflight_pods. */
 	const struct kube_call *user_call; /* Asks for the user's identity. Needs Kubernetes 1.28 or newer. */
 	struct rights {
 		struct right *items;
@@ -31,6 +33,14 @@ struct preflight_input {
 	struct issuer_status issuer;  /* The status of the Certificate's issuer, if deploy renders a Certificate. */
 	struct start_blockers *start; /* Collects the checks of pod startup that had to be skipped. */
 };
+
+/* Prepares the input, and sends no requests. */
+void preflight_input_init(struct preflight_input *input, struct kube_batch *batch, const struct preflight_request *request);
+void preflight_input_release(struct preflight_input *input);
+
+/* Returns the question whether the object's pods can start after the deploy. The result borrows from the arguments. */
+struct start_question preflight_start_question(const struct preflight_input *input, const struct apply_object *object,
+                                               unsigned topics);
 
 /* Adds an access review to the batch for each permission that the request needs. */
 void rights_request(struct preflight_input *input);
@@ -46,8 +56,8 @@ bool rights_get_is_missing(const struct preflight_input *input, const char *reso
  * For each object that creates pods, tests the creation of one pod with a server-side dry run. Fails only when
  * interrupted.
  */
-int trials_run(struct kube_batch *batch, const char *namespace_name, const struct apply_list *objects,
-               struct trials *trials, struct err *err) __attribute__((warn_unused_result));
+int trials_run(struct preflight_input *input, struct err *err) __attribute__((warn_unused_result));
+void trials_release(struct trials *trials);
 
 /* ------------------------------------------------------------------------------------------- objects */
 
@@ -105,12 +115,16 @@ void check_paste(struct preflight_check *check, enum preflight_outcome outcome, 
  */
 void check_unknown(struct preflight_check *check, const char *what, const struct err *err);
 
+/* Reports the outcome PREFLIGHT_UNKNOWN because a fact is unread or truncated. */
+void check_unread(const struct preflight_input *input, const struct start_fact *fact, const char *what,
+                  struct preflight_check *check);
+
 /*
- * Reports that the present nodes cannot run all servers. That is a problem, with the hint `remedy`, unless nodes may be
- * added (kube_nodes_may_grow).
+ * Reports that the present nodes cannot run all servers. That is a problem, with the hint `remedy`, unless the blocker
+ * is transient because nodes may be added.
  */
-void check_node_shortage(const struct preflight_input *input, const char *shortage, const char *remedy,
-                         struct preflight_check *check);
+void check_node_shortage(const struct preflight_input *input, const struct start_blocker *blocker, const char *shortage,
+                         const char *remedy, struct preflight_check *check);
 
 /* ------------------------------------------------------------------------------------------- checks */
 

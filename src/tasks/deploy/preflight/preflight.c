@@ -8,7 +8,9 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "consul/observe/observe.h"
+#include "consul/run/start_check.h"
 #include "input.h"
+#include "kube/objects/version.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -31,16 +33,8 @@ static const struct {
 	{ "issuer", check_issuer },
 };
 
-/* Lists are truncated at these sizes, because more items would rarely change the result. */
-enum { GLOBAL_ITEMS_MAX = 500, NAMESPACE_ITEMS_MAX = 5000 };
-
-/* Returns the API server's minor version, which is reported as "20" or "20+", or 0 if it is unknown. */
-static int64_t minor_version(const cJSON *version)
-{
-	const char *minor = json_string_at(version, "minor");
-
-	return str_equal(json_string_at(version, "major"), "1") && minor ? (int64_t)strtol(minor, NULL, 10) : 0;
-}
+/* The lists of the namespace's PVCs and pods are truncated, because more items would rarely change the result. */
+#define NAMESPACE_LIMIT "limit=5000"
 
 static bool is_answered(const struct kube_batch *batch)
 {
@@ -50,61 +44,100 @@ static bool is_answered(const struct kube_batch *batch)
 	return false;
 }
 
-static int read_input(struct kube_batch *batch, struct preflight_input *input, struct err *err)
+/* Reads the facts that the questions about all objects share, and waits for the whole batch. */
+static int read_start_facts(struct preflight_input *input, struct err *err)
+{
+	struct kube_dry_run run = { .batch = input->batch, .namespace_name = input->request->namespace_name };
+	struct start_question question = { .topics = START_NAMESPACE | START_NODES | START_NETWORK | START_VOLUMES };
+
+	if (preflight_new_host_ports(input->request))
+		question.topics |= START_HOST_PORTS;
+	return start_facts_read(&run, &question, &input->facts, err);
+}
+
+static int read_input(struct preflight_input *input, struct err *err)
 {
 	static const char who[] = "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}";
 	const struct preflight_request *request = input->request;
 	const struct apply_object *certificate = preflight_certificate(request);
+	struct kube_batch *batch = input->batch;
 	struct kube_call *version = kube_batch_get(batch, xstrdup("/version"));
+	const struct kube_call *claims, *pods;
 
 	input->user_call =
 	    kube_batch_add(batch, xstrdup("/apis/authentication.k8s.io/v1/selfsubjectreviews"),
 	                   (struct kube_call){ .method = KUBE_POST, .body = who, .is_repeatable = true });
 	input->namespace_call = kube_batch_get(batch, kube_object_path(KUBE_NAMESPACES, NULL, request->namespace_name));
-	input->policies_call =
-	    kube_batch_get(batch, kube_list_path(KUBE_NETWORK_POLICIES, request->namespace_name, NULL));
-	start_facts_request(&input->facts, START_CLASSES, GLOBAL_ITEMS_MAX);
-	start_facts_request(&input->facts, START_VOLUMES, GLOBAL_ITEMS_MAX);
-	start_facts_request(&input->facts, START_CLAIMS, NAMESPACE_ITEMS_MAX);
-	start_facts_request(&input->facts, START_PODS, NAMESPACE_ITEMS_MAX);
-	start_facts_request(&input->facts, START_NODES, START_NODES_MAX);
-	if (preflight_new_host_ports(request))
-		start_facts_request(&input->facts, START_ALL_PODS, START_ALL_PODS_MAX);
+	claims = kube_batch_get(batch, kube_list_path(KUBE_CLAIMS, request->namespace_name, NAMESPACE_LIMIT));
+	pods = kube_batch_get(batch, kube_list_path(KUBE_PODS, request->namespace_name, NAMESPACE_LIMIT));
 	rights_request(input);
-	if (kube_batch_wait(batch, err) < 0)
+	if (read_start_facts(input, err) < 0)
 		return -1;
 	if (!is_answered(batch)) {
 		err_move(err, &version->err);
 		return err_wrap(err, "preflight");
 	}
-	input->minor = minor_version(version->json);
+	input->minor = kube_minor_version(version->json);
+	input->claims = start_facts_take_list(&input->facts, claims, "list persistentvolumeclaims");
+	input->pods = start_facts_take_list(&input->facts, pods, "list pods");
 	if (certificate && issuer_read(batch->client, request->namespace_name, certificate->json, batch->deadline_ms,
 	                               &input->issuer, err) < 0)
 		return -1;
-	return trials_run(batch, request->namespace_name, request->objects, &input->trials, err);
+	return trials_run(input, err);
 }
 
-static void input_release(struct preflight_input *input)
+void preflight_input_init(struct preflight_input *input, struct kube_batch *batch,
+                          const struct preflight_request *request)
+{
+	*input = (struct preflight_input){
+		.request = request,
+		.batch = batch,
+		.target = kube_client_target(batch->client, request->namespace_name, request->name),
+		.now_s = clock_wall_s(),
+		.applied_policies = start_check_policies_in(request->objects),
+		.removed_policies = start_check_policies_in(request->removed),
+	};
+	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count)
+		strv_add(&input->provided, object->resource);
+}
+
+void preflight_input_release(struct preflight_input *input)
 {
 	free(input->rights.items);
 	strv_release(&input->rights.strings);
-	free(input->trials.items);
+	trials_release(&input->trials);
 	issuer_status_release(&input->issuer);
+	start_facts_release(&input->facts);
+	strv_release(&input->provided);
+	cJSON_Delete(input->applied_policies);
+	cJSON_Delete(input->removed_policies);
+}
+
+struct start_question preflight_start_question(const struct preflight_input *input, const struct apply_object *object,
+                                               unsigned topics)
+{
+	return (struct start_question){ .topics = topics,
+		                        .target = input->target,
+		                        .change = object->live ? START_NEW_TEMPLATE : START_NEW_WORKLOAD,
+		                        .kind = json_string_at(object->json, "kind"),
+		                        .workload = object->json,
+		                        .template = preflight_template(object),
+		                        .is_partial = object->is_part,
+		                        .replicas = preflight_ordinals(object).count,
+		                        .provided = &input->provided,
+		                        .applied_policies = input->applied_policies,
+		                        .removed_policies = input->removed_policies };
 }
 
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
-	_cleanup_(input_release) struct preflight_input input = {
-		.request = request,
-		.target = kube_client_target(client, request->namespace_name, request->name),
-		.now_s = clock_wall_s(),
-		.facts = { .batch = &batch, .namespace_name = request->namespace_name },
-		.start = &ret->start,
-	};
+	_cleanup_(preflight_input_release) struct preflight_input input = { 0 };
 
-	if (read_input(&batch, &input, err) < 0)
+	preflight_input_init(&input, &batch, request);
+	input.start = &ret->start;
+	if (read_input(&input, err) < 0)
 		return -1;
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++) {
 		struct preflight_check check = { .name = checks[i].name, .target = input.target };
@@ -191,6 +224,15 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 	else
 		check_say(check, PREFLIGHT_UNKNOWN, "cannot read %s: %s", what,
 		          err->message ? err->message : "unknown reason");
+}
+
+void check_unread(const struct preflight_input *input, const struct start_fact *fact, const char *what,
+                  struct preflight_check *check)
+{
+	if (fact->state == START_FACT_TRUNCATED)
+		check_say(check, PREFLIGHT_UNKNOWN, "too many %s to check them all", what);
+	else
+		check_unknown(check, what, &start_facts_gap(&input->facts, fact)->err);
 }
 
 /* ------------------------------------------------------------------------------------------- objects */

@@ -255,7 +255,7 @@ void rights_request(struct preflight_input *input)
 			                      right->of_cluster ? NULL : input->request->namespace_name, right->name };
 
 		if (right->weight != PERMISSION_LATER)
-			right->review = kube_batch_review(input->facts.batch, &access);
+			right->review = kube_batch_review(input->batch, &access);
 	}
 }
 
@@ -320,8 +320,8 @@ static char *role_user(const struct preflight_input *input)
 
 	if (told)
 		return xstrdup(told);
-	for (size_t i = 0; i < input->facts.batch->count; i++) {
-		const char *message = input->facts.batch->calls[i]->err.message;
+	for (size_t i = 0; i < input->batch->count; i++) {
+		const char *message = input->batch->calls[i]->err.message;
 		const char *begin = message ? strstr(message, before) : NULL;
 		const char *end = begin ? strstr(begin, after) : NULL;
 

@@ -1,4 +1,4 @@
-/* This file checks whether other pods use the host ports that the servers and the client agents are about to get. */
+/* This file reports whether other pods use the host ports that the servers and the client agents are about to get. */
 #include <inttypes.h>
 
 #include "consul/manifest/host_ports.h"
@@ -6,7 +6,6 @@
 #include "consul/model/tls/client_copy.h"
 #include "input.h"
 #include "kube/objects/host_ports.h"
-#include "kube/objects/scheduling.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -58,39 +57,31 @@ static char *describe_conflicts(const cJSON *conflicts, const cJSON *nodes, cons
 	                 kube_host_port_conflict_on(conflicts, first), more);
 }
 
-static void judge_servers(const struct preflight_input *input, const struct apply_object *set, const cJSON *pods,
-                          const cJSON *nodes, struct preflight_check *check)
+static void report_servers(const struct preflight_input *input, const struct start_question *question,
+                           const struct start_verdict *verdict, struct preflight_check *check)
 {
-	const cJSON *template = preflight_template(set);
-	const int64_t servers = preflight_ordinals(set).count;
-	_cleanup_strv_ struct strv ports = STRV_INIT;
-	_cleanup_json_ cJSON *conflicts = NULL, *free_nodes = NULL;
-	_cleanup_free_ char *text = NULL, *shortage = NULL;
-	int64_t room;
+	_cleanup_free_ char *text =
+	    describe_conflicts(verdict->conflicts, input->facts.nodes.json, json_get(question->template, "spec"));
+	const struct start_blocker *blocker = verdict->blockers.items;
+	_cleanup_free_ char *shortage = NULL;
 
-	kube_host_ports_of(template, &ports);
-	conflicts =
-	    kube_host_port_conflicts(pods, &ports, input->request->namespace_name, json_at(set->json, "spec.selector"));
-	text = describe_conflicts(conflicts, nodes, json_get(template, "spec"));
 	if (!text)
 		return;
-	free_nodes = kube_nodes_without_conflicts(nodes, conflicts);
-	room = kube_capacity_for(free_nodes, template, NULL).nodes;
-	if (room >= servers || start_facts_list(&input->facts, START_NODES).is_cut) {
+	if (!blocker) {
 		check_say(check, PREFLIGHT_NOTE, "%s, so no server can run there", text);
 		check_hint(check, PREFLIGHT_NOTE, CHOOSE_OTHER_PORTS);
 		return;
 	}
-	shortage = xasprintf("%s; this leaves only %" PRId64 " usable node%s for %" PRId64 " server%s", text, room,
-	                     PLURAL(room), servers, PLURAL(servers));
-	check_node_shortage(input, shortage, CHOOSE_OTHER_PORTS, check);
+	shortage = xasprintf("%s; this leaves only %" PRId64 " usable node%s for %" PRId64 " server%s", text,
+	                     blocker->room, PLURAL(blocker->room), question->replicas, PLURAL(question->replicas));
+	check_node_shortage(input, blocker, shortage, CHOOSE_OTHER_PORTS, check);
 }
 
 /*
  * Checks the gossip port of the client agents. The cluster may never have client agents, so a conflict is only a note.
  */
-static void judge_agents(const struct preflight_input *input, const struct apply_object *set, const cJSON *pods,
-                         const cJSON *nodes, struct preflight_check *check)
+static void report_agents(const struct preflight_input *input, const struct apply_object *set,
+                          struct preflight_check *check)
 {
 	const int port = host_ports_of_set(set->json).agent_gossip;
 	_cleanup_json_ cJSON *agents =
@@ -104,8 +95,9 @@ static void judge_agents(const struct preflight_input *input, const struct apply
 
 	strv_addf(&ports, "%d/TCP", port);
 	strv_addf(&ports, "%d/UDP", port);
-	conflicts = kube_host_port_conflicts(pods, &ports, input->request->namespace_name, agents);
-	text = describe_conflicts(conflicts, nodes, NULL);
+	conflicts =
+	    kube_host_port_conflicts(input->facts.all_pods.json, &ports, input->request->namespace_name, agents);
+	text = describe_conflicts(conflicts, input->facts.nodes.json, NULL);
 	if (!text)
 		return;
 	check_say(check, PREFLIGHT_NOTE, "%s, so no client agent can run there", text);
@@ -115,24 +107,29 @@ static void judge_agents(const struct preflight_input *input, const struct apply
 void check_host_ports(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct apply_object *set = preflight_new_host_ports(input->request);
-	struct start_list pods, nodes;
+	const struct start_facts *facts = &input->facts;
+	_cleanup_start_verdict_ struct start_verdict verdict = { 0 };
+	struct start_question question;
 
 	if (!set)
 		return;
-	pods = start_facts_list(&input->facts, START_ALL_PODS);
-	nodes = start_facts_list(&input->facts, START_NODES);
-	start_facts_require(&input->facts, START_ALL_PODS, input->start);
-	if (pods.err || nodes.err) {
-		check_unknown(check, pods.err ? "the pods of all namespaces" : "nodes",
-		              pods.err ? pods.err : nodes.err);
+	question = preflight_start_question(input, set, START_NODES | START_HOST_PORTS);
+	verdict = start_judge(&question, facts);
+	gaps_add_all(&input->start->gaps, &verdict.blockers.gaps);
+	if (facts->all_pods.state == START_FACT_UNREAD) {
+		check_unread(input, &facts->all_pods, "the pods of all namespaces", check);
 		return;
 	}
-	judge_servers(input, set, pods.items, nodes.items, check);
-	judge_agents(input, set, pods.items, nodes.items, check);
+	if (facts->nodes.state == START_FACT_UNREAD) {
+		check_unread(input, &facts->nodes, "nodes", check);
+		return;
+	}
+	report_servers(input, &question, &verdict, check);
+	report_agents(input, set, check);
 	check->is_warning = check->outcome == PREFLIGHT_NOTE;
 	if (check->text)
 		return;
-	if (pods.is_cut || nodes.is_cut)
+	if (facts->all_pods.state == START_FACT_TRUNCATED || facts->nodes.state == START_FACT_TRUNCATED)
 		check_say(check, PREFLIGHT_UNKNOWN, "too many pods or nodes to check them all");
 	else
 		check_say(check, PREFLIGHT_FINE,

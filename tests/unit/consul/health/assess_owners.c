@@ -235,7 +235,8 @@ Test(assess_owners, a_pod_that_is_newer_than_its_volume_shows_that_a_key_may_be_
 
 static void miss(struct cluster_state *state, const char *object)
 {
-	start_blockers_add(&state->blockers, BLOCKER_POD, "%s does not exist", object)->object = xstrdup(object);
+	start_blockers_add(&state->blockers, BLOCKER_POD, BLOCKED_BY_MISSING_OBJECT, "%s does not exist", object)
+	    ->object = xstrdup(object);
 }
 
 Test(assess_owners, names_the_producer_of_a_missing_object_and_its_state)

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/plan/start_guard.h"
-#include "consul/observe/start/network.h"
+#include "consul/plan/start/judge.h"
 #include "unit/consul/sample.h"
 #include "unit/parsed.h"
 #include "util/json.h"
@@ -116,10 +116,19 @@ static bool refuses(const char *items, const char *set_yaml, const char *app)
 	_cleanup_free_ char *subject = xstrdup("consul-2");
 	const struct goal goal = { .kind = GOAL_ROLLOUT };
 	const struct step step = { .kind = STEP_RESTART, .subject = subject };
+	const struct start_question question = { .topics = START_NETWORK,
+		                                 .target = cluster_state_target(&state),
+		                                 .workload = set,
+		                                 .template = policies->servers,
+		                                 .state = &state };
+	const struct start_facts facts = { .pods = { START_FACT_READ, pods, "list pods" },
+		                           .policies = { START_FACT_READ, list, "list networkpolicies" } };
+	_cleanup_start_verdict_ struct start_verdict verdict = start_judge(&question, &facts);
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	start_blockers_release(&state.blockers);
-	startcheck_network(&(struct network_check){ set, policies->servers, pods, list }, &state);
+	state.blockers = verdict.blockers;
+	verdict.blockers = (struct start_blockers){ 0 };
 	return start_guard_guard_step(&state, &goal, &step, &err) < 0;
 }
 

@@ -49,7 +49,8 @@ Test(volume_contents, a_claim_with_an_old_gossip_key_is_refused_before_the_first
 
 Test(volume_contents, a_wrong_key_in_the_secret_stops_only_servers_without_data)
 {
-	start_blockers_add(&state.blockers, BLOCKER_EMPTY, "another key")->hint = xstrdup("rotate");
+	start_blockers_add(&state.blockers, BLOCKER_EMPTY, BLOCKED_BY_GOSSIP_KEY, "another key")->hint =
+	    xstrdup("rotate");
 	plan_check(&state, SCALE(5), "refuse -: not all 5 servers would start: another key*");
 	plan_check(&state, &replace, "refuse -: consul-2 would not start again: another key*");
 	sample_new_template(&state);

@@ -135,7 +135,7 @@ Test(advice, new_settings_wait_for_a_missing_secret_although_the_first_pod_is_al
 	run_without_acls();
 	sample_stop(state, 2, "ContainerCreating");
 	cr_expect_null(advise("access-open")->obstacle, "%s", advise("access-open")->obstacle);
-	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, "it does not exist");
+	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, BLOCKED_BY_MISSING_OBJECT, "it does not exist");
 	blocker->object = xstrdup("secret/consul-gossip");
 	blocker->hint = xstrdup("recreate it first");
 	expect_obstacle(advise("access-open"), "consul-0 would not start again: it does not exist");
@@ -146,7 +146,7 @@ Test(advice, new_settings_do_not_wait_for_an_object_that_deploy_recreates)
 	struct start_blocker *blocker;
 
 	run_without_acls();
-	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, "it does not exist");
+	blocker = start_blockers_add(&state->blockers, BLOCKER_POD, BLOCKED_BY_MISSING_OBJECT, "it does not exist");
 	blocker->object = xstrdup("configmap/consul-server");
 	blocker->hint = xstrdup("recreate it first");
 	cr_expect_null(advise("access-open")->obstacle, "%s", advise("access-open")->obstacle);

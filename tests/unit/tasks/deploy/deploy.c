@@ -1,7 +1,7 @@
 /* Planning and applying, against an API server that keeps what it is given. */
 #include <criterion/criterion.h>
 
-#include "consul/observe/start/storage.h"
+#include "consul/model/volume_spec.h"
 #include "keeping_server.h"
 #include "consul/agent/gossip_keys.h"
 #include "util/random.h"
