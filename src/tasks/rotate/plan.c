@@ -128,8 +128,7 @@ int rotation_check_chart(const struct rotation_request *request, const struct ro
 	return request->gossip_key ? chart_check_gossip_key(state, chart, err) : 0;
 }
 
-/* Consul would change the key in all datacenters, but their new pods would start with the old key from their Secrets.
- */
+/* Consul would change the key in all datacenters, but their new pods would get the old key from their Secrets. */
 static int check_unfederated_key(const struct cluster_state *state, struct err *err)
 {
 	if (unfinished_has(&state->unfinished, UNFINISHED_GOSSIP_KEY) ||
@@ -224,26 +223,41 @@ static void add_cut_off_risks(const struct ca_holders *holders, struct rotation_
 	}
 }
 
+/* A part of the installation that could not be read may contain clients. */
+static bool may_have_clients(const struct rotation_observed *observed, const struct ca_holders *holders,
+                             const struct rotation_plan *plan)
+{
+	const struct gaps *gaps = &observed->state.inventory.gaps;
+
+	if (holders->secret_count > 0 || plan->steps.count > 0)
+		return true;
+	return observed->is_chart ? gaps->count > 0 : gaps_have_denial(gaps);
+}
+
+static bool has_reached_pause(const struct unfinished_change *change, const struct rotation_plan *plan)
+{
+	return change->phase == UNFINISHED_PAUSED || change->phase == UNFINISHED_PAST_PAUSE || plan->renewal.has_begun;
+}
+
 static int plan_clients(const struct rotation_request *request, const struct rotation_observed *observed,
                         const struct unfinished_change *change, struct rotation_plan *plan, struct err *err)
 {
 	const struct cluster_state *state = &observed->state;
 	const enum ca_goal goal = plan->is_resumed ? goal_of_clients(observed) : CA_GOAL_FUTURE;
 	const bool has_stages = plan->course != RENEW_REPLACES_EXPIRED;
+	/* The user has asked for a new CA, and has not said whether to pause. */
 	const bool is_undecided = request->pause == TRISTATE_UNSET && plan->renewal.new_authority;
+	const bool clients_decide_pause = is_undecided && has_stages && !plan->renewal.prefers_pause;
+	const bool needs_all_clients = clients_decide_pause && change->phase != UNFINISHED_PAST_PAUSE;
 	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(state, goal);
-	bool has_clients;
+	bool has_clients, continues_unasked;
 
-	if (is_undecided && has_stages && change->phase != UNFINISHED_PAST_PAUSE && !plan->renewal.prefers_pause &&
-	    gaps_refuse_failed(&state->inventory.gaps, "which clients would be cut off", err) < 0)
+	if (needs_all_clients && gaps_refuse_failed(&state->inventory.gaps, "which clients would be cut off", err) < 0)
 		return err_add_hint(err, "to decide without the list of clients", "add --pause or --pause=false");
 	list_clients(&holders, plan);
-	/* A part of the installation that could not be read may contain clients. */
-	has_clients = holders.secret_count + plan->steps.count > 0 || gaps_have_denial(&state->inventory.gaps);
-	has_clients |= observed->is_chart && state->inventory.gaps.count > 0;
-	plan->follows_pause = has_stages && (change->phase == UNFINISHED_PAUSED ||
-	                                     change->phase == UNFINISHED_PAST_PAUSE || plan->renewal.has_begun);
-	if (is_undecided && has_clients && has_stages && !plan->follows_pause && !plan->renewal.prefers_pause) {
+	has_clients = may_have_clients(observed, &holders, plan);
+	plan->follows_pause = has_stages && has_reached_pause(change, plan);
+	if (clients_decide_pause && has_clients && !plan->follows_pause) {
 		plan->renewal.prefers_pause = true;
 		plan->promises.pauses_unasked = true;
 	}
@@ -252,21 +266,25 @@ static int plan_clients(const struct rotation_request *request, const struct rot
 		promises_add(&plan->promises, PROMISE_PAUSES, NULL, "the rotation pauses for the clients");
 		return 0;
 	}
-	if (is_undecided && plan->follows_pause && observed->tls.next.certificate &&
-	    chart_check_agents(&holders, err) < 0)
+	continues_unasked = is_undecided && plan->follows_pause;
+	if (continues_unasked && observed->tls.next.certificate && chart_check_agents(&holders, err) < 0)
 		return -1;
 	/* Once the servers have switched to the new CA, waiting no longer helps any client. */
-	if (is_undecided && has_stages && change->phase == UNFINISHED_PAUSED)
+	if (continues_unasked && change->phase == UNFINISHED_PAUSED)
 		add_cut_off_risks(&holders, plan);
 	if (has_clients)
 		warn_of_cut_off_clients(&holders, has_stages && !plan->follows_pause, plan);
 	return 0;
 }
 
-static void warn_of_manifests(const struct chart_secrets *chart, struct rotation_plan *plan)
+static void warn_of_manifests(const struct rotation_request *request, const struct rotation_observed *observed,
+                              struct rotation_plan *plan)
 {
+	const struct chart_secrets *chart = &observed->chart;
 	const struct chart_secret *const secrets[] = { &chart->ca, &chart->ca_key, &chart->certificate };
 
+	if (!observed->is_chart || !request->authority)
+		return;
 	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
 		_cleanup_free_ char *warning = NULL;
 
@@ -373,45 +391,103 @@ static void list_ca_promises(const struct rotation_observed *observed, struct ro
 		promises_add(&plan->promises, RISK_REPLACES, "CA", "the CA of HashiCorp's chart is replaced");
 }
 
-static int plan_certificates(const struct rotation_request *request, const struct rotation_observed *observed,
-                             struct rotation_plan *plan, struct err *err)
+/* Returns whether the request changes the CA by passing another one, even if it does not ask for `rotate ca`. */
+static bool switches_ca(const struct rotation_request *request, const struct rotation_observed *observed)
 {
-	const struct unfinished_changes changes = unfinished_in_secrets(observed);
-	const struct unfinished_change *change = &changes.of[UNFINISHED_CA];
-	const bool switches = !observed->is_chart && !request->is_renewal && passes_other_ca(request, observed);
-	const struct change_request asked =
-	    change_request_of(request, request->authority || switches, observed->is_chart);
-	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
-	struct renew_request *renewal = &plan->renewal;
-	struct renew_order order;
+	if (observed->is_chart || request->is_renewal)
+		return false;
+	return passes_other_ca(request, observed);
+}
 
-	if (check_unfinished(&changes, &asked, &observed->state, err) < 0)
-		return -1;
-	*renewal = rotation_renewal_of(request, observed);
-	renewal->new_authority |= switches;
-	renewal->prefers_pause = unfinished_decide(change, &asked) == UNFINISHED_CONTINUE_TO_PAUSE;
-	renewal->has_begun =
-	    request->authority && !renewal->pauses && !passes_other_ca(request, observed) && has_replaced_ca(observed);
-	/* The servers may all have loaded another tool's certificate before the interruption. */
-	renewal->only_loads |= observed->tls.renewer && !request->overwrites && asked.kind == REQUESTED_CERTIFICATE &&
-	                       !request->cluster_domain && unfinished_has(&changes, UNFINISHED_CERTIFICATE);
-	plan->is_resumed = observed->tls.next.certificate || renewal->has_begun;
-	order = renew_order_of(renewal, &observed->state);
+/* Returns whether `rotate ca` only has to finish an interrupted rotation that has already replaced the CA. */
+static bool finishes_replaced_ca(const struct rotation_request *request, const struct rotation_observed *observed)
+{
+	if (!request->authority)
+		return false;
+	/* A pause or another CA asks for a new rotation. */
+	if (request->pause == TRISTATE_YES || passes_other_ca(request, observed))
+		return false;
+	return has_replaced_ca(observed);
+}
+
+/* Returns whether another tool issues the certificate, and the user has not asked to overwrite that certificate. */
+static bool keeps_other_issuer(const struct rotation_request *request, const struct rotation_observed *observed)
+{
+	return observed->tls.renewer && !request->overwrites;
+}
+
+/*
+ * Returns whether the request continues an interrupted run that loads another tool's certificate. The servers may all
+ * have loaded that certificate before the interruption, so their state does not show that the run is unfinished.
+ */
+static bool resumes_loading(const struct rotation_request *request, const struct rotation_observed *observed,
+                            const struct unfinished_changes *changes, const struct change_request *asked)
+{
+	if (asked->kind != REQUESTED_CERTIFICATE || request->cluster_domain)
+		return false;
+	return keeps_other_issuer(request, observed) && unfinished_has(changes, UNFINISHED_CERTIFICATE);
+}
+
+/* Sets plan->is_resumed and plan->course. Fails if the renewal's first step is refused. */
+static int plan_course(const struct rotation_observed *observed, struct rotation_plan *plan, struct err *err)
+{
+	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
+	struct renew_order order = renew_order_of(&plan->renewal, &observed->state);
+
+	plan->is_resumed = observed->tls.next.certificate || plan->renewal.has_begun;
 	order.now_s = observed->now_s;
 	order.settled = observed->is_settled;
 	order.begun = plan->is_resumed;
 	if (renew_next(&observed->tls, &order, &step, err) < 0)
 		return -1;
-	plan->course = renewal->has_begun ? RENEW_CONTINUES_CHANGE : step.course;
-	renewal->renews_agents &= plan->course == RENEW_KEEPS_CA && (!observed->tls.renewer || request->overwrites);
-	if (plan->course == RENEW_KEEPS_CA && !renewal->only_loads)
+	plan->course = plan->renewal.has_begun ? RENEW_CONTINUES_CHANGE : step.course;
+	return 0;
+}
+
+static void plan_same_ca(const struct rotation_request *request, const struct rotation_observed *observed,
+                         struct rotation_plan *plan)
+{
+	if (keeps_other_issuer(request, observed))
+		plan->renewal.renews_agents = false;
+	if (!plan->renewal.only_loads)
 		warn_of_ending_ca(observed, plan);
-	if (observed->is_chart && request->authority)
-		warn_of_manifests(&observed->chart, plan);
-	if (plan->course != RENEW_KEEPS_CA && plan_clients(request, observed, change, plan, err) < 0)
+	warn_of_manifests(request, observed, plan);
+}
+
+static int plan_new_ca(const struct rotation_request *request, const struct rotation_observed *observed,
+                       const struct unfinished_change *change, struct rotation_plan *plan, struct err *err)
+{
+	plan->renewal.renews_agents = false;
+	warn_of_manifests(request, observed, plan);
+	if (plan_clients(request, observed, change, plan, err) < 0)
 		return -1;
-	if (plan->course != RENEW_KEEPS_CA)
-		list_ca_promises(observed, plan);
+	list_ca_promises(observed, plan);
+	return 0;
+}
+
+static int plan_certificates(const struct rotation_request *request, const struct rotation_observed *observed,
+                             struct rotation_plan *plan, struct err *err)
+{
+	const struct unfinished_changes changes = unfinished_in_secrets(observed);
+	const struct unfinished_change *change = &changes.of[UNFINISHED_CA];
+	const bool changes_ca = request->authority || switches_ca(request, observed);
+	const struct change_request asked = change_request_of(request, changes_ca, observed->is_chart);
+	struct renew_request *renewal = &plan->renewal;
+
+	if (check_unfinished(&changes, &asked, &observed->state, err) < 0)
+		return -1;
+	*renewal = rotation_renewal_of(request, observed);
+	renewal->new_authority = changes_ca;
+	renewal->prefers_pause = unfinished_decide(change, &asked) == UNFINISHED_CONTINUE_TO_PAUSE;
+	renewal->has_begun = finishes_replaced_ca(request, observed);
+	if (resumes_loading(request, observed, &changes, &asked))
+		renewal->only_loads = true;
+	if (plan_course(observed, plan, err) < 0)
+		return -1;
+	if (plan->course == RENEW_KEEPS_CA)
+		plan_same_ca(request, observed, plan);
+	else if (plan_new_ca(request, observed, change, plan, err) < 0)
+		return -1;
 	plan_intent(request, observed, change, plan);
 	return 0;
 }

@@ -141,6 +141,41 @@ static bool precedes_restore(const struct places *places, const struct stored_sn
 	return false;
 }
 
+/* Returns the time until which the user had released the held snapshots when `later` was saved, or 0. */
+static int64_t released_until(const struct places *places, const struct stored_snapshot *later)
+{
+	if (later->saved_at < schedule_release_time(places->template, RELEASED_AT))
+		return 0;
+	return schedule_release_time(places->template, RELEASED_UNTIL);
+}
+
+/* Returns whether `later` is compared with the earlier snapshot `item`. By a release, the user has accepted a loss. */
+static bool is_comparable(const struct places *places, const struct stored_snapshot *later,
+                          const struct stored_snapshot *item)
+{
+	if (!item->held_because && item->named_at <= released_until(places, later))
+		return false;
+	return places_is_own(places, item) || may_be_predecessor(places, item);
+}
+
+/* Returns whether both snapshots have a cluster ID, and the IDs differ. */
+static bool are_of_different_clusters(const struct stored_snapshot *a, const struct stored_snapshot *b)
+{
+	return a->cluster_id && b->cluster_id && !str_equal(a->cluster_id, b->cluster_id);
+}
+
+/* Returns whether data was lost between two snapshots. With needs_restore, a change of servers is also a loss. */
+static bool shows_loss(const struct stored_snapshot *later, const struct stored_snapshot *earlier, bool needs_restore)
+{
+	const int64_t index = later->numbers[STORED_INDEX];
+
+	if (stored_has_less_data(later, earlier))
+		return true;
+	if (index >= 0 && index < earlier->numbers[STORED_INDEX])
+		return true;
+	return needs_restore && are_of_different_clusters(later, earlier);
+}
+
 /*
  * Returns the last snapshot compared with which `later` shows a loss, or NULL. Holds are not enough, because they can
  * be disabled, and because releasing them after a restore leaves the empty cluster's snapshot as the newest one.
@@ -149,22 +184,14 @@ static bool precedes_restore(const struct places *places, const struct stored_sn
 static const struct stored_snapshot *find_larger(const struct places *places, const struct stored_snapshot *later,
                                                  const struct journal_runs *runs)
 {
-	const bool follows_release = later->saved_at >= schedule_release_time(places->template, RELEASED_AT);
-	const int64_t released_until = follows_release ? schedule_release_time(places->template, RELEASED_UNTIL) : 0;
 	const struct stored_snapshot *found = later;
 	bool needs_restore = runs && !has_restored_data(places, found, runs);
 
 	/* After repeated losses, the first match can be of another empty cluster, so the search continues from it. */
 	for (size_t i = (size_t)(later - places->list.items); i-- > 0;) {
 		const struct stored_snapshot *item = &places->list.items[i];
-		const bool is_unrestored = needs_restore && item->cluster_id && found->cluster_id &&
-		                           !str_equal(item->cluster_id, found->cluster_id);
-		const bool shows_loss =
-		    is_unrestored || stored_has_less_data(found, item) ||
-		    (found->numbers[STORED_INDEX] >= 0 && found->numbers[STORED_INDEX] < item->numbers[STORED_INDEX]);
 
-		if ((item->held_because || item->named_at > released_until) && shows_loss &&
-		    (places_is_own(places, item) || may_be_predecessor(places, item))) {
+		if (shows_loss(found, item, needs_restore) && is_comparable(places, later, item)) {
 			found = item;
 			needs_restore = runs && !has_restored_data(places, found, runs);
 		}
@@ -229,13 +256,19 @@ static const struct stored_snapshot *find_skipped(const struct places *places, c
 	return NULL;
 }
 
-/* A loss explains why a snapshot is of other servers, unless the lost servers are known to be yet others. */
+/*
+ * Returns whether `item` was saved by an unrelated cluster. `present` is the ID of the current servers' cluster, or
+ * NULL. After a loss, a snapshot with another ID is assumed to be from the lost servers. That assumption is wrong if
+ * the lost servers are known, and none of the schedule's snapshots was saved by them.
+ */
 static bool is_of_strangers(const struct places *places, const struct stored_snapshot *item,
                             const struct data_loss *loss, const char *present)
 {
 	if (!present || !item->cluster_id || str_equal(item->cluster_id, present))
 		return false;
-	return !loss->evidence || (loss->voters.count > 0 && !cluster_of(places, &loss->voters));
+	if (!loss->evidence)
+		return true;
+	return loss->voters.count > 0 && !cluster_of(places, &loss->voters);
 }
 
 static bool may_miss_remote(const struct places *places)
@@ -257,7 +290,7 @@ static const char *find_doubt(const struct places *places, const struct data_los
 	if (loss->evidence && !choice->item->cluster_id && !loss->has_new_claims &&
 	    choice->item->saved_at > loss->after)
 		return "may have been saved after the loss";
-	return may_miss_remote(places) ? "could not be compared with the snapshots in the other location" : NULL;
+	return may_miss_remote(places) ? "could not be compared with the snapshots in the remote storage" : NULL;
 }
 
 struct choice choice_latest(const struct places *places, const struct lineage *lineage, const struct journal_runs *runs)
