@@ -1,4 +1,4 @@
-/* This file follows each member through the clues about it, from the moment that it goes away until it is back. */
+/* This file derives when each member failed or left, and when it rejoined, from the clues about that member. */
 #include "derive.h"
 
 #include <inttypes.h>

@@ -61,7 +61,10 @@ static enum unfinished_answer decide_deploy(const struct unfinished_change *chan
 	return UNFINISHED_RUN_BESIDE;
 }
 
-/* Only a pause that is known to be unwanted, or that has been reached, is no longer owed. */
+/*
+ * Returns whether the rotation must still pause for the clients. That is the case until it has reached the pause,
+ * unless the record says that the user did not want a pause.
+ */
 static bool owes_pause(const struct unfinished_change *change)
 {
 	const bool precedes_pause = change->phase == UNFINISHED_PLANNED || change->phase == UNFINISHED_STARTED;

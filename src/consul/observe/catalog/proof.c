@@ -265,8 +265,9 @@ static void find_empty_namespaces(const struct pod_index *index, const cJSON *li
 }
 
 /*
- * Returns whether the response has a pod that the list of all pods should have contained. That is not true of a pod
- * that was created after the list. Both times are in whole seconds of the API server's clock.
+ * Returns whether the response has a pod that already existed when all pods were listed, which shows that the list
+ * was incomplete. A pod that was created later shows nothing. Both times are in whole seconds of the API server's
+ * clock.
  */
 static bool shows_hidden_pod(const struct kube_call *call, const struct pod_index *index)
 {
