@@ -328,11 +328,16 @@ static bool is_held_up_by_old(const struct planner *planner)
 {
 	if (planner->goal->kind != GOAL_ROLLOUT || str_equal(planner->state->set.pod_management, "Parallel"))
 		return false;
-	FOR_EACH_SERVER (below, &planner->diagnosis)
-		if (below->wanted && !below->server->other && !below->server->pod.ready &&
-		    goal_replaces(planner->goal, planner->state, below->server) &&
-		    !(below->live && below->peer && below->peer->voter))
+	FOR_EACH_SERVER (below, &planner->diagnosis) {
+		const bool is_live_voter = below->live && below->peer && below->peer->voter;
+
+		if (!below->wanted || below->server->other)
+			continue;
+		if (below->server->pod.ready || is_live_voter)
+			continue;
+		if (goal_replaces(planner->goal, planner->state, below->server))
 			return true;
+	}
 	return false;
 }
 
@@ -453,10 +458,11 @@ static bool has_former_address(const struct planner *planner, const struct serve
 static const struct server *find_doubter(const struct planner *planner, const struct member *member)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
-		const struct member *seen = info->wanted && info->live && info->server->view.members_known
-		                                ? agent_view_member_by_name(&info->server->view, member->name)
-		                                : NULL;
+		const struct member *seen;
 
+		if (!info->wanted || !info->live || !info->server->view.members_known)
+			continue;
+		seen = agent_view_member_by_name(&info->server->view, member->name);
 		if (seen && seen->status == MEMBER_FAILED)
 			return info->server;
 	}

@@ -81,10 +81,13 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
  */
 static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
 {
-	ARRAY_FOR_EACH (member, own->members, own->member_count)
-		if (member->is_server && (member->status == MEMBER_LEFT || member->status == MEMBER_FAILED) &&
-		    !plan_server(diagnosis, member->name) && !agent_view_member_by_name(to, member->name))
+	ARRAY_FOR_EACH (member, own->members, own->member_count) {
+		const bool is_gone = member->status == MEMBER_LEFT || member->status == MEMBER_FAILED;
+		const bool is_leftover = member->is_server && is_gone && !plan_server(diagnosis, member->name);
+
+		if (is_leftover && !agent_view_member_by_name(to, member->name))
 			*ARRAY_PUSH(to->members, to->member_count) = copy_member(member);
+	}
 }
 
 /* Initializes the prediction from the member list and the peer list that the diagnosis uses. */

@@ -86,10 +86,11 @@ static void note_leader(const struct diagnosis *diagnosis, const struct goal *go
 {
 	const struct server *leader = diagnosis->assessment->leader;
 	const char *version = leader ? leader->view.self.version : NULL;
+	const bool can_transfer = version && parse_version_minor(version) >= OPERATION_TRANSFER_MINOR;
 
-	if (!leader || leader->ordinal < 0 || !goes(diagnosis->state, goal, leader) ||
-	    diagnosis->assessment->quorum.voters < 2 ||
-	    (version && parse_version_minor(version) >= OPERATION_TRANSFER_MINOR))
+	if (!leader || leader->ordinal < 0 || !goes(diagnosis->state, goal, leader))
+		return;
+	if (can_transfer || diagnosis->assessment->quorum.voters < 2)
 		return;
 	strv_addf(list,
 	          "%s is the leader and will %s; Consul%s%s cannot transfer leadership (1.%d and newer can): expect "

@@ -286,8 +286,11 @@ static void check_arithmetic(struct planner *planner)
 	struct decision *decision = planner->decision;
 	struct step step = decision->step;
 
-	if (decision->kind != DECISION_STEP || costs_nothing(&step) || step.needs_no_quorum || step.has_no_vote ||
-	    (step.after.live_voters >= step.after.quorum && step.after.live_voters <= step.after.voters))
+	if (decision->kind != DECISION_STEP)
+		return;
+	if (costs_nothing(&step) || step.needs_no_quorum || step.has_no_vote)
+		return;
+	if (step.after.live_voters >= step.after.quorum && step.after.live_voters <= step.after.voters)
 		return;
 	plan_refuse(planner, RULE_QUORUM, true, NULL,
 	            "this step would leave %" PRId64 " of %" PRId64 " voters alive, fewer than the quorum of %" PRId64
@@ -308,11 +311,16 @@ static void check_symptoms(struct planner *planner)
 	struct step step = decision->step;
 	bool stops = step_stops_server(planner->state, planner->goal, &step);
 	const struct server_info *target = stops ? plan_server(&planner->diagnosis, step.subject) : NULL;
+	const bool adds = !stops && step.kind == STEP_REPLICAS;
 
-	if (decision->kind != DECISION_STEP || (stops ? !target : step.kind != STEP_REPLICAS) || step.needs_no_quorum ||
-	    step.has_no_vote || !plan_check_writes(planner, target))
+	if (decision->kind != DECISION_STEP)
 		return;
-	step_release(&decision->step);
+	if (!target && !adds)
+		return;
+	if (step.needs_no_quorum || step.has_no_vote)
+		return;
+	if (plan_check_writes(planner, target))
+		step_release(&decision->step);
 }
 
 /* Replaces a step that stops or adds a server with a refusal or a leadership transfer, if rule 14 requires that. */
@@ -400,9 +408,13 @@ static bool decides(struct planner *planner)
 {
 	const struct goal *goal = planner->goal;
 
-	if (goal->kind == GOAL_REAP)
-		return plan_check_agreement(planner) || plan_reap(planner) ||
-		       (!(goal->servers && goal->servers->count > 0) && plan_check_in_progress(planner));
+	if (goal->kind == GOAL_REAP) {
+		const bool names_servers = goal->servers && goal->servers->count > 0;
+
+		if (plan_check_agreement(planner) || plan_reap(planner))
+			return true;
+		return !names_servers && plan_check_in_progress(planner);
+	}
 	if (goal->kind == GOAL_UNBLOCK)
 		return plan_unblock(planner);
 	if (plan_check_foreign_data(planner) || plan_registers_again(planner))

@@ -225,9 +225,14 @@ static bool has_live_leftover(struct planner *planner)
  */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
-	FOR_EACH_SERVER (info, &planner->diagnosis)
-		if ((info->wanted && !info->answered) || ((info->wanted || info->server->has_pod) && !info->peer))
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
+		const bool may_run = info->wanted || info->server->has_pod;
+
+		if (info->wanted && !info->answered)
 			return info;
+		if (may_run && !info->peer)
+			return info;
+	}
 	return NULL;
 }
 
@@ -275,11 +280,14 @@ bool plan_reap_peers(struct planner *planner)
 /* Returns true if the member matches one of the current servers, by name or by ID. */
 static bool is_of_server(const struct planner *planner, const struct member *member)
 {
-	FOR_EACH_SERVER (info, &planner->diagnosis)
-		if (str_equal(member->name, info->server->name) ||
-		    (info->member && str_equal(member->name, info->member->name)) ||
-		    (!str_is_empty(member->id) && str_equal(member->id, info->server->view.self.id)))
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
+		if (str_equal(member->name, info->server->name))
 			return true;
+		if (info->member && str_equal(member->name, info->member->name))
+			return true;
+		if (!str_is_empty(member->id) && str_equal(member->id, info->server->view.self.id))
+			return true;
+	}
 	return false;
 }
 

@@ -14,6 +14,16 @@ bool start_guard_concerns_goal(const struct cluster_state *state, const struct g
 	return !goal->unchecked && (goal->kind == GOAL_ROLLOUT || grows(state, goal));
 }
 
+static bool leads_to_new_server(enum step_kind kind)
+{
+	return kind == STEP_REPLICAS || kind == STEP_EXPECT || kind == STEP_DELETE_CLAIM;
+}
+
+static bool leads_to_new_pod(enum step_kind kind)
+{
+	return kind == STEP_RESTART || kind == STEP_LEAVE || kind == STEP_TRANSFER_LEADER || kind == STEP_DELETE_CLAIM;
+}
+
 bool start_guard_concerns_step(const struct cluster_state *state, const struct goal *goal, const struct step *step)
 {
 	const struct server *server = cluster_state_server_by_name(state, step->subject);
@@ -21,10 +31,12 @@ bool start_guard_concerns_step(const struct cluster_state *state, const struct g
 	if (!start_guard_concerns_goal(state, goal))
 		return false;
 	if (goal->kind == GOAL_SCALE)
-		return step->kind == STEP_REPLICAS || step->kind == STEP_EXPECT || step->kind == STEP_DELETE_CLAIM;
-	return (step->kind == STEP_RESTART || step->kind == STEP_LEAVE || step->kind == STEP_TRANSFER_LEADER ||
-	        step->kind == STEP_DELETE_CLAIM) &&
-	       server && server->container && server->container->running && !server->pod.deleting;
+		return leads_to_new_server(step->kind);
+	if (!server || !server->container)
+		return false;
+	if (!server->container->running || server->pod.deleting)
+		return false;
+	return leads_to_new_pod(step->kind);
 }
 
 static bool starts_empty(const struct cluster_state *state, const struct goal *goal, const char *name)

@@ -89,14 +89,23 @@ static bool a_server_is_stopping(const struct cluster_state *state)
 	return false;
 }
 
+/* Returns true if the StatefulSet owns the server's pod, and has created it from an earlier template. */
+static bool has_outdated_pod(const struct kube_statefulset *set, const struct server *server)
+{
+	if (!server->has_pod || !server->pod.uid)
+		return false;
+	if (!set->uid || !str_equal(server->pod.owner_uid, set->uid))
+		return false;
+	return !kube_statefulset_is_newest(set, &server->pod);
+}
+
 static bool blocks_rollout(const struct cluster_state *state, const struct server *server)
 {
-	const struct kube_statefulset *set = &state->set;
-
-	return server->has_pod && cluster_state_wants_ordinal(state, server->ordinal) && !server->pod.deleting &&
-	       set->uid && server->pod.uid && str_equal(server->pod.owner_uid, set->uid) &&
-	       !kube_statefulset_is_newest(set, &server->pod) && pod_never_ran(server) &&
-	       !is_known_to_a_server(state, server);
+	if (!cluster_state_wants_ordinal(state, server->ordinal))
+		return false;
+	if (!has_outdated_pod(&state->set, server) || server->pod.deleting)
+		return false;
+	return pod_never_ran(server) && !is_known_to_a_server(state, server);
 }
 
 void unblock_stuck_pods(const struct cluster_state *state, struct strv *names)
@@ -132,14 +141,27 @@ static bool has_strangers(const struct cluster_state *state, const struct agent_
 	return false;
 }
 
+/* Returns true if the server has reported that it has no peers, no leader and no Raft log. */
+static bool reports_no_raft_state(const struct agent_view *view)
+{
+	if (!view->peers_known || !view->self_known)
+		return false;
+	if (view->peer_count > 0)
+		return false;
+	if (!str_is_empty(view->self.leader_address) || view->self.role == RAFT_LEADER)
+		return false;
+	return view->self.last_log_index == 0 && view->self.commit_index == 0;
+}
+
 static bool is_blank(const struct cluster_state *state, const struct server *server)
 {
 	const struct agent_view *view = &server->view;
 
-	return server->container && server->pod.ip && server->pod.uid && view->members_known &&
-	       view->member_count > 0 && view->peers_known && view->peer_count == 0 && view->self_known &&
-	       str_is_empty(view->self.leader_address) && view->self.role != RAFT_LEADER &&
-	       view->self.last_log_index == 0 && view->self.commit_index == 0 && !has_strangers(state, view);
+	if (!server->container || !server->pod.ip || !server->pod.uid)
+		return false;
+	if (!view->members_known || view->member_count == 0)
+		return false;
+	return reports_no_raft_state(view) && !has_strangers(state, view);
 }
 
 static bool share_a_member(const struct agent_view *a, const struct agent_view *b)

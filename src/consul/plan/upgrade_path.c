@@ -209,10 +209,14 @@ const char *upgrade_warning(const struct upgrade_version *from, const struct upg
 
 	if (upgrade_version_compare(from, target) == 0)
 		return NULL;
-	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
-		if (compare_lines(bad[i].line, line_of(target)) == 0 && target->fix >= bad[i].first &&
-		    target->fix <= bad[i].last && (arrives || !bad[i].on_arrival))
+	for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+		if (compare_lines(bad[i].line, line_of(target)) != 0)
+			continue;
+		if (target->fix < bad[i].first || target->fix > bad[i].last)
+			continue;
+		if (arrives || !bad[i].on_arrival)
 			return bad[i].why;
+	}
 	if (!arrives && upgrade_version_compare(target, from) < 0)
 		return "the target is an older patch release, without the later fixes";
 	if (compare_lines(line_of(target), lines[ARRAY_SIZE(lines) - 1].line) > 0 && arrives)

@@ -72,8 +72,11 @@ static bool has_paused_for(const struct stage_planner *planner, const struct cli
 	const struct unfinished_change change = unfinished_deploy_of(planner->existing->set);
 	const bool repeats_rollback = change.goal.is_rollback && planner->request->rollback;
 
-	return planner->existing->state == DEPLOY_LIVE && change.phase == UNFINISHED_PAUSED &&
-	       (!required->denies || change.goal.denies || repeats_rollback);
+	if (planner->existing->state != DEPLOY_LIVE || change.phase != UNFINISHED_PAUSED)
+		return false;
+	if (!required->denies)
+		return true;
+	return change.goal.denies || repeats_rollback;
 }
 
 static bool pauses_before(const struct stage_planner *planner, const struct deploy_stage *stage,

@@ -140,6 +140,16 @@ static struct deploy_step final_step(const struct deploy_wanted *wanted)
 
 /* ------------------------------------------------------------------------------------- a former cluster */
 
+/* Stopped servers must run again before their volumes or their number can be changed. */
+static bool must_start_before_change(const struct stage_planner *planner)
+{
+	if (planner->existing->state != DEPLOY_STOPPED)
+		return false;
+	if (!volumes_plan_is_empty(&planner->observed->volumes))
+		return true;
+	return deploy_new_size(planner->wanted, planner->existing) != 0;
+}
+
 /*
  * Adds a stage that recreates a deleted StatefulSet, if a separate stage is needed. If the servers have no pods, they
  * all start at the same time. They then need no gradual rollout, and can usually start with the requested settings
@@ -152,9 +162,7 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 	_cleanup_(deploy_wanted_release) struct deploy_wanted former = { 0 };
 	struct deploy_stage *stage;
 
-	if (!is_unchanged &&
-	    (existing->state != DEPLOY_STOPPED ||
-	     (volumes_plan_is_empty(&planner->observed->volumes) && deploy_new_size(planner->wanted, existing) == 0)))
+	if (!is_unchanged && !must_start_before_change(planner))
 		return 0;
 	if (is_unchanged && deploy_want_unchanged(planner->request, existing, &former, err) < 0)
 		return -1;

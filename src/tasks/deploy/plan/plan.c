@@ -52,10 +52,12 @@ static void plan_certificate(struct stage_planner *planner)
 	const struct deploy_renewal *renewal = &planner->wanted->renewal;
 	/* A run that does not wait never reaches STAGE_RENEWAL. */
 	const bool renews = renewal->is_old || (renewal->changes_lifetime && planner->request->does_not_wait);
+	const bool renews_now = renews && planner->existing->state == DEPLOY_LIVE;
 	struct deploy_stage *stage;
 
-	if (!(renewal->is_due || (renews && planner->existing->state == DEPLOY_LIVE)) ||
-	    deploy_has_started(planner->history, STAGE_CERTIFICATE))
+	if (!renewal->is_due && !renews_now)
+		return;
+	if (deploy_has_started(planner->history, STAGE_CERTIFICATE))
 		return;
 	stage = stage_add(planner, STAGE_CERTIFICATE, "%s the server certificate, without a restart",
 	                  renewal->is_due ? "change the names in" : "renew");
