@@ -6,6 +6,7 @@
 #include "scripted.h"
 #include "support/cluster_changes.h"
 #include "support/cluster_state.h"
+#include "sweep/scenario.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -327,4 +328,28 @@ Test(comeback, a_rule_that_comes_during_the_run_stops_the_next_step)
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PATCH", "*/scale"), 1);
 	cli_assert_says(&result, "a new policy");
 	cli_assert_says(&result, "to go back: kubectl consul scale 3 -n consul");
+}
+
+Test(comeback, agents_are_restarted_only_if_their_pods_may_start)
+{
+	static const struct {
+		struct apiserver_route routes[2];
+		int exit_code;
+		const char *says;
+	} rows[] = {
+		{ { TRIAL(422, "a policy") }, 4, "would not start again after being stopped: a policy" },
+		{ { TRIAL(503, "busy") }, 1, "cannot check whether new pods can start" },
+		{ { TRIAL(403, "p is forbidden: exceeded quota: team") }, 0, "dry run" },
+		{ { TRIAL(400, "no dry runs") }, 0, "could not check whether Kubernetes admits new pods" },
+	};
+	_cleanup_stage_ struct stage stage = stage_named("restart-agents");
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_trial_ struct trial trial =
+		    stage_advance(&stage, "restart --agents --dry-run", (struct trial_options){ .first = row->routes });
+
+		cr_expect(trial.result.exit_code == row->exit_code && cli_says(&trial.result, row->says),
+		          "%s: exit code %d\n%s%s", row->says, trial.result.exit_code, trial.result.output,
+		          trial.result.error_output);
+	}
 }
