@@ -4,20 +4,16 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
-#include "consul/model/logs/merged_log.h"
+#include "cmd/common/live_progress.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/logs/log_patterns.h"
-#include "kube/rest/batch.h"
+#include "consul/run/log_tail.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define TIMEOUT_MS  ((int64_t)30 * 1000)
-#define INTERVAL_MS ((int64_t)1000)
-/* With --follow, the command checks for new servers every ROUNDS_PER_OBSERVATION polls. */
-#define ROUNDS_PER_OBSERVATION 10
-#define TAIL                   20
+#define TAIL 20
 
 struct logs_options {
 	bool follow;
@@ -44,14 +40,6 @@ static const struct option logs_option_table[] = {
 	{ 0 },
 };
 
-/* Describes one server whose log is read. */
-struct source {
-	char *pod;
-	char *container;
-	int64_t started_at;
-	struct merged_line last; /* The last line that was shown or skipped. Its text is NULL if there is none. */
-};
-
 /* Groups the lines of all servers that match the same pattern, for --errors. */
 struct repeated {
 	char *pattern;
@@ -64,162 +52,12 @@ struct repeated {
 struct logs {
 	const struct cmd_context *context;
 	const struct logs_options *options;
-	struct consul_cluster *cluster;
-	struct source *sources;
-	size_t source_count;
-	int64_t begun_s;   /* The start time of the command, by the API server's clock. */
-	bool is_following; /* Whether the first poll has finished. */
+	struct progress progress;
+	struct log_tail tail;
 	struct repeated *errors;
 	size_t error_count;
 	struct strv causes; /* The causes that have already been printed. */
 };
-
-/* --------------------------------------------------------------------------------------------- servers */
-
-static struct source *find_source(struct logs *logs, const char *pod)
-{
-	for (size_t i = 0; i < logs->source_count; i++)
-		if (str_equal(logs->sources[i].pod, pod))
-			return &logs->sources[i];
-	return NULL;
-}
-
-static void add_sources(struct logs *logs, const struct cluster_state *state)
-{
-	const struct strv *pods = &logs->context->words->operands;
-
-	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		struct source *source = find_source(logs, server->name);
-
-		if (!server->container || (pods->count > 0 && !strv_contains(pods, server->name)))
-			continue;
-		if (!source) {
-			source = ARRAY_PUSH(logs->sources, logs->source_count);
-			source->pod = xstrdup(server->name);
-			source->container = xstrdup(server->container->name);
-		}
-		source->started_at = server->container->started_at;
-	}
-}
-
-static int check_pods(const struct strv *pods, const struct cluster_state *state, struct err *err)
-{
-	ARRAY_FOR_EACH (pod, pods->items, pods->count)
-		if (!cluster_state_server_by_name(state, *pod)) {
-			err_set(err, ERR_NOT_FOUND, "no server is named %s", *pod);
-			return server_hint_names(state, err);
-		}
-	return 0;
-}
-
-static int find_servers(struct logs *logs, bool first, struct err *err)
-{
-	const struct cmd_context *context = logs->context;
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-
-	if (cluster_observe(logs->cluster, OBSERVE_ANY_WORKLOAD, global_timeout_ms(context->global, TIMEOUT_MS), &state,
-	                    err) < 0)
-		return -1;
-	if (first) {
-		connect_notify_found(context, &state);
-		logs->begun_s = state.taken_at;
-		if (check_pods(&context->words->operands, &state, err) < 0)
-			return -1;
-	}
-	add_sources(logs, &state);
-	if (logs->source_count == 0)
-		return err_set(err, ERR_NOT_FOUND, "cannot read logs: %s in namespace %s has no server containers",
-		               state.set.name, state.namespace_name);
-	return 0;
-}
-
-/* -------------------------------------------------------------------------------------------- reading */
-
-/*
- * Returns true during the first poll with --tail 0. That poll reads each server's last line without showing it, so that
- * later polls can tell which lines are new.
- */
-static bool is_skipping(const struct logs *logs)
-{
-	return !logs->is_following && logs->options->tail == 0 && option_was_given(logs->context->words, "tail");
-}
-
-static char *log_path(const struct logs *logs, const struct source *source)
-{
-	const struct logs_options *options = logs->options;
-	bool tail_given = option_was_given(logs->context->words, "tail");
-	bool all = options->since_ms > 0 || options->errors || options->previous;
-	struct kube_log_query query = { .container = source->container,
-		                        .previous = options->previous,
-		                        .timestamps = true };
-
-	if (logs->is_following) {
-		/*
-		 * sinceTime has a resolution of one second, so lines that were already shown are returned again.
-		 * take_log filters them out.
-		 */
-		query.since_time = source->last.text ? source->last.second : logs->begun_s;
-	} else {
-		query.since_s = (options->since_ms + 999) / 1000;
-		if (is_skipping(logs))
-			query.tail_lines = 1;
-		else if (tail_given || !all)
-			query.tail_lines = tail_given ? options->tail : TAIL;
-	}
-	return kube_log_path(logs->cluster->namespace_name, source->pod, &query);
-}
-
-/*
- * Adds the new lines of one server to `lines`. A failed request does not stop the command, so the logs of the other
- * servers are still shown. The error is printed only if no line of this server has been read yet.
- */
-static void take_log(struct logs *logs, size_t index, const struct kube_call *call, struct merged_log *lines)
-{
-	struct source *source = &logs->sources[index];
-	const struct merged_line *after = source->last.text ? &source->last : NULL;
-	const char *text = cJSON_IsString(call->json) ? call->json->valuestring : "";
-	_cleanup_free_ char *unfolded = NULL;
-
-	if (err_is_set(&call->err)) {
-		_cleanup_free_ char *message = term_text(&logs->context->messages_term, call->err.message);
-
-		if (!after)
-			fprintf(logs->context->messages, "%s: %s\n", source->pod, message);
-		return;
-	}
-	unfolded = logs->options->errors ? log_unfold(text) : NULL;
-	merged_log_add(lines, unfolded ? unfolded : text, index, after);
-}
-
-/*
- * Returns true if the command should give up because no server's log has been readable. With --follow, the next poll
- * may succeed, so the function returns true only if permission was denied for every log.
- */
-static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
-{
-	for (size_t i = 0; i < logs->source_count; i++)
-		if (!err_is_set(&calls[i]->err) || logs->sources[i].last.text ||
-		    (logs->options->follow && calls[i]->err.kind != ERR_FORBIDDEN))
-			return false;
-	return true;
-}
-
-static int read_logs(struct logs *logs, struct merged_log *lines, struct err *err)
-{
-	int64_t deadline_ms = cmd_deadline_ms(logs->context, TIMEOUT_MS);
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(logs->cluster->client, deadline_ms);
-
-	for (size_t i = 0; i < logs->source_count; i++)
-		kube_batch_add(&batch, log_path(logs, &logs->sources[i]), (struct kube_call){ .wants_text = true });
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	if (is_hopeless(logs, batch.calls))
-		return err_move(err, &batch.calls[0]->err);
-	for (size_t i = 0; i < logs->source_count; i++)
-		take_log(logs, i, batch.calls[i], lines);
-	merged_log_sort(lines);
-	return 0;
-}
 
 /* -------------------------------------------------------------------------------------------- showing */
 
@@ -230,7 +68,7 @@ static void print_line(const struct logs *logs, const struct merged_line *line)
 	_cleanup_free_ char *text = term_text(term, line->text);
 
 	fprintf(logs->context->output, "%s%s%s %s\n", term_style(term, styles[line->server % ARRAY_SIZE(styles)]),
-	        logs->sources[line->server].pod, term_reset(term), text);
+	        logs->tail.sources[line->server].pod, term_reset(term), text);
 }
 
 static void notify_repeats(const struct logs *logs, struct repeated *error)
@@ -254,12 +92,12 @@ static void notify_cause(struct logs *logs, const struct merged_line *line, int6
 
 	if (!cause || strv_contains(&logs->causes, cause))
 		return;
-	ARRAY_FOR_EACH (source, logs->sources, logs->source_count)
+	ARRAY_FOR_EACH (source, logs->tail.sources, logs->tail.source_count)
 		if (pattern->follows_return && last_s >= source->started_at &&
 		    last_s <= source->started_at + LOG_RETURN_S)
 			return;
 	strv_add(&logs->causes, cause);
-	fprintf(logs->context->output, "%s %s: %s\n", logs->sources[line->server].pod,
+	fprintf(logs->context->output, "%s %s: %s\n", logs->tail.sources[line->server].pod,
 	        pattern->is_guess ? "guess" : "cause", cause);
 }
 
@@ -272,7 +110,7 @@ static void count_error(struct logs *logs, const struct merged_line *line)
 
 		if (!str_equal(error->pattern, pattern))
 			continue;
-		strv_add_once(&error->pods, logs->sources[line->server].pod);
+		strv_add_once(&error->pods, logs->tail.sources[line->server].pod);
 		strv_sort(&error->pods);
 		error->count++;
 		error->last_s = line->second;
@@ -299,20 +137,29 @@ static void show_errors(struct logs *logs, size_t first, bool only_repeated)
 	}
 }
 
+/* An error is printed only if no line of that server has been read yet. */
+static void notify_unread(const struct logs *logs)
+{
+	ARRAY_FOR_EACH (source, logs->tail.sources, logs->tail.source_count) {
+		_cleanup_free_ char *message = NULL;
+
+		if (!err_is_set(&source->err) || source->last.text)
+			continue;
+		message = term_text(&logs->context->messages_term, source->err.message);
+		fprintf(logs->context->messages, "%s: %s\n", source->pod, message);
+	}
+}
+
 static void show(struct logs *logs, const struct merged_log *lines)
 {
-	const bool skips = is_skipping(logs);
 	const size_t shown = logs->error_count;
 
-	for (size_t i = 0; i < lines->count; i++) {
-		struct merged_line *last = &logs->sources[lines->items[i].server].last;
-
-		if (!skips && logs->options->errors)
-			count_error(logs, &lines->items[i]);
-		else if (!skips)
-			print_line(logs, &lines->items[i]);
-		free(last->text);
-		*last = merged_line_copy(&lines->items[i]);
+	notify_unread(logs);
+	ARRAY_FOR_EACH (line, lines->items, lines->count) {
+		if (logs->options->errors)
+			count_error(logs, line);
+		else
+			print_line(logs, line);
 	}
 	show_errors(logs, shown, false);
 	fflush(logs->context->output);
@@ -320,37 +167,44 @@ static void show(struct logs *logs, const struct merged_log *lines)
 
 /* ------------------------------------------------------------------------------------------------ running */
 
+static struct log_tail tail_of(const struct cmd_context *context)
+{
+	const struct logs_options *options = context->options;
+	struct log_tail tail = { .pods = &context->words->operands,
+		                 .since_ms = options->since_ms,
+		                 .is_previous = options->previous,
+		                 .unfolds = options->errors,
+		                 .follows = options->follow };
+
+	if (option_was_given(context->words, "tail")) {
+		tail.line_count = options->tail;
+		tail.skips_past = options->tail == 0;
+	} else if (options->since_ms <= 0 && !options->errors && !options->previous) {
+		tail.line_count = TAIL;
+	}
+	return tail;
+}
+
 static int run(struct logs *logs, struct err *err)
 {
-	if (connect_open(logs->context, &logs->cluster, err) < 0 || find_servers(logs, true, err) < 0)
+	if (connect_open(logs->context, &logs->tail.cluster, err) < 0)
 		return -1;
-	for (int64_t round = 1;; round++) {
+	logs->progress = plain_progress(logs->context, logs->tail.cluster);
+	logs->tail.progress = &logs->progress;
+	do {
 		_cleanup_(merged_log_release) struct merged_log lines = MERGED_LOG_INIT;
 
-		if (read_logs(logs, &lines, err) < 0)
+		if (log_tail_read(&logs->tail, &lines, err) < 0)
 			return -1;
 		show(logs, &lines);
-		if (!logs->options->follow || ferror(logs->context->output))
-			return 0;
-		logs->is_following = true;
-		if (cluster_sleep(logs->cluster, INTERVAL_MS, err) < 0)
-			return -1;
-		if (round % ROUNDS_PER_OBSERVATION == 0 && find_servers(logs, false, err) < 0 &&
-		    err->kind == ERR_INTERRUPTED)
-			return -1;
-		err_release(err);
-	}
+	} while (logs->options->follow && !ferror(logs->context->output));
+	return 0;
 }
 
 static void release(struct logs *logs)
 {
-	for (size_t i = 0; i < logs->source_count; i++) {
-		free(logs->sources[i].pod);
-		free(logs->sources[i].container);
-		free(logs->sources[i].last.text);
-	}
+	log_tail_release(&logs->tail);
 	strv_release(&logs->causes);
-	free(logs->sources);
 	for (size_t i = 0; i < logs->error_count; i++) {
 		free(logs->errors[i].pattern);
 		free(logs->errors[i].first.text);
@@ -361,7 +215,7 @@ static void release(struct logs *logs)
 
 static int run_logs(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	struct logs logs = { .context = context, .options = context->options };
+	struct logs logs = { .context = context, .options = context->options, .tail = tail_of(context) };
 	int status;
 
 	if (logs.options->follow && logs.options->previous)
