@@ -2,8 +2,6 @@
  * Implements `kubectl consul failover`, which crashes one server on purpose, and reports how the cluster reacts and how
  * long each step takes.
  */
-#include <inttypes.h>
-#include <stdlib.h>
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
@@ -12,13 +10,10 @@
 #include "cmd/screen/change.h"
 #include "cmd/screen/failover.h"
 #include "cmd/screen/health.h"
-#include "tasks/failover/drill.h"
-#include "tasks/failover/drill_json.h"
-#include "tasks/failover/kv_probe.h"
+#include "tasks/failover/rounds.h"
 #include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/plan/start_guard.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -77,30 +72,10 @@ static const struct option failover_option_table[] = {
 /* Holds the state of one run of `failover`. */
 struct failover {
 	struct change_run base;     /* Its timeout applies to each round separately. */
-	struct drill_options drill; /* The server to crash, and the deadline. */
 	struct cluster_state first; /* The state of the last plan. */
-	const char *pod;            /* The server that this plan crashes first. Borrowed from `first`. */
 	struct strv losses;         /* What applications lose by that plan. */
-	int64_t wanted;             /* The requested number of rounds. */
-	struct drill_round *rounds; /* An array of `wanted` rounds. The first `count` have crashed a server. */
-	size_t count;               /* The number of rounds that have crashed a server. */
-	bool probes;
-	struct kv_probe *probe; /* The probe of the current round, or NULL. */
+	struct drill_rounds rounds; /* Its planned_pod is borrowed from `first`. */
 };
-
-/* Limits the time for the probe's first write and read. */
-#define PROBE_START_MS ((int64_t)15 * 1000)
-/* Limits the time for verifying and deleting the probe's keys. */
-#define PROBE_STOP_MS ((int64_t)8 * 1000)
-/* This shorter limit replaces PROBE_STOP_MS after Ctrl-C, because the user is waiting. */
-#define PROBE_STOP_AT_ONCE_MS ((int64_t)3 * 1000)
-
-/* Starts the time limit of the next round. */
-static void failover_begin_clock(struct failover *failover)
-{
-	change_begin_clock(&failover->base);
-	failover->drill.deadline_ms = failover->base.deadline_ms;
-}
 
 /* ---------------------------------------------------------------------------------------------------- events */
 
@@ -122,7 +97,7 @@ static void notify(void *context, const struct drill *drill, unsigned marks)
 	_cleanup_buf_ struct buf block = BUF_TEXT;
 
 	if (drill->observations == 0) {
-		int64_t number = failover->wanted > 1 ? (int64_t)failover->count + 1 : 0;
+		int64_t number = failover->rounds.wanted > 1 ? (int64_t)failover->rounds.count + 1 : 0;
 		_cleanup_free_ char *line = failover_screen_crashed(drill, number);
 
 		live_log(live, line);
@@ -141,62 +116,9 @@ static void notify(void *context, const struct drill *drill, unsigned marks)
 	term_live_show(live, "", buf_text(&block), "");
 }
 
-/* ------------------------------------------------------------------------------------------------- the probe */
-
-static int prepare(void *context, const struct cluster_state *state, const char *pod, struct err *err)
+static void clear_display(void *context)
 {
-	struct failover *failover = context;
-	struct consul_cluster *cluster = failover->base.cluster;
-
-	if (failover->count == 0 && !str_equal(pod, failover->pod)) {
-		err_set(err, ERR_CONFLICT, "no server was crashed: the plan names %s, but now %s is the leader",
-		        failover->pod, pod);
-		return err_hint(err, "try again, or select a server with --pod");
-	}
-	if (!failover->probes ||
-	    kv_probe_start(cluster->client, state, &cluster->access, pod,
-	                   clock_sooner(failover->drill.deadline_ms, PROBE_START_MS), &failover->probe, err) == 0)
-		return 0;
-	return err_wrap(
-	    err, "no server was crashed in this round, because the read and write probe (--probe) could not start");
-}
-
-/* Stops the probe and deletes its keys, even after Ctrl-C. */
-static int stop_probe(struct failover *failover, bool interrupted, struct drill_round *round, struct err *err)
-{
-	struct loop *loop = kube_client_loop(failover->base.cluster->client);
-	_cleanup_err_ struct err failure = ERR_INIT;
-	int64_t grace_ms = interrupted ? PROBE_STOP_AT_ONCE_MS : PROBE_STOP_MS;
-
-	if (!failover->probe)
-		return 0;
-	if (interrupted)
-		loop_set_interrupt(loop, -1);
-	round->probed = true;
-	if (kv_probe_stop(failover->probe, clock_monotonic_ms() + grace_ms, &round->probe, &failure) < 0 &&
-	    !interrupted)
-		err_move(err, &failure);
-	if (interrupted)
-		loop_set_interrupt(loop, failover->base.context->interrupt_fd);
-	kv_probe_free(TAKE(failover->probe));
-	return err_is_set(err) ? -1 : 0;
-}
-
-/* ------------------------------------------------------------------------------------------------ the rounds */
-
-static int run_round(struct failover *failover, struct err *err)
-{
-	struct drill_round *round = &failover->rounds[failover->count];
-	_cleanup_err_ struct err second = ERR_INIT;
-	int status;
-
-	failover_begin_clock(failover);
-	status = drill_run(&failover->base.ops, &failover->drill, &round->drill, err);
-	term_live_clear(&failover->base.live);
-	if (stop_probe(failover, status < 0 && err->kind == ERR_INTERRUPTED, round, &second) < 0 && status == 0)
-		status = err_move(err, &second);
-	failover->count += round->drill.victim != NULL;
-	return status;
+	term_live_clear(&((struct failover *)context)->base.live);
 }
 
 /* ---------------------------------------------------------------------------------------------- the outcome */
@@ -215,7 +137,7 @@ static void print_object(const struct failover *failover, const struct cluster_s
                          const struct assessment *assessment)
 {
 	const struct failover_options *options = failover->base.context->options;
-	_cleanup_json_ cJSON *json = drill_json(state, assessment, failover->rounds, failover->count);
+	_cleanup_json_ cJSON *json = drill_json(state, assessment, failover->rounds.items, failover->rounds.count);
 	_cleanup_free_ char *text = options->output == FAILOVER_OUTPUT_YAML ? yaml_text(json) : json_text_pretty(json);
 
 	fputs(text, failover->base.context->output);
@@ -240,34 +162,13 @@ static int report(struct failover *failover, const struct cluster_state *first, 
 		print_object(failover, status == 0 ? &last : first, status == 0 ? &assessment : NULL);
 		return status;
 	}
-	failover_screen_times(failover->rounds, failover->count,
+	failover_screen_times(failover->rounds.items, failover->rounds.count,
 	                      context->output_term.is_tty && failover->base.live.term.is_tty, &context->output_term,
 	                      &out);
 	if (status == 0)
 		health_screen_verdict(&last, &assessment, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);
 	return status;
-}
-
-static int check_nothing_lost(const struct failover *failover, struct err *err)
-{
-	int64_t lost = 0, acknowledged = 0;
-	size_t unchecked = 0;
-
-	for (size_t i = 0; i < failover->count; i++) {
-		lost += failover->rounds[i].probe.lost;
-		acknowledged += failover->rounds[i].probe.writes.served;
-		unchecked += failover->rounds[i].probed && !failover->rounds[i].probe.checked;
-	}
-	if (lost > 0)
-		return err_set(err, ERR_FAILED,
-		               "DATA WAS LOST: %" PRId64 " of %" PRId64 " acknowledged writes %s missing", lost,
-		               acknowledged, lost == 1 ? "is" : "are");
-	if (unchecked > 0)
-		return err_set(err, ERR_FAILED,
-		               "in %zu of %zu rounds, the plugin could not check whether acknowledged writes were lost",
-		               unchecked, failover->count);
-	return 0;
 }
 
 /*
@@ -278,16 +179,16 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 static int notify_left(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	const struct cmd_context *context = failover->base.context;
-	const struct drill_round *last = &failover->rounds[failover->count > 0 ? failover->count - 1 : 0];
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_err_ struct err second = ERR_INIT;
 	_cleanup_free_ char *command = printed_command(cluster_target(failover->base.cluster), "health --wait");
 
 	cmd_end_line(context, err);
-	if (failover->count == 0)
+	if (failover->rounds.count == 0)
 		return -1;
 	if (err->kind != ERR_TIMEOUT) /* A timeout's message already lists the recovery events not yet seen. */
-		failover_screen_left(&last->drill, &context->messages_term, &out);
+		failover_screen_left(&failover->rounds.items[failover->rounds.count - 1].drill, &context->messages_term,
+		                     &out);
 	fputs(buf_text(&out), context->messages);
 	if (err->kind != ERR_INTERRUPTED)
 		(void)report(failover, first, &second);
@@ -308,7 +209,7 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 	if (!source)
 		return err_set(err, ERR_UNAVAILABLE,
 		               "cannot save a snapshot: no running server reports that it has data");
-	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->drill.deadline_ms,
+	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->base.deadline_ms,
 	                        text_output(failover->base.context), err);
 }
 
@@ -320,19 +221,17 @@ static int carry_out(struct failover *failover, int status, struct err *err)
 {
 	const struct cluster_state *first = &failover->first;
 
-	failover->drill.deadline_ms = failover->base.deadline_ms;
 	if (status == 0)
 		status = save(failover, first, err);
-	/* The results of completed rounds are kept even if a later round fails. */
-	while (status == 0 && (int64_t)failover->count < failover->wanted)
-		status = run_round(failover, err);
+	if (status == 0)
+		status = drill_rounds_run(&failover->rounds, err);
 	change_give_lease_back(&failover->base);
 	if (status < 0)
 		return notify_left(failover, first, err);
 	if (report(failover, first, err) < 0)
 		return err_wrap(err,
 		                "the failover test finished, but the cluster's state could not be read afterwards");
-	return check_nothing_lost(failover, err);
+	return drill_rounds_check_writes(&failover->rounds, err);
 }
 
 static void add_notes(const struct failover_options *options, const struct cluster_state *state,
@@ -358,8 +257,8 @@ static int show_plan(void *context, const struct cmd_context *screen, bool asks,
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	(void)asks, (void)err;
-	failover_screen_plan(&failover->first, failover->pod, options->pod != NULL, options->rounds, &shown.output_term,
-	                     &out);
+	failover_screen_plan(&failover->first, failover->rounds.planned_pod, options->pod != NULL, options->rounds,
+	                     &shown.output_term, &out);
 	add_notes(options, &failover->first, &shown.output_term, &out);
 	change_screen_notes(&failover->losses, &shown.output_term, &out);
 	fputs(buf_text(&out), shown.output);
@@ -373,14 +272,15 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 	const bool hits_any = options->rounds > 1 && !options->pod;
 	struct cluster_state *state = &failover->first;
 	const bool is_first = !state->set.name;
+	struct drill_options drill = { .pod = options->pod, .wait = show_wait, .context = failover };
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	int status;
 
 	cluster_state_release(state);
-	*state = (struct cluster_state)CLUSTER_STATE_INIT;
 	strv_release(&failover->losses);
-	failover_begin_clock(failover);
-	status = drill_observe(&failover->base.ops, &failover->drill, state, &failover->pod, err);
+	change_begin_clock(&failover->base);
+	drill.deadline_ms = failover->base.deadline_ms;
+	status = drill_observe(&failover->base.ops, &drill, state, &failover->rounds.planned_pod, err);
 	term_live_clear(&failover->base.live);
 	if (status < 0)
 		return change_hint_health(&failover->base, err);
@@ -388,8 +288,9 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 		connect_notify_found(failover->base.context, state);
 	promises_add(ret, PROMISE_TARGET, state->set.uid, "statefulset.apps/%s is the one that was shown",
 	             state->set.name);
-	promises_add(ret, RISK_CHANGES_MEMBERS, failover->pod, "%s is crashed", failover->pod);
-	strv_add(&pods, failover->pod);
+	promises_add(ret, RISK_CHANGES_MEMBERS, failover->rounds.planned_pod, "%s is crashed",
+	             failover->rounds.planned_pod);
+	strv_add(&pods, failover->rounds.planned_pod);
 	return change_note_applications(&failover->base, state, hits_any ? NULL : &pods, AGENT_CRASHES,
 	                                &failover->losses, ret, err);
 }
@@ -416,14 +317,16 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 		                       .dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
 	struct failover failover = { .base = CHANGE_RUN_INIT(context, &change),
-		                     .drill = { .pod = options->pod,
-		                                .notify = notify,
-		                                .wait = show_wait,
-		                                .prepare = prepare,
-		                                .context = &failover },
 		                     .first = CLUSTER_STATE_INIT,
-		                     .wanted = options->rounds,
-		                     .probes = options->probe };
+		                     .rounds = { .ops = &failover.base.ops,
+		                                 .pod = options->pod,
+		                                 .wanted = (size_t)options->rounds,
+		                                 .round_ms = change.timeout_ms,
+		                                 .probes = options->probe,
+		                                 .notify = notify,
+		                                 .wait = show_wait,
+		                                 .end = clear_display,
+		                                 .context = &failover } };
 	int status;
 
 	(void)ret_exit_code;
@@ -433,15 +336,11 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 		return err_set(err, ERR_USAGE, "--pod: the pod name must not be empty");
 	if (save_check_path(options->snapshot_path, err) < 0)
 		return -1;
-	failover.rounds = xcalloc((size_t)options->rounds, sizeof(*failover.rounds));
-	for (int64_t i = 0; i < options->rounds; i++)
-		failover.rounds[i] = (struct drill_round)DRILL_ROUND_INIT;
 	status = change_begin(&failover.base, err);
+	failover.rounds.cluster = failover.base.cluster;
 	if (status == 0)
 		status = approve_and_run(&failover, err);
-	for (int64_t i = 0; i < options->rounds; i++)
-		drill_round_release(&failover.rounds[i]);
-	free(failover.rounds);
+	drill_rounds_release(&failover.rounds);
 	cluster_state_release(&failover.first);
 	strv_release(&failover.losses);
 	change_end(&failover.base);

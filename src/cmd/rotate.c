@@ -5,12 +5,9 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/key_files.h"
 #include "cmd/common/live_progress.h"
-#include "cmd/common/owner_notes.h"
 #include "cmd/common/resume.h"
 #include "cmd/common/await_servers.h"
-#include "tasks/rotate/token_ops_kube.h"
-#include "consul/model/owners/rotation_steps.h"
-#include "tasks/rotate/execute.h"
+#include "tasks/rotate/run.h"
 #include "rotate_tokens.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -80,63 +77,15 @@ struct rotate_run {
 	struct consul_cluster *cluster;
 	struct key_pair authority;
 	char *key_in_use; /* The private key of the current CA. Wiped when freed. */
-	bool is_chart;    /* Whether the servers come from HashiCorp's chart. */
+	struct progress messages;
 	struct term_live live;
-	struct rotation_kube kube;
-	struct rotation_request request, gossip_request;
-	struct rotation_round certificates, gossip_key;
-	struct token_rotation_kube token_kube;
-	struct token_round tokens;
 	struct approval approval;
-	struct strv warnings; /* The warnings that were printed. */
-	bool has_renewed;     /* Whether this run has finished rotating the certificates, or has reached the pause. */
-	bool has_new_tokens;  /* The same for the tokens. */
+	struct rotation_run parts;
 };
 
 static bool changes_chart_ca(const struct rotate_run *run)
 {
-	return run->is_chart && run->rotation->authority;
-}
-
-static void print_new_warnings(struct rotate_run *run, const struct strv *warnings)
-{
-	ARRAY_FOR_EACH (warning, warnings->items, warnings->count)
-		if (!strv_contains(&run->warnings, *warning))
-			cmd_notify(run->context, "Warning: %s", *warning);
-	strv_add_all(&run->warnings, warnings);
-}
-
-/* Plans one rotation, and prints its warnings. */
-static int prepare(struct rotate_run *run, const struct rotation_request *request, struct rotation_round *round,
-                   struct err *err)
-{
-	const struct rotation_ops ops = rotation_ops_kube(&run->kube);
-
-	if (rotation_prepare(&ops, request, round, err) < 0)
-		return -1;
-	print_new_warnings(run, &round->plan.warnings);
-	return 0;
-}
-
-static struct token_rotation_ops token_ops_of(struct rotate_run *run)
-{
-	run->token_kube.cluster = run->cluster;
-	run->token_kube.progress = run->kube.progress;
-	run->token_kube.deadline_ms = run->kube.deadline_ms;
-	return token_rotation_ops_kube(&run->token_kube);
-}
-
-static int prepare_tokens(struct rotate_run *run, struct err *err)
-{
-	const struct token_rotation_ops ops = token_ops_of(run);
-	_cleanup_secret_ char *caller = xstrdup_null(access_token(&run->cluster->access));
-	const struct token_rotation_request request = { &run->rotation->only, run->request.pause, caller,
-		                                        run->rotation->gossip_key };
-
-	if (token_round_prepare(&ops, &request, &run->tokens, err) < 0)
-		return -1;
-	print_new_warnings(run, &run->tokens.plan.warnings);
-	return 0;
+	return run->parts.is_chart && run->rotation->authority;
 }
 
 static bool rotates_tls(const struct rotation *rotation)
@@ -182,11 +131,11 @@ static int hint_to_resume(const struct rotate_run *run, struct err *err)
 	struct rotation rest = *run->rotation;
 	_cleanup_free_ char *words = NULL;
 
-	rest.tokens &= !run->has_new_tokens;
-	rest.certificates &= !run->has_renewed;
-	rest.authority &= !run->has_renewed;
+	rest.tokens &= !run->parts.has_new_tokens;
+	rest.certificates &= !run->parts.has_renewed;
+	rest.authority &= !run->parts.has_renewed;
 	words = rest.tokens || rotates_tls(&rest) ? arguments_of(run, &rest, NULL) : xstrdup("rotate gossip-key");
-	if (err->hint && !rest.tokens && !run->has_new_tokens && !run->has_renewed)
+	if (err->hint && !rest.tokens && !run->parts.has_new_tokens && !run->parts.has_renewed)
 		return -1;
 	if (rest.tokens)
 		return printed_hint_command(err, cluster_target(run->cluster),
@@ -200,16 +149,16 @@ static void print_chart_limit(const struct rotate_run *run)
 	if (changes_chart_ca(run))
 		cmd_print(run->context,
 		          "the plugin cannot find copies of secret/%s elsewhere; update them yourself from that Secret",
-		          run->certificates.observed.chart.ca.source.name);
+		          run->parts.certificates.observed.chart.ca.source.name);
 }
 
 static void print_ca_pause(const struct rotate_run *run)
 {
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
 	print_chart_limit(run);
-	ca_notes_print(run->context,
-	               "to give the clients both CAs, follow these steps in order:", &run->certificates.plan.steps);
-	if (run->is_chart)
+	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:",
+	               &run->parts.certificates.plan.steps);
+	if (run->parts.is_chart)
 		cmd_print(run->context, "do not upgrade the Helm release during the pause, because its hook would "
 		                        "issue the server certificate from the new CA");
 }
@@ -227,13 +176,13 @@ static void print_pause(const struct rotate_run *run)
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
 	rest.gossip_key = false;
-	rest.tokens = run->tokens.is_paused;
-	rest.certificates &= run->has_renewed && run->certificates.is_paused;
-	rest.authority &= run->has_renewed && run->certificates.is_paused;
+	rest.tokens = run->parts.tokens.is_paused;
+	rest.certificates &= run->parts.has_renewed && run->parts.certificates.is_paused;
+	rest.authority &= run->parts.has_renewed && run->parts.certificates.is_paused;
 	if (!rest.tokens && !rotates_tls(&rest))
 		return;
 	words = arguments_of(run, &rest, WORDS("pause"));
-	if (run->certificates.is_unrecorded)
+	if (run->parts.certificates.is_unrecorded)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);
 	cmd_print(run->context, "when all clients %s, finish the rotation:", end_of_pause(&rest));
@@ -242,7 +191,7 @@ static void print_pause(const struct rotate_run *run)
 
 static void print_new_ca(const struct rotate_run *run)
 {
-	const struct rotation_plan *plan = &run->certificates.plan;
+	const struct rotation_plan *plan = &run->parts.certificates.plan;
 
 	ca_notes_print(run->context,
 	               plan->follows_pause ? REMAINING_STEPS
@@ -252,50 +201,7 @@ static void print_new_ca(const struct rotate_run *run)
 	if (changes_chart_ca(run))
 		cmd_print(run->context,
 		          "secret/%s keeps the old CA in " CHART_CA_PREVIOUS ".crt and " CHART_CA_PREVIOUS ".key",
-		          run->certificates.observed.chart.ca_key.source.name);
-}
-
-/* Each rotation outdates the observation from which the next one starts. A plan that has become worse stops the run. */
-static int renew(struct rotate_run *run, struct err *err)
-{
-	const struct rotation_ops ops = rotation_ops_kube(&run->kube);
-	_cleanup_promises_ struct promises agreed = { 0 };
-	_cleanup_strv_ struct strv worse = STRV_INIT;
-
-	promises_add_all(&agreed, &run->certificates.plan.promises);
-	if (run->has_new_tokens && prepare(run, &run->request, &run->certificates, err) < 0)
-		return -1;
-	promises_list_worse(&agreed, &run->certificates.plan.promises, &worse);
-	if (worse.count > 0)
-		return err_set(err, ERR_REFUSED, "the cluster has changed since the plan was made: %s", worse.items[0]);
-	if (rotation_execute(&ops, &run->certificates, err) < 0)
-		return -1;
-	run->has_renewed = true;
-	return 0;
-}
-
-static int replace_gossip_key(struct rotate_run *run, struct err *err)
-{
-	const struct rotation_ops ops = rotation_ops_kube(&run->kube);
-
-	if ((run->has_renewed || run->has_new_tokens) && prepare(run, &run->gossip_request, &run->gossip_key, err) < 0)
-		return -1;
-	return rotation_execute(&ops, &run->gossip_key, err);
-}
-
-/* The tokens come first, because the old management token could read the new gossip key. */
-static int rotate(struct rotate_run *run, struct err *err)
-{
-	const struct token_rotation_ops ops = token_ops_of(run);
-
-	if (run->rotation->tokens && token_round_execute(&ops, &run->tokens, err) < 0)
-		return hint_to_resume(run, err);
-	run->has_new_tokens = run->rotation->tokens;
-	if (rotates_tls(run->rotation) && renew(run, err) < 0)
-		return hint_to_resume(run, err);
-	if (run->rotation->gossip_key && replace_gossip_key(run, err) < 0)
-		return hint_to_resume(run, err);
-	return 0;
+		          run->parts.certificates.observed.chart.ca_key.source.name);
 }
 
 static void print_summary(const struct rotate_run *run, const char *text)
@@ -305,7 +211,7 @@ static void print_summary(const struct rotate_run *run, const char *text)
 
 static void print_planned_clients(const struct rotate_run *run)
 {
-	const struct rotation_plan *plan = &run->certificates.plan;
+	const struct rotation_plan *plan = &run->parts.certificates.plan;
 	const struct cmd_context *context = run->context;
 	const bool has_stages = plan->course != RENEW_REPLACES_EXPIRED;
 	const char *steps_title = has_stages ? "after the first stage, you would have to follow these steps in order:"
@@ -317,12 +223,12 @@ static void print_planned_clients(const struct rotate_run *run)
 		cmd_print(context, "the agents created by `client agent` would load the new CA without a restart");
 	ca_notes_print(context, plan->follows_pause ? REMAINING_STEPS : steps_title, &plan->steps);
 	print_chart_limit(run);
-	if (run->is_chart && !run->certificates.observed.chart.next_ca)
+	if (run->parts.is_chart && !run->parts.certificates.observed.chart.next_ca)
 		cmd_print(context,
 		          "the new CA would replace all certificates in secret/%s, and its private key would be stored "
 		          "in secret/%s, beside a copy of the old CA and its key",
-		          run->certificates.observed.chart.ca.source.name,
-		          run->certificates.observed.chart.ca_key.source.name);
+		          run->parts.certificates.observed.chart.ca.source.name,
+		          run->parts.certificates.observed.chart.ca_key.source.name);
 	if (plan->pauses)
 		cmd_print(context, "the rotation would pause after the first stage for you to update clients");
 	else if (plan->course == RENEW_STARTS_CHANGE)
@@ -338,7 +244,7 @@ static void print_planned_certificates(const struct rotate_run *run)
 		[RENEW_CONTINUES_CHANGE] = "the unfinished CA rotation would continue",
 		[RENEW_REPLACES_EXPIRED] = "the CA has expired, so it would be replaced at once",
 	};
-	const struct rotation_plan *plan = &run->certificates.plan;
+	const struct rotation_plan *plan = &run->parts.certificates.plan;
 
 	print_summary(run, plan->renewal.only_loads
 	                       ? "the servers would load the certificate that is already in their Secret"
@@ -356,7 +262,7 @@ static void print_planned_certificates(const struct rotate_run *run)
 
 static void print_planned_gossip_key(const struct rotate_run *run)
 {
-	const struct rotation_plan *plan = &run->gossip_key.plan;
+	const struct rotation_plan *plan = &run->parts.gossip_key.plan;
 
 	ARRAY_FOR_EACH (note, plan->notes.items, plan->notes.count)
 		cmd_notify(run->context, "%s", *note);
@@ -367,38 +273,9 @@ static void print_planned_gossip_key(const struct rotate_run *run)
 
 /* ------------------------------------------------------------------------------------------ the approval */
 
-static int plan_parts(struct rotate_run *run, struct err *err)
-{
-	if (run->rotation->tokens && prepare_tokens(run, err) < 0)
-		return -1;
-	if (rotation_changes_tls(&run->request) && prepare(run, &run->request, &run->certificates, err) < 0)
-		return -1;
-	return run->rotation->gossip_key ? prepare(run, &run->gossip_request, &run->gossip_key, err) : 0;
-}
-
-static void list_promises(const struct rotate_run *run, struct promises *ret)
-{
-	promises_add_all(ret, &run->tokens.plan.promises);
-	promises_add_all(ret, &run->certificates.plan.promises);
-}
-
 static int make_plan(void *context, struct promises *ret, struct err *err)
 {
-	struct rotate_run *run = context;
-	_cleanup_err_ struct err failure = ERR_INIT;
-	_cleanup_free_ char *holder = NULL;
-
-	if (plan_parts(run, &failure) == 0) {
-		list_promises(run, ret);
-		return 0;
-	}
-	if (failure.kind != ERR_REFUSED || run->approval.is_dry_run || run->cluster->lease)
-		return err_move(err, &failure);
-	/* The servers may appear unhealthy because another run is changing them. */
-	if (cluster_lease_holder(run->cluster, &holder, err) < 0)
-		return -1;
-	ret->is_postponed = holder != NULL;
-	return holder ? 0 : err_move(err, &failure);
+	return rotation_run_plan(&((struct rotate_run *)context)->parts, ret, err);
 }
 
 /* A rotation that needs no decision starts at once, and its progress shows the stages. */
@@ -411,15 +288,15 @@ static int show_plan(void *context, bool asks, struct err *err)
 	bool needs_answer, needs_option;
 
 	(void)err;
-	list_promises(&shown, &promises);
+	rotation_run_promises(&shown.parts, &promises);
 	needs_answer = promises_count_risks(&promises) > 0 && !user->yes;
 	needs_option = promises.pauses_unasked && !user->is_attended;
 	if (!shown.approval.is_dry_run && !needs_answer && !needs_option)
 		return 0;
 	shown.context = &screen;
 	if (shown.rotation->tokens)
-		rotate_tokens_print_plan(&screen, &shown.tokens);
-	if (rotation_changes_tls(&shown.request))
+		rotate_tokens_print_plan(&screen, &shown.parts.tokens);
+	if (rotation_changes_tls(&shown.parts.request))
 		print_planned_certificates(&shown);
 	if (shown.rotation->gossip_key)
 		print_planned_gossip_key(&shown);
@@ -432,8 +309,8 @@ static int lock(void *context, bool *ret_is_new, struct err *err)
 
 	*ret_is_new = !run->cluster->lease;
 	if (*ret_is_new)
-		run->kube.deadline_ms = cmd_deadline_ms(run->context, TIMEOUT_MS);
-	return connect_lock(run->context, run->cluster, "rotate", &run->live, run->kube.deadline_ms, err);
+		run->parts.kube.deadline_ms = cmd_deadline_ms(run->context, TIMEOUT_MS);
+	return connect_lock(run->context, run->cluster, "rotate", &run->live, run->parts.kube.deadline_ms, err);
 }
 
 static void unlock(void *context)
@@ -443,49 +320,12 @@ static void unlock(void *context)
 
 /* ---------------------------------------------------------------------------------------------- the command */
 
-static int refuse_owned(const struct rotate_run *run, const struct cluster_state *state, struct err *err)
-{
-	const struct rotation *rotation = run->rotation;
-	const struct chart_secrets none = { 0 };
-	_cleanup_strv_ struct strv way = STRV_INIT;
-
-	if (rotation->authority)
-		strv_add(&way, ROTATION_CA_ADVICE);
-	else if (rotation->certificates)
-		rotation_steps_certificate(state, &none, &way);
-	if (rotation->gossip_key)
-		rotation_steps_gossip_key(state, &none, &way);
-	return owner_refuse(state, "a rotation", &way, err);
-}
-
-/* Finds the servers, and refuses if another tool must perform the rotation. */
-static int find_servers(const struct cmd_context *context, struct rotate_run *run, struct err *err)
-{
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-
-	if (connect_open(context, &run->cluster, err) < 0 ||
-	    cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
-		return -1;
-	connect_notify_found(context, &state);
-	run->is_chart = chart_runs_servers(&state);
-	run->kube.cluster = run->cluster;
-	if (run->is_chart || !owner_is_other(&state))
-		return 0;
-	/* The clients' tokens do not belong to the servers' owner. */
-	if (!rotates_tls(run->rotation) && !run->rotation->gossip_key)
-		return 0;
-	cluster_state_release(&state);
-	if (cluster_observe(run->cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
-		return -1;
-	return refuse_owned(run, &state, err);
-}
-
 /* There is no wait for the chart's servers, because their owner may be holding back a rollout on purpose. */
 static int finish(const struct rotate_run *run, int *ret_exit_code, struct err *err)
 {
-	const struct deploy_wait_options wait = { .deadline_ms = run->kube.deadline_ms };
+	const struct deploy_wait_options wait = { .deadline_ms = run->parts.kube.deadline_ms };
 
-	if (!run->is_chart)
+	if (!run->parts.is_chart)
 		return await_servers(run->context, run->cluster, &wait, ret_exit_code, err);
 	print_summary(run, "the rotation is complete, and no server was restarted");
 	return 0;
@@ -500,7 +340,7 @@ static int read_request(struct rotate_run *run, struct err *err)
 	if (rotation->key_in_use_path &&
 	    key_files_read_text("tls-ca-key-in-use", rotation->key_in_use_path, true, &run->key_in_use, err) < 0)
 		return -1;
-	run->request = (struct rotation_request){
+	run->parts.request = (struct rotation_request){
 		.certificates = rotation->certificates,
 		.authority = rotation->authority,
 		.gossip_key = rotation->gossip_key,
@@ -510,19 +350,14 @@ static int read_request(struct rotate_run *run, struct err *err)
 		.overwrites = rotation->force,
 	};
 	if (option_was_given(run->context->words, "pause"))
-		run->request.pause = tristate_of(rotation->pauses);
-	run->gossip_request = (struct rotation_request){ .gossip_key = true };
+		run->parts.request.pause = tristate_of(rotation->pauses);
 	return 0;
 }
 
 static void rotate_run_release(struct rotate_run *run)
 {
-	rotation_round_release(&run->certificates);
-	rotation_round_release(&run->gossip_key);
-	token_round_release(&run->tokens);
-	token_rotation_kube_release(&run->token_kube);
+	rotation_run_release(&run->parts);
 	approval_release(&run->approval);
-	strv_release(&run->warnings);
 	key_pair_release(&run->authority);
 	free_secret(run->key_in_use);
 }
@@ -530,12 +365,12 @@ static void rotate_run_release(struct rotate_run *run)
 /* The steps for the clients are printed even if a later rotation has failed, because no later run prints them. */
 static void print_results(const struct rotate_run *run)
 {
-	if (run->has_renewed && run->certificates.is_paused)
+	if (run->parts.has_renewed && run->parts.certificates.is_paused)
 		print_ca_pause(run);
-	else if (run->has_renewed && run->certificates.plan.course != RENEW_KEEPS_CA)
+	else if (run->parts.has_renewed && run->parts.certificates.plan.course != RENEW_KEEPS_CA)
 		print_new_ca(run);
-	if (run->has_new_tokens)
-		rotate_tokens_print_result(run->context, &run->tokens, &run->cluster->access);
+	if (run->parts.has_new_tokens)
+		rotate_tokens_print_result(run->context, &run->parts.tokens, &run->cluster->access);
 	print_pause(run);
 }
 
@@ -545,7 +380,11 @@ static int rotate_run(const struct cmd_context *context, const struct rotation *
 	_cleanup_(rotate_run_release) struct rotate_run run = {
 		.context = context,
 		.rotation = rotation,
-		.kube.deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS),
+		.parts = { .kube.deadline_ms = cmd_deadline_ms(context, TIMEOUT_MS),
+		           .messages = &run.messages,
+		           .rotates_tokens = rotation->tokens,
+		           .only = &rotation->only,
+		           .is_dry_run = rotation->dry_run != CHANGE_DRY_RUN_NONE },
 		.approval = { .user = confirm_user(context, rotation->yes),
 		              .context = &run,
 		              .plan = make_plan,
@@ -554,17 +393,21 @@ static int rotate_run(const struct cmd_context *context, const struct rotation *
 		              .unlock = unlock,
 		              .is_dry_run = rotation->dry_run != CHANGE_DRY_RUN_NONE },
 	};
-	const struct rotation_round *renewed = &run.certificates;
+	const struct rotation_round *renewed = &run.parts.certificates;
 	int status;
 
-	if (read_request(&run, err) < 0 || find_servers(context, &run, err) < 0)
+	if (read_request(&run, err) < 0 || connect_open(context, &run.cluster, err) < 0)
 		return -1;
-	run.kube.progress = live_progress(&run.live, run.cluster);
+	run.messages = plain_progress(context, run.cluster);
+	run.parts.kube.cluster = run.cluster;
+	run.parts.kube.progress = live_progress(&run.live, run.cluster);
+	if (rotation_run_find_servers(&run.parts, err) < 0)
+		return -1;
 	live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
 	status = approval_obtain(&run.approval, err);
-	if (run.approval.may_run)
-		status = rotate(&run, err);
-	run.cluster->journal.is_paused = renewed->is_paused || run.tokens.is_paused;
+	if (run.approval.may_run && rotation_run_execute(&run.parts, err) < 0)
+		status = hint_to_resume(&run, err);
+	run.cluster->journal.is_paused = renewed->is_paused || run.parts.tokens.is_paused;
 	cluster_unlock(run.cluster);
 	live_end(&run.live, run.cluster);
 	if (status == 0 && run.approval.is_dry_run) {
@@ -572,7 +415,7 @@ static int rotate_run(const struct cmd_context *context, const struct rotation *
 		return 0;
 	}
 	print_results(&run);
-	if (status < 0 || renewed->is_paused || run.tokens.is_paused)
+	if (status < 0 || renewed->is_paused || run.parts.tokens.is_paused)
 		return status;
 	return finish(&run, ret_exit_code, err);
 }

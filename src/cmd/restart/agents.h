@@ -19,11 +19,4 @@ struct restart_options {
 /* Restarts the client agents. context->options must be a struct restart_options. Operands select nodes or agent pods. */
 int restart_agents(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Fails with a hint to use --agents if an operand is not a server, but is the name of a client agent's pod, node or
- * workload.
- */
-int restart_check_not_agents(const struct cmd_context *context, struct consul_cluster *cluster,
-			     const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
-
 #endif
