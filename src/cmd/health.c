@@ -6,19 +6,16 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
-#include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/screen/all_namespaces.h"
 #include "cmd/health/from.h"
 #include "cmd/health/output.h"
 #include "cmd/screen/health.h"
-#include "tasks/advice/advice.h"
+#include "tasks/report/check.h"
 #include "consul/health/assess.h"
 #include "consul/health/output/monitoring.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/poller.h"
-#include "consul/observe/template/applied_once.h"
-#include "consul/observe/start/gossip_key.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -128,45 +125,17 @@ static void check_release(struct check *check)
 	health_all_release(&check->all);
 }
 
-static unsigned wants_of(const struct health *health)
+/* The formats for monitoring do not imply the comparison of the settings, because it can query every agent. */
+static struct health_depth depth_of(const struct health *health)
 {
-	enum health_format format = health->output.format;
-	bool is_deep =
-	    health->options->deep || format == HEALTH_WIDE || format == HEALTH_NAGIOS || format == HEALTH_OPENMETRICS;
+	const enum health_format format = health->output.format;
+	const bool is_wide = health->options->deep || format == HEALTH_WIDE;
 
-	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP | OBSERVE_HOLDERS : 0);
-}
-
-/* These comparisons can query every agent, so repeated checks and the formats for monitoring do not imply them. */
-static bool compares_settings(const struct health *health)
-{
-	if (health->options->watch || health->options->wait)
-		return false;
-	return health->options->deep || health->output.format == HEALTH_WIDE;
-}
-
-static bool wants_keyring(const struct health *health, const struct cluster_state *state)
-{
-	if (health->options->watch || health->options->wait)
-		return false;
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		ARRAY_FOR_EACH (group, server->diagnostics.log.groups, server->diagnostics.log.group_count)
-			if (strstr(group->words, "keys could decrypt") &&
-			    server->diagnostics.log.of[LOG_ERROR_GOSSIP].count > 0)
-				return true;
-	return compares_settings(health);
-}
-
-static int compare_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
-{
-	_cleanup_err_ struct err reason = ERR_INIT;
-
-	if (startcheck_gossip_key(cluster, state, &reason, err) < 0)
-		return -1;
-	if (state->blockers.is_key_unchecked)
-		err_set(&reason, ERR_FAILED, "Consul did not list its keyring");
-	inventory_add_gap(&state->inventory, "the gossip key in the Secret", &reason);
-	return 0;
+	return (struct health_depth){
+		.is_deep = is_wide || format == HEALTH_NAGIOS || format == HEALTH_OPENMETRICS,
+		.compares_settings = is_wide,
+		.is_repeated = health->options->watch || health->options->wait,
+	};
 }
 
 /*
@@ -188,19 +157,8 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 		ret_check->has_client_fault = health_all_has_client_fault(&ret_check->all);
 		return 0;
 	}
-	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
-		return -1;
-	if (wants_keyring(health, &ret_check->state) && compare_gossip_key(health->cluster, &ret_check->state, err) < 0)
-		return -1;
-	if (compares_settings(health) && applied_once_read(health->cluster, &ret_check->state, err) < 0)
-		return -1;
-	/*
-	 * With --watch and --wait, skip the additional diagnostics of examine(), because they would start processes in
-	 * the containers every second.
-	 */
-	if (health->options->watch || health->options->wait)
-		advice_assess(&ret_check->state, &ret_check->assessment);
-	else if (examine(health->cluster, &ret_check->state, &ret_check->assessment, err) < 0)
+	if (health_check(health->cluster, depth_of(health), grace_ms, &ret_check->state, &ret_check->assessment, err) <
+	    0)
 		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;
 	ret_check->has_client_fault = findings_count_client_faults(&ret_check->assessment.findings) > 0;
@@ -224,13 +182,8 @@ static enum verdict effective_verdict(const struct health *health, const struct 
  */
 static bool has_arrived(const struct health *health, const struct check *check)
 {
-	const struct inventory *inventory = &check->state.inventory;
-
-	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		if (health->options->fail_on == FAIL_ON_CLIENTS && workload->component < COMPONENT_MESH &&
-		    (inventory_unready_pod(workload) || inventory_missing_pods(workload) > 0 ||
-		     (workload->ready == 0 && workload->desired > 0)))
-			return false;
+	if (health->options->fail_on == FAIL_ON_CLIENTS && !health_clients_are_ready(&check->state.inventory))
+		return false;
 	return effective_verdict(health, check) == VERDICT_HEALTHY;
 }
 

@@ -165,9 +165,6 @@ struct goal_user change_user(struct change_display *display, struct consul_clust
  */
 void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state);
 
-/* Executes the plan. The Lease must be held. After a failure, prints the steps that were finished or started. */
-int change_reconcile(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
-
 /* ------------------------------------------------------------------------------------------------------------ options */
 
 /*

@@ -33,8 +33,9 @@ struct log_tail {
 };
 
 /*
- * Adds the new lines of all servers to *ret_lines, sorted by time. Blocks. Each call after the first waits for a second,
- * and also finds new servers. An unreadable log only sets the source's `err`, unless no log has ever been readable.
+ * Adds the new lines of all servers to *ret_lines, sorted by time. Blocks. Each call after the first waits for a
+ * second, and also finds new servers. An unreadable log only sets the source's `err`, unless no log has ever been
+ * readable.
  */
 int log_tail_read(struct log_tail *tail, struct merged_log *ret_lines, struct err *err)
 	__attribute__((warn_unused_result));

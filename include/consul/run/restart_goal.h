@@ -24,8 +24,9 @@ int restart_observe(struct consul_cluster *cluster, struct cluster_state *state,
 	__attribute__((warn_unused_result));
 
 /*
- * Sets *ret, which borrows from `state` and the request. If the user has selected no servers and an update is pending, the
- * goal finishes that update. Warns about changed configuration, and fails with ERR_REFUSED if the restart could not finish.
+ * Sets *ret, which borrows from `state` and the request. If the user has selected no servers and an update is pending,
+ * the goal finishes that update. Warns about changed configuration, and fails with ERR_REFUSED if the restart could not
+ * finish.
  */
 int restart_choose_goal(struct consul_cluster *cluster, struct cluster_state *state,
 			const struct restart_request *request, const struct progress *progress, struct goal *ret,

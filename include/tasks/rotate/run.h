@@ -1,6 +1,6 @@
 /*
- * tasks/rotate/run.h - plans and runs the rotations of one `rotate` command: the tokens, the certificates or the CA, and
- * the gossip key. The functions block. The caller runs them in this order:
+ * tasks/rotate/run.h - plans and runs the rotations of one `rotate` command: the tokens, the certificates or the CA,
+ * and the gossip key. The functions block. The caller runs them in this order:
  *
  *     rotation_run_find_servers
  *     rotation_run_plan            for the approval (consul/run/approval.h)
@@ -35,7 +35,10 @@ void rotation_run_release(struct rotation_run *run);
 /* Sets is_chart. Fails with ERR_REFUSED if another tool must perform the rotation. */
 int rotation_run_find_servers(struct rotation_run *run, struct err *err) __attribute__((warn_unused_result));
 
-/* Plans all rotations, so that none starts if one is refused. While another run holds the Lease, a refusal is postponed. */
+/*
+ * Plans all rotations, so that none starts if one is refused. While another run holds the Lease, a refusal is
+ * postponed.
+ */
 int rotation_run_plan(struct rotation_run *run, struct promises *ret, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -448,22 +448,6 @@ static struct goal_run goal_run_for(struct change_display *display, struct consu
 	};
 }
 
-int change_reconcile(struct change_run *run, struct err *err)
-{
-	struct change_display display = CHANGE_DISPLAY_INIT(run->context, run->change);
-	struct goal_run goal = goal_run_for(&display, run->cluster);
-	int status;
-
-	display.output.run = run;
-	goal.ops = run->ops;
-	goal.started_ms = run->started_ms;
-	goal.deadline_ms = run->deadline_ms;
-	status = goal_run_reconcile(&goal, err);
-	run->deadline_ms = goal.deadline_ms;
-	change_output_release(&display.output);
-	return status;
-}
-
 struct preparation {
 	const struct change *change;
 	bool has_saved;

@@ -16,7 +16,9 @@ struct restart_options {
 	enum change_dry_run dry_run;
 };
 
-/* Restarts the client agents. context->options must be a struct restart_options. Operands select nodes or agent pods. */
+/*
+ * Restarts the client agents. context->options must be a struct restart_options. Operands select nodes or agent pods.
+ */
 int restart_agents(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,5 +1,5 @@
 /* Implements `kubectl consul snapshot fetch`, which copies a scheduled snapshot from the PVC or the remote. */
-#include "tasks/backup/storage/choice.h"
+#include "tasks/backup/storage/fetch.h"
 #include "file.h"
 #include "listing.h"
 #include "util/clock.h"
@@ -21,60 +21,6 @@ static const struct option fetch_option_table[] = {
 	OPTION(struct fetch_options, overwrite, OPTION_FLAG, "overwrite", .help = "Replace the file if it exists."),
 	{ 0 },
 };
-
-/*
- * Returns the newest matching snapshot, or NULL with err set. Refuses to choose if the matching snapshots in the remote
- * storage come from several schedules. The newest snapshot could then belong to another cluster, or to an empty cluster
- * that replaced the lost cluster.
- */
-static const struct stored_snapshot *choose(const struct fetch_options *options, struct choice_filter filter,
-                                            const struct places *places, struct err *err)
-{
-	const struct stored_snapshot *newest = choice_newest(places, filter);
-	_cleanup_free_ char *words = listing_command("list", &options->from);
-	const bool is_ambiguous = choice_is_ambiguous(places, filter);
-
-	if (newest && !is_ambiguous)
-		return newest;
-	if (is_ambiguous)
-		err_set(err, ERR_REFUSED,
-		        "%s contains snapshots from several schedules: select one with --series or --saved",
-		        places->settings.remote.path);
-	else if (options->saved || options->series)
-		err_set(err, ERR_NOT_FOUND, "no matching snapshot was found");
-	else if (options->from.path)
-		err_set(err, ERR_NOT_FOUND, "%s contains no snapshots", options->from.path);
-	else
-		err_set(err, ERR_NOT_FOUND, "no snapshot from this schedule was found");
-	if (places->list.count > 0)
-		printed_hint_command(err, cluster_target(places->cluster), "to list the available snapshots", words);
-	return NULL;
-}
-
-/*
- * Fails if the snapshot jobs have detected a possible data loss, and therefore protect older snapshots from deletion
- * ("hold" them). The user must then select a snapshot explicitly. The default is the newest snapshot, but the user most
- * likely needs one from before the loss.
- */
-static int check_no_loss(const struct fetch_options *options, const struct places *places,
-                         const struct stored_snapshot *newest, struct err *err)
-{
-	_cleanup_free_ char *words = listing_command("list", &options->from), *before = NULL, *after = NULL;
-	const struct stored_snapshot *held =
-	    choice_last_held(places, (struct choice_filter){ .series = options->series });
-
-	if (!held)
-		return 0;
-	before = clock_format_rfc3339(held->saved_at);
-	after = clock_format_rfc3339(newest->saved_at);
-	err_set(err, ERR_REFUSED,
-	        "the newest snapshot is not selected automatically, because the backup jobs detected a possible data "
-	        "loss: %s",
-	        held->held_because);
-	err_hint(err, "for a snapshot from before the loss, add --saved %s\nfor the newest snapshot, add --saved %s",
-	         before, after);
-	return printed_hint_command(err, cluster_target(places->cluster), "to compare them", words);
-}
 
 static int copy(const struct cmd_context *context, struct places *places, const struct stored_snapshot *item,
                 const char *path, struct err *err)
@@ -107,19 +53,17 @@ static int run_fetch(const struct cmd_context *context, int *ret_exit_code, stru
 	const char *path = context->words->operands.count > 0 ? context->words->operands.items[0] : NULL;
 	_cleanup_(places_release) struct places places = { 0 };
 	const struct stored_snapshot *item;
-	struct choice_filter filter = { .series = options->series };
+	_cleanup_free_ char *list_arguments = listing_command("list", &options->from);
+	struct fetch_request request = { { .series = options->series }, options->from.path, list_arguments };
+	int64_t *saved_at = &request.filter.saved_at;
 
 	(void)ret_exit_code;
-	if (options->saved && (clock_parse_rfc3339(options->saved, &filter.saved_at) < 0 || filter.saved_at == 0))
+	if (options->saved && (clock_parse_rfc3339(options->saved, saved_at) < 0 || *saved_at == 0))
 		return err_set(err, ERR_USAGE, "--saved: \"%s\" is not a time such as 2026-01-31T03:00:00Z",
 		               options->saved);
-	if ((path && snapshot_file_check_output(context, path, err) < 0) ||
-	    listing_read(context, &options->from, &places, err) < 0 ||
-	    (options->saved && !choice_newest(&places, filter) &&
-	     places_read_times_near(&places, filter.saved_at, err) < 0))
+	if (path && snapshot_file_check_output(context, path, err) < 0)
 		return -1;
-	item = choose(options, filter, &places, err);
-	if (!item || (!options->saved && check_no_loss(options, &places, item, err) < 0))
+	if (listing_read(context, &options->from, &places, err) < 0 || fetch_choose(&places, &request, &item, err) < 0)
 		return -1;
 	return copy(context, &places, item, path ? path : item->name, err);
 }

@@ -9,7 +9,7 @@
 #ifndef TASKS_BACKUP_RESTORE_REHEARSAL_H
 #define TASKS_BACKUP_RESTORE_REHEARSAL_H
 
-#include "tasks/backup/snapshot/save.h"
+#include "tasks/backup/snapshot/reader.h"
 #include "tasks/backup/storage/temporary_pod.h"
 
 struct rehearsal {
@@ -26,12 +26,30 @@ struct rehearsal {
 };
 
 /*
- * Runs the test restore in a pod that was opened with SNAPSHOT_POD_REHEARSAL. `fd` and `size` are the same as for
- * restore_send. Fails with ERR_INVALID and Consul's own message if Consul rejects the file or exits. Other errors do
- * not indicate a problem with the file.
+ * Restores `file`, which was read with `keep`, in a temporary pod that is modeled on the servers. With `image`, the
+ * servers do not need to exist. Blocks. Fails with ERR_INVALID and Consul's own message if Consul rejects the file or
+ * exits. Other errors do not indicate a problem with the file.
  */
-int rehearsal_run(struct temporary_pod *pod, int fd, uint64_t size, struct rehearsal *ret, struct err *err)
+int rehearsal_run(struct consul_cluster *cluster, const struct snapshot_file *file, const char *image,
+		  const struct progress *progress, struct rehearsal *ret, struct err *err)
 	__attribute__((warn_unused_result));
 void rehearsal_release(struct rehearsal *rehearsal);
+
+/*
+ * Only these kinds of data are compared. The counts of other kinds can change even if nothing was lost. For example,
+ * the temporary server registers its own node and converts intentions when it becomes the leader.
+ */
+#define REHEARSAL_KINDS 3
+extern const enum snapshot_kind rehearsal_kinds[REHEARSAL_KINDS];
+
+enum rehearsal_result {
+	REHEARSAL_COMPLETE,
+	REHEARSAL_NOT_COMPARED, /* The plugin cannot parse some of the data. */
+	REHEARSAL_LACKS_NODES,  /* The removal of nodes (has_removed_nodes) can explain the missing data. */
+	REHEARSAL_LACKS_DATA,
+};
+
+/* Compares the restored data with the snapshot. Pure. */
+enum rehearsal_result rehearsal_compare(const struct snapshot_info *saved, const struct rehearsal *rehearsal);
 
 #endif

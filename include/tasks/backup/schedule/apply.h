@@ -22,8 +22,8 @@ struct schedule_change {
 };
 
 /*
- * Determines how the jobs reach the servers, plans the objects (schedule_plan), tests them, applies them, and creates the
- * jobs' ACL token. Nothing is written before all tests have passed. Requires a server that responds, and blocks.
+ * Determines how the jobs reach the servers, plans the objects (schedule_plan), tests them, applies them, and creates
+ * the jobs' ACL token. Nothing is written before all tests have passed. Requires a server that responds, and blocks.
  */
 int schedule_apply(struct consul_cluster *cluster, const struct schedule_change *change,
 		   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

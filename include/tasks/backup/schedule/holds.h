@@ -25,15 +25,15 @@ int holds_plan(struct holds *holds, const struct progress *progress, struct prom
 
 /*
  * Sets `held` and until_s from the listed snapshots, and sends no requests. The release ends at the newest selected
- * snapshot, so a later data loss causes a new hold. Snapshots that are not held only because of --max-holds are selected
- * too, because the next job would otherwise start to hold them.
+ * snapshot, so a later data loss causes a new hold. Snapshots that are not held only because of --max-holds are
+ * selected too, because the next job would otherwise start to hold them.
  */
 void holds_select(struct holds *holds, struct promises *ret);
 
 /*
- * Counts the cluster's current data, and tells the user whether the next job would detect another loss. That job compares
- * its snapshot with these counts, because the user may have restored data since the last snapshot was saved. Fails only
- * when interrupted.
+ * Counts the cluster's current data, and tells the user whether the next job would detect another loss. That job
+ * compares its snapshot with these counts, because the user may have restored data since the last snapshot was saved.
+ * Fails only when interrupted.
  */
 int holds_measure(struct holds *holds, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));

@@ -10,8 +10,8 @@ struct schedule_removal {
 };
 
 /*
- * Deletes the CronJob, its copy and the jobs' ACL token, and cancels a default schedule that `deploy` has yet to create.
- * If no servers exist, the token stays, with a warning. Blocks.
+ * Deletes the CronJob, its copy and the jobs' ACL token, and cancels a default schedule that `deploy` has yet to
+ * create. If no servers exist, the token stays, with a warning. Blocks.
  */
 int schedule_remove(struct consul_cluster *cluster, struct schedule_removal removal, const struct progress *progress,
 		    struct err *err) __attribute__((warn_unused_result));
