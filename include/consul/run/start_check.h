@@ -2,8 +2,8 @@
  * consul/run/start_check.h - checks that the servers of an existing cluster can start in new pods or with new volumes,
  * before a command stops or adds a server (rule 8 in src/manual/safety.md). The functions change nothing, and block.
  *
- * Each function chooses the topics, reads the facts (consul/observe/start/read.h), and replaces state->blockers with the
- * result of start_judge (consul/plan/start/judge.h). It fails if the API server does not respond.
+ * Each function chooses the topics, reads the facts (consul/observe/start/read.h), and replaces state->blockers with
+ * the result of start_judge (consul/plan/start/judge.h). It fails if the API server does not respond.
  */
 #ifndef CONSUL_RUN_START_CHECK_H
 #define CONSUL_RUN_START_CHECK_H
@@ -31,7 +31,8 @@ struct start_check_plan {
  * It waits for three rounds of requests to the API server, but not beyond deadline_ms.
  */
 int start_check_servers(struct kube_client *client, const struct start_check_plan *plan, bool adds_servers,
-			int64_t deadline_ms, struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+			int64_t deadline_ms, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Checks that the servers can get new volumes before the PVCs named in claims are deleted. spec describes the new PVCs.
@@ -44,8 +45,9 @@ int start_check_servers(struct kube_client *client, const struct start_check_pla
  * After success, state->blockers records the checks that had to be skipped. Pass it as goal.new_volumes, so that the
  * plan shows them.
  */
-int start_check_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state, const struct strv *claims,
-			    const struct volume_spec *spec, struct err *err) __attribute__((warn_unused_result));
+int start_check_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state,
+			    const struct strv *claims, const struct volume_spec *spec, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Returns the NetworkPolicies in the list, which may be NULL, as a new array for a struct start_question. */
 cJSON *start_check_policies_in(const struct apply_list *list) __attribute__((warn_unused_result));

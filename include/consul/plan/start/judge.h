@@ -1,8 +1,8 @@
 /*
  * consul/plan/start/judge.h - decides whether a pod can start. Pure.
  *
- * This is the only place that turns facts (consul/model/start_facts.h) into blockers (consul/model/start_blocker.h), for
- * `deploy`, `scale`, restarts, new volumes and client agents. A caller chooses the topics, and presents the result.
+ * This is the only place that turns facts (consul/model/start_facts.h) into blockers (consul/model/start_blocker.h),
+ * for `deploy`, `scale`, restarts, new volumes and client agents. A caller chooses the topics, and presents the result.
  * consul/plan/start_guard.h decides which steps a blocker forbids.
  *
  * A fact that was not read is never a blocker. If the decision depends on that fact, its gap is added to the result. A
@@ -37,8 +37,8 @@ struct volume_supply {
 };
 
 /*
- * The members after `blockers` are the figures behind the decision, for a caller that also describes a good result. They
- * borrow from the question and the facts.
+ * The members after `blockers` are the figures behind the decision, for a caller that also describes a good result.
+ * They borrow from the question and the facts.
  */
 struct start_verdict {
 	struct start_blockers blockers;

@@ -1,9 +1,10 @@
 /*
  * tasks/deploy/preflight/preflight.h - finds all problems of a deploy at once, before the first change.
  *
- * The preflight itself decides whether this user may deploy these objects. It checks the namespace, the permissions, the
- * owners of the names, the image and its version, leftover data, and the issuer. It does not decide whether the pods can
- * start: the files start_*.c ask start_judge (consul/plan/start/judge.h), as all other commands do, and report the result.
+ * The preflight itself decides whether this user may deploy these objects. It checks the namespace, the permissions,
+ * the owners of the names, the image and its version, leftover data, and the issuer. It does not decide whether the
+ * pods can start. For that, the files start_*.c ask start_judge (consul/plan/start/judge.h), as all other commands do,
+ * and report the result.
  *
  * The checks change nothing. Their POST requests are access reviews or dry runs, which are not stored. If the user
  * lacks permission to read something, the result is "unknown", which is not a problem. If the cluster is only assumed

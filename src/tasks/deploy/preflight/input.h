@@ -35,7 +35,8 @@ struct preflight_input {
 };
 
 /* Prepares the input, and sends no requests. */
-void preflight_input_init(struct preflight_input *input, struct kube_batch *batch, const struct preflight_request *request);
+void preflight_input_init(struct preflight_input *input, struct kube_batch *batch,
+                          const struct preflight_request *request);
 void preflight_input_release(struct preflight_input *input);
 
 /* Returns the question whether the object's pods can start after the deploy. The result borrows from the arguments. */
