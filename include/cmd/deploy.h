@@ -1,6 +1,6 @@
 /*
- * cmd/deploy.h - declares the code that `deploy` and `upgrade` share. This code reads the options, applies the objects,
- * and replaces servers. The implementation is in src/cmd/deploy.
+ * cmd/deploy.h - the options that `deploy`, `diff` and `upgrade` share. src/cmd/deploy turns them into a struct
+ * deploy_run, passes it to tasks/deploy, and displays the result.
  */
 #ifndef CMD_DEPLOY_H
 #define CMD_DEPLOY_H
@@ -12,31 +12,13 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/schedule.h"
 #include "consul/manifest/settings.h"
-#include "consul/plan/upgrade.h"
 #include "consul/manifest/values.h"
+#include "tasks/deploy/run/run.h"
 #include "util/err.h"
 
 enum deploy_output { DEPLOY_OUTPUT_YAML, DEPLOY_OUTPUT_JSON, DEPLOY_OUTPUT_NAME };
 
 enum deploy_show { DEPLOY_SHOW_NOTHING, DEPLOY_SHOW_STORED, DEPLOY_SHOW_ALL };
-
-/* Lists the values of --secrets. */
-enum deploy_secrets_part {
-	DEPLOY_SECRETS_ALL,
-	DEPLOY_SECRETS_NONE,
-	DEPLOY_SECRETS_ONLY,
-	DEPLOY_SECRETS_OMITTED, /* The default of -o yaml and -o json. Unlike "none", it reads the cluster. */
-};
-
-/* Selects what a run does. Only DEPLOY_APPLY changes servers. */
-enum deploy_mode {
-	DEPLOY_APPLY,
-	DEPLOY_PREFLIGHT,
-	DEPLOY_DIFF,
-	DEPLOY_PRINT, /* Print the objects (-o). */
-	DEPLOY_SHOW_VALUES,
-	DEPLOY_SCHEMA,
-};
 
 struct deploy_options {
 	struct cluster_settings given;
@@ -111,13 +93,5 @@ bool deploy_prints_on_client(const struct deploy_options *options);
 /* Runs the operation that `options` describes on the StatefulSet `set_name`. Must not be called for DEPLOY_SCHEMA. */
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
                int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
-
-/*
- * Returns lines of advice for reaching upgrade->image: the command for the next step and the command that runs all
- * steps. If there is no upgrade path, returns upgrade->advice and the command with --force instead. The caller frees
- * the result.
- */
-char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
-			   const struct upgrade *upgrade) __attribute__((warn_unused_result));
 
 #endif

@@ -3,19 +3,15 @@
  * as `deploy` (cmd/deploy.h).
  */
 #include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
-#include "consul/plan/upgrade.h"
-#include "consul/plan/upgrade_path.h"
 #include "consul/model/image_reference.h"
-#include "consul/manifest/manifest.h"
 #include "consul/model/tls/encryption.h"
-#include "consul/model/owners/owner_advice.h"
-#include "kube/objects/revisions.h"
-#include "kube/rest/batch.h"
-#include "util/json.h"
+#include "consul/plan/upgrade_path.h"
+#include "tasks/deploy/owners.h"
+#include "tasks/deploy/run/upgrade_hints.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 #define UPGRADE(member_, kind_, name_, ...) OPTION(struct deploy_options, member_, kind_, name_, __VA_ARGS__)
 
@@ -48,15 +44,6 @@ static const struct option upgrade_option_table[] = {
 	{ 0 },
 };
 
-/* Returns the image of the servers' pods, or NULL if there are no pods. The result is borrowed. */
-static const char *image_of(const struct cluster_state *state)
-{
-	for (size_t i = 0; i < state->server_count; i++)
-		if (state->servers[i].container && state->servers[i].container->image)
-			return state->servers[i].container->image;
-	return NULL;
-}
-
 /*
  * Returns the servers' versions, such as "1.8.7 and 1.10.12", or NULL if no server reports a version. The caller frees
  * the result.
@@ -71,115 +58,6 @@ static char *versions_of(const struct cluster_state *state)
 	return versions.count > 0 ? strv_join(&versions, ", ", " and ") : NULL;
 }
 
-/* Returns whether every server has a pod with this image, and no update is pending. */
-static bool is_rolled_out(const struct cluster_state *state, const char *image)
-{
-	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (!server->container || !str_equal(server->container->image, image) ||
-		    cluster_state_has_old_pod(state, server))
-			return false;
-	return state->server_count > 0 && !cluster_state_has_held_update(state);
-}
-
-static void add_chart(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
-{
-	struct upgrade_version from, next;
-
-	if (!state->owner.is_chart)
-		return;
-	if (upgrade->versions.count > 0 && upgrade_version_read(upgrade->from, &from) &&
-	    upgrade_version_read(upgrade->versions.items[0], &next) && !upgrade_version_same_line(&from, &next))
-		owner_advice_chart(upgrade->images.items[0], next.major, next.minor, lines);
-	else
-		strv_add(lines, "these steps set server.image, which overrides global.image; remove server.image at "
-		                "the next chart upgrade");
-}
-
-/* The other tool changes the version, so the user must save the copy. */
-static void add_saving(const struct cluster_state *state, const char *image, struct strv *lines)
-{
-	if (upgrade_is_irreversible(state, image_of(state), image))
-		strv_take(lines, printed_text(cluster_state_target(state),
-		                              "first save a copy of the data: kubectl consul snapshot save {set}"));
-}
-
-/*
- * Adds instructions for upgrading with the tool that owns the servers, such as Helm. If the upgrade passes through
- * several versions, the instructions are for the first of them.
- */
-static void add_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
-{
-	_cleanup_free_ char *way = upgrade->images.count > 1 ? upgrade_way(upgrade) : NULL;
-
-	if (way)
-		strv_addf(lines, "repeat these steps for each version: %s", way);
-	owner_advice_upgrade(state, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, false,
-	                     lines);
-	add_chart(state, upgrade, lines);
-}
-
-static void warn(const struct cmd_context *context, const struct upgrade *upgrade)
-{
-	_cleanup_strv_ struct strv warnings = STRV_INIT;
-
-	upgrade_warnings(upgrade, &warnings);
-	fflush(context->output);
-	for (size_t i = 0; i < warnings.count; i++)
-		cmd_notify(context, "Warning: %s", warnings.items[i]);
-}
-
-/* Sets *ret_image to the image that the last change of the pod template replaced, or to NULL if none is known. */
-static int read_previous_image(struct consul_cluster *cluster, const struct cluster_state *state, char **ret_image,
-                               struct err *err)
-{
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT));
-	const struct kube_call *set =
-	    kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, state->namespace_name, state->set.name));
-	const struct kube_call *revisions =
-	    kube_batch_get(&batch, kube_selector_path(KUBE_REVISIONS, state->namespace_name, state->set.selector));
-	const char *previous, *present;
-
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	previous = json_string_at(
-	    manifest_consul_container(json_get(kube_revision_previous(revisions->json, set->json), "data")), "image");
-	present = json_string_at(manifest_consul_container(set->json), "image");
-	*ret_image = str_equal(previous, present) ? NULL : xstrdup_null(previous);
-	return 0;
-}
-
-static int refuse_owned(const struct cmd_context *context, struct consul_cluster *cluster,
-                        const struct cluster_state *state, const struct deploy_options *options, struct err *err)
-{
-	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
-	_cleanup_strv_ struct strv way = STRV_INIT;
-	const char *present = image_of(state);
-	_cleanup_free_ char *image = upgrade_image_for(options->given.image, present ? present : MANIFEST_IMAGE);
-
-	if (!image && read_previous_image(cluster, state, &image, err) < 0)
-		return -1;
-	if (!image) {
-		owner_advice_upgrade(state, "PREVIOUS-IMAGE", options->force, &way);
-		return owner_refuse(state, "a rollback", &way, err);
-	}
-	upgrade_judge(state, image, &upgrade);
-	if (upgrade.refusal && upgrade.images.count == 0 && !options->force) {
-		err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
-		return err_hint(err, "%s", upgrade.advice);
-	}
-	warn(context, &upgrade);
-	add_saving(state, image, &way);
-	if (is_rolled_out(state, image))
-		strv_addf(&way, "all server pods already have the image %s, so %s", image,
-		          state->set.partition > 0 ? "only step 3 remains" : "you do not need these steps");
-	if (options->rollback || (upgrade.refusal && options->force))
-		owner_advice_upgrade(state, image, upgrade.refusal && options->force, &way);
-	else
-		add_owners_way(state, &upgrade, &way);
-	return owner_refuse(state, options->rollback ? "a rollback" : "an upgrade", &way, err);
-}
-
 static void print_owners_way(const struct cmd_context *context, const struct cluster_state *state,
                              const struct upgrade *upgrade)
 {
@@ -187,21 +65,22 @@ static void print_owners_way(const struct cmd_context *context, const struct clu
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	strv_addf(&lines, "The servers are managed by %s. To upgrade them:", state->owner.title);
-	add_saving(state, upgrade->image, &lines);
-	add_owners_way(state, upgrade, &lines);
+	deploy_list_owners_way(state, upgrade, &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		cmd_add_line(&out, &context->output_term, lines.items[i], "   ");
 	fprintf(context->output, "\n%s", buf_text(&out));
 }
 
 /* Prints the current version, and the upgrade path to the plugin's default version. */
-static int show(const struct cmd_context *context, const struct cluster_state *state, struct err *err)
+static int show(const struct cmd_context *context, struct consul_cluster *cluster, const struct cluster_state *state,
+                struct err *err)
 {
-	static const struct deploy_options plain = { 0 };
+	const struct deploy_run plain = { .cluster = cluster };
+	const struct progress progress = plain_progress(context, cluster);
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_free_ char *versions = versions_of(state), *wanted = image_reference_tag(MANIFEST_IMAGE);
 	_cleanup_free_ char *image = NULL, *way = NULL, *next = NULL;
-	const char *present = image_of(state);
+	const char *present = deploy_present_image(state);
 
 	if (!versions || !present) {
 		err_set(err, ERR_UNAVAILABLE, "no server of statefulset.apps/%s reports its version", state->set.name);
@@ -215,11 +94,11 @@ static int show(const struct cmd_context *context, const struct cluster_state *s
 	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
 	if (way)
 		cmd_print_field(context, "path", "%s", way);
-	warn(context, &upgrade);
+	deploy_warn_of_upgrade(&progress, &upgrade);
 	if (way && owner_is_other(state))
 		print_owners_way(context, state, &upgrade);
 	if (way && statefulset_is_ours(&state->set)) {
-		next = deploy_next_versions(cluster_state_target(state), &plain, &upgrade);
+		next = deploy_next_versions(&plain, &upgrade);
 		fputc('\n', context->output);
 		for (const char *rest = next; *rest;) {
 			_cleanup_free_ char *line = str_next_line(&rest);
@@ -247,6 +126,17 @@ static int read_options(const struct cmd_context *context, struct deploy_options
 	return 0;
 }
 
+static int refuse_owned(const struct cmd_context *context, struct consul_cluster *cluster,
+                        const struct cluster_state *state, const struct deploy_options *options, struct err *err)
+{
+	const struct deploy_request request = { .given = options->given,
+		                                .rollback = options->rollback,
+		                                .forces_image = options->force };
+	const struct progress progress = plain_progress(context, cluster);
+
+	return deploy_refuse_owned(cluster, state, &request, &progress, err);
+}
+
 static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -258,7 +148,7 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 		return -1;
 	connect_notify_found(context, &state);
 	if (!options.given.image && !options.rollback)
-		return show(context, &state, err);
+		return show(context, cluster, &state, err);
 	if (owner_is_other(&state))
 		return refuse_owned(context, cluster, &state, &options, err);
 	owner_warn(context, &state.owner);

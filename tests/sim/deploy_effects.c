@@ -1,13 +1,14 @@
-/* The operations of tasks/deploy/execute.h on the model. Each call can fail, and each write can be the run's last. */
-#include "tasks/deploy/progress.h"
+/* The effects of tasks/deploy/run/effects.h on the model. Each call can fail, and each write can be the run's last. */
+#include "tasks/deploy/run/progress.h"
 #include "consul/definition/record_configmap.h"
 #include "tasks/deploy/preflight/preflight.h"
+#include "tasks/deploy/validate.h"
+#include "tasks/rotate/plan.h"
 #include "deploy_state.h"
 #include "view.h"
 #include "world_call.h"
 
-#define STAGE_MS MINUTES(15)
-#define WAIT_MS  MINUTES(5)
+#define WAIT_MS MINUTES(5)
 
 static int begin_read(struct deploy_story *deploy, struct err *err)
 {
@@ -30,6 +31,16 @@ static int begin_write(struct deploy_story *deploy, const char *resource, unsign
 	return 0;
 }
 
+/* A write to Kubernetes relies on the stage's check of the Lease. */
+static int begin_stage_write(struct deploy_story *deploy, const char *resource, unsigned need, struct err *err)
+{
+	if (!deploy->trail.has_checked_lease)
+		rules_violation(&deploy->story->rules, "lease", "the stage writes %s without checking the Lease",
+		                resource ? resource : "an annotation");
+	deploy->trail.has_checked_lease = false;
+	return begin_write(deploy, resource, need, err);
+}
+
 static int pause_a_second(struct deploy_story *deploy, int64_t deadline_ms, struct err *err)
 {
 	struct story *story = deploy->story;
@@ -39,27 +50,35 @@ static int pause_a_second(struct deploy_story *deploy, int64_t deadline_ms, stru
 	return story->world.sleep(&story->sim, SECONDS(1), err);
 }
 
-/* ------------------------------------------------------------------------------------ before the first write */
+/* ------------------------------------------------------------------------------------------------------- reading */
 
-static int read_cluster(void *context, const struct deploy_request *request, struct deploy_existing *ret,
-                        struct err *err)
+static bool reads_namespace(const struct kube_call *calls, size_t count)
 {
-	struct deploy_story *deploy = context;
-	const struct deploy_source source = api_source(&deploy->api);
-
-	deploy->trail.has_waited = false;
-	deploy->trail.stage = NULL;
-	deploy->story->deadline_ms = deploy->story->model.now + STAGE_MS;
-	return begin_read(deploy, err) < 0 ? -1 : deploy_read_cluster(&source, request, ret, err);
+	ARRAY_FOR_EACH (call, calls, count)
+		if (str_ends_with(call->path, "/namespaces/sim"))
+			return true;
+	return false;
 }
 
-/* The plan predicts the results itself, as it does for users who may only read. */
-static int test(void *context, struct deploy_round *round, struct err *err)
+/* Each plan starts with the namespace. That request stands for all requests that can fail. */
+static int get(const struct deploy_source *source, struct kube_call *calls, size_t count, struct err *err)
 {
-	const struct deploy_story *deploy = context;
+	struct deploy_story *deploy = source->context;
+	const struct deploy_source api = api_source(&deploy->api);
 
-	round->observed.storage.exists = !deploy->lacks_storage;
-	return begin_read(context, err);
+	if (reads_namespace(calls, count) && !deploy->trail.has_last_plan) {
+		deploy->trail.has_waited = false;
+		deploy->trail.stage = NULL;
+		deploy->story->deadline_ms = deploy->story->model.now + DEPLOY_ROLL_TIMEOUT_MS;
+		if (begin_read(deploy, err) < 0)
+			return -1;
+	}
+	return api.get(&api, calls, count, err);
+}
+
+static struct deploy_source source_of(const struct deploy_run *run)
+{
+	return (struct deploy_source){ .get = get, .context = run->world };
 }
 
 /*
@@ -75,65 +94,84 @@ static bool hides_claims_from_plan(struct deploy_story *deploy)
 	return model->faults_on && !deploy->trail.stage && has_new_template && random_chance(&model->random, 250);
 }
 
-static int observe_servers(void *context, unsigned wants, struct cluster_state *ret, struct err *err)
+static int observe_model(struct deploy_story *deploy, unsigned wants, struct cluster_state *ret, struct err *err)
 {
-	struct story *story = ((struct deploy_story *)context)->story;
+	struct story *story = deploy->story;
 	int status;
 
-	story->sim.hides_claims = hides_claims_from_plan(context);
+	story->sim.hides_claims = hides_claims_from_plan(deploy);
 	status = story->world.observe(&story->sim, ret, err);
 	story->sim.hides_claims = false;
 	if (status == 0)
-		deploy_clients_view(context, wants, ret);
+		deploy_clients_view(deploy, wants, ret);
 	return status;
 }
 
-static int can_expand(void *context, const char *claim, const char *size, bool *ret_can, struct err *err)
+/* The model has no certificates, and the rules ignore the hint after a failed rollout. These observations are empty. */
+static int observe_servers(const struct deploy_run *run, struct consul_cluster *cluster, unsigned wants,
+                           struct cluster_state *ret, struct err *err)
 {
-	struct deploy_story *deploy = context;
+	struct deploy_story *deploy = run->world;
+	const struct deploy_stage *stage = deploy->trail.stage;
 
-	(void)claim;
-	(void)size;
-	*ret_can = deploy->expands;
-	return begin_read(deploy, err);
+	(void)cluster;
+	if (stage && (stage->kind == STAGE_RENEWAL || wants == OBSERVE_FOR_UPGRADE))
+		return 0;
+	return observe_model(deploy, wants, ret, err);
 }
 
-static int inspect(void *context, struct deploy_round *round, struct err *err)
+static int find_storage(const struct deploy_run *run, const struct consul_cluster *cluster, struct undo_storage *ret,
+                        struct err *err)
 {
-	struct story *story = ((struct deploy_story *)context)->story;
+	const struct deploy_story *deploy = run->world;
+
+	(void)cluster, (void)err;
+	ret->exists = !deploy->lacks_storage;
+	return 0;
+}
+
+/* No values file declares clients. year_access_declared.c simulates those. */
+static int read_clients(const struct deploy_run *run, const struct declared_request *request, struct declared **ret,
+                        struct err *err)
+{
+	(void)request, (void)ret;
+	return begin_read(run->world, err);
+}
+
+static int inspect(const struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	struct story *story = ((struct deploy_story *)run->world)->story;
 
 	round->observed.is_inspected = round->observed.has_servers;
 	return round->observed.has_servers ? story->world.check_start(&story->sim, &round->observed.servers, err) : 0;
 }
 
-/* A stage that only waits for an expansion is skipped if the volumes have expanded by then. */
-static bool is_counted(const struct deploy_stage *stage)
+static int check_permissions(const struct deploy_run *run, const struct preflight_request *request,
+                             struct preflight *ret, struct err *err)
 {
-	return !stage->is_routine && (stage->kind != STAGE_VOLUMES || stage->restarts.count > 0);
+	const struct deploy_story *deploy = run->world;
+
+	(void)ret;
+	return request->needs & deploy->denied ? err_set(err, ERR_REFUSED, "a permission is missing") : 0;
 }
 
-static int review(void *context, struct deploy_round *round, struct err *err)
+static int try_new(const struct deploy_run *run, struct apply_list *objects, struct err *err)
 {
-	struct deploy_story *deploy = context;
-	struct deploy_trail *trail = &deploy->trail;
-
-	strv_release(&trail->listed);
-	trail->listed_restarts = trail->listed_stages = trail->announced_stages = 0;
-	trail->is_midway = round->observed.existing.has_old_pods;
-	ARRAY_FOR_EACH (server, deploy->story->rules.seen.servers, ORDINALS)
-		trail->is_midway |= server->pod_deleting || server->claim_deleting;
-	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count) {
-		strv_add_except(&trail->listed, &stage->writes, &trail->listed);
-		trail->listed_stages += is_counted(stage);
-		trail->listed_restarts += stage->restarts.count;
-		deploy->must_repeat |= stage->kind == STAGE_SCALE && stage->notes.count > 0;
-		if (stage->needs & deploy->denied)
-			return err_set(err, ERR_REFUSED, "a permission is missing");
-	}
+	(void)run, (void)objects, (void)err;
 	return 0;
 }
 
-static void take_time(struct deploy_story *deploy)
+static int validate(const struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+                    bool in_pod, struct validation *ret, struct err *err)
+{
+	(void)run, (void)objects, (void)set, (void)in_pod, (void)err;
+	ret->outcome = VALIDATE_ACCEPTED;
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------------------- the Lease */
+
+void deploy_take_time(struct deploy_story *deploy)
 {
 	struct model *model = &deploy->story->model;
 
@@ -141,77 +179,41 @@ static void take_time(struct deploy_story *deploy)
 	model_advance(model, SECONDS(random_between(&model->random, 0, 10)));
 }
 
-/* The user sees which PVCs are deleted. The run only continues if the user then agrees. */
-static void show(void *context, const struct deploy_round *round)
+static int lock(const struct deploy_run *run, struct consul_cluster *cluster, bool *ret_is_new, struct err *err)
 {
-	struct deploy_story *deploy = context;
-	const struct promises *promises = &round->plan.promises;
+	struct deploy_story *deploy = run->world;
 
-	ARRAY_FOR_EACH (item, promises->items, promises->count)
-		if (item->kind == RISK_DELETES)
-			strv_add_once(&deploy->trail.agreed, item->subject);
-}
-
-static int ask(const void *context, bool *ret_agrees, struct err *err)
-{
-	struct deploy_story *deploy = ((const struct story *)context)->deploy;
-
-	if (!api_get(&deploy->api, API_SET_PATH) && strv_contains(&deploy->trail.written, "statefulset.apps/consul"))
-		rules_violation(&deploy->story->rules, "deploy", "the run asks while it has deleted the StatefulSet");
-	deploy->trail.questions++;
-	take_time(deploy);
-	*ret_agrees = true;
-	return deploy->declines ? err_set(err, ERR_REFUSED, "the user has declined") : 0;
-}
-
-static void tell(const void *context, const char *line)
-{
-	trace(&((const struct story *)context)->model, "tool: %s", line);
-}
-
-static void hint(const void *context, const char *label, const char *options, struct err *err)
-{
-	(void)context;
-	err_add_hint(err, label, options ? options : "the same command");
-}
-
-static void unlock(void *context)
-{
-	((struct deploy_story *)context)->trail.is_locked = false;
-}
-
-static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
-{
-	struct deploy_story *deploy = context;
-
-	*ret_has_locked = existing->set && !deploy->trail.is_locked;
-	if (!*ret_has_locked)
-		return 0;
-	take_time(deploy);
+	(void)cluster;
+	*ret_is_new = !deploy->trail.is_locked;
 	deploy->trail.is_locked = true;
+	/* A stage that takes the Lease again, such as a rotation, also makes its own plan. */
+	if (!*ret_is_new || deploy->trail.stage)
+		return 0;
+	deploy_take_time(deploy);
 	return begin_read(deploy, err);
 }
 
-static void announce(void *context, const struct deploy_round *round, const struct deploy_stage *stage)
+static void open_journal(const struct deploy_run *run)
 {
-	struct deploy_story *deploy = context;
-
-	deploy->trail.is_unchecked = false;
-	ARRAY_FOR_EACH (risk, round->plan.risks.items, round->plan.risks.count)
-		deploy->trail.is_unchecked |=
-		    deploy->story->model.set.is_deleted && str_starts_with(*risk, "not checked");
-	deploy->trail.stage = stage;
-	deploy->trail.defers_snapshot = round->plan.undo.is_deferred;
-	deploy->trail.announced_stages += is_counted(stage);
-	deploy->story->deadline_ms = deploy->story->model.now + STAGE_MS;
-	trace(&deploy->story->model, "STAGE %s", stage->title);
+	(void)run;
 }
 
-static void notify(void *context, const char *line)
+/* The check takes effect in begin_write, so that objects that do not change cost no simulated time. */
+static int check_lease(const struct deploy_run *run, const struct consul_cluster *cluster, struct err *err)
 {
-	const struct deploy_story *deploy = context;
+	struct deploy_story *deploy = run->world;
 
-	trace(&deploy->story->model, "tool: %s", line);
+	(void)cluster, (void)err;
+	deploy->trail.has_checked_lease = true;
+	return 0;
+}
+
+static void unlock(const struct deploy_run *run, struct consul_cluster *cluster)
+{
+	struct deploy_story *deploy = run->world;
+
+	(void)cluster;
+	deploy->trail.is_locked = false;
 }
 
 /* ---------------------------------------------------------------------------------------------------- objects */
@@ -224,7 +226,7 @@ static int apply_one(struct deploy_story *deploy, const struct apply_object *obj
 	if ((object->create_only && api_get(&deploy->api, object->path)) ||
 	    !api_would_change(&deploy->api, object->path, object->json))
 		return 0;
-	if (begin_write(deploy, object->resource, 0, err) < 0)
+	if (begin_stage_write(deploy, object->resource, 0, err) < 0)
 		return -1;
 	previous = set->template;
 	api_apply(&deploy->api, object->path, object->json);
@@ -236,65 +238,93 @@ static int apply_one(struct deploy_story *deploy, const struct apply_object *obj
 	return world_answer(&deploy->story->sim, err);
 }
 
-static int delete_one(struct deploy_story *deploy, const struct apply_object *object, unsigned need, struct err *err)
+/* A dry run has no result, so the plan predicts it, as it does for users who may only read. */
+static int apply(const struct deploy_run *run, struct apply_object *object, const struct apply_options *options,
+                 struct err *err)
 {
+	struct deploy_story *deploy = run->world;
+
+	deploy->trail.awaits_controller |= options->mode == APPLY_ON_SERVER && deploy->trail.stage;
+	if (options->mode != APPLY_FOR_REAL)
+		return 0;
+	if (apply_one(deploy, object, err) < 0)
+		return -1;
+	cJSON_Delete(object->result);
+	object->result = cJSON_Duplicate(api_get(&deploy->api, object->path), true);
+	return 0;
+}
+
+static int remove_object(const struct deploy_run *run, const struct apply_object *object, const char *uid,
+                         bool is_alone, int64_t deadline_ms, struct err *err)
+{
+	struct deploy_story *deploy = run->world;
+	const unsigned need = str_equal(object->path, API_SET_PATH) ? NEED_RECREATE : 0u;
+
+	(void)uid, (void)deadline_ms;
+	if (need && !is_alone)
+		rules_violation(&deploy->story->rules, "deletion", "the StatefulSet is deleted with its pods");
 	if (!strv_contains(&deploy->trail.stage->writes, object->resource))
 		rules_violation(&deploy->story->rules, "deletion", "%s is deleted, but the plan does not list it",
 		                object->resource);
-	if (begin_write(deploy, object->resource, need, err) < 0)
+	if (begin_stage_write(deploy, object->resource, need, err) < 0)
 		return -1;
 	api_delete(&deploy->api, object->path);
 	return world_answer(&deploy->story->sim, err);
 }
 
-static int apply(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err)
+static int annotate(const struct deploy_run *run, const char *name, const char *value, struct err *err)
 {
-	(void)begins_rollout;
-	ARRAY_FOR_EACH (object, objects->removed.items, objects->removed.count)
-		if (delete_one(context, object, 0, err) < 0)
-			return -1;
-	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count)
-		if (apply_one(context, object, err) < 0)
-			return -1;
-	return 0;
-}
+	struct deploy_story *deploy = run->world;
 
-static int apply_set(void *context, struct deploy_objects *objects, struct err *err)
-{
-	return apply_one(context, apply_list_find(&objects->applied, "StatefulSet", NULL), err);
-}
-
-static int mark_pause(void *context, const char *value, struct err *err)
-{
-	struct deploy_story *deploy = context;
-
-	if (begin_write(deploy, NULL, 0, err) < 0)
+	if (!str_equal(name, MANIFEST_ANNOTATION_PAUSED))
+		return err_set(err, ERR_FAILED, "the annotation %s is not simulated", name);
+	if (begin_stage_write(deploy, NULL, 0, err) < 0)
 		return -1;
 	api_mark_pause(&deploy->api, value);
 	deploy->trail.has_marked_pause |= value && !deploy->trail.stage;
 	return world_answer(&deploy->story->sim, err);
 }
 
-static int write_record(struct deploy_story *deploy, struct err *err)
+static int record(const struct deploy_run *run, const char *set_name, enum apply_change *ret_change, struct err *err)
 {
+	struct deploy_story *deploy = run->world;
 	const cJSON *set = api_get(&deploy->api, API_SET_PATH);
 	_cleanup_json_ cJSON *json = NULL;
 
+	(void)set_name, (void)ret_change;
 	if (!set || record_is_current(api_get(&deploy->api, API_RECORD_PATH), set))
 		return 0;
 	json = record_render(set, NULL);
-	if (begin_write(deploy, "configmap/consul-record", 0, err) < 0)
+	if (begin_stage_write(deploy, "configmap/consul-record", 0, err) < 0)
 		return -1;
 	api_apply(&deploy->api, API_RECORD_PATH, json);
 	return world_answer(&deploy->story->sim, err);
 }
 
-static int record(void *context, bool is_required, struct err *err)
+static int expand(const struct deploy_run *run, const char *name, const char *size, bool is_test, bool *ret_can,
+                  struct err *err)
 {
-	if (write_record(context, err) < 0 && (is_required || err->kind == ERR_INTERRUPTED))
+	struct deploy_story *deploy = run->world;
+	struct model *model = &deploy->story->model;
+	const int ordinal = view_claim_ordinal(name);
+	struct claim *claim = &model->servers[ordinal].claim;
+	_cleanup_free_ char *resource = xasprintf("persistentvolumeclaim/%s", name);
+
+	(void)size;
+	*ret_can = deploy->expands;
+	if (is_test)
+		return begin_read(deploy, err);
+	if (!wanted(model, ordinal) && !model->traits.has_operator)
+		rules_violation(model->rules, "7 claims", "claim %d expands, which no server uses", ordinal);
+	if (claim->volume.size > deploy->new.volume.size)
+		rules_violation(model->rules, "7 claims", "claim %d shrinks", ordinal);
+	if (begin_stage_write(deploy, resource, NEED_EXPAND, err) < 0)
 		return -1;
-	err_release(err);
-	return 0;
+	if (!claim->exists)
+		return err_set(err, ERR_NOT_FOUND, "there is no such PVC");
+	claim->volume.size = deploy->new.volume.size;
+	claim->grown_at = model->now + SECONDS(random_between(&model->random, 1, 45));
+	return world_answer(&deploy->story->sim, err);
 }
 
 /* ---------------------------------------------------------------------------------------------------- servers */
@@ -344,32 +374,22 @@ static void note_step(void *context, const struct reconcile_event *event)
 	}
 }
 
-static int pursue(void *context, const struct goal *goal, struct err *err)
+static int pursue(const struct deploy_run *run, const struct goal *goal, struct err *err)
 {
-	struct deploy_story *deploy = context;
+	struct deploy_story *deploy = run->world;
 	struct story *story = deploy->story;
 	const bool scales = goal->kind == GOAL_SCALE;
 
+	deploy->trail.awaits_controller = false;
 	story->rules.wish = (struct wish){ .scale = scales,
 		                           .rollout = !scales,
 		                           .replicas = scales ? deploy->new.replicas : story->model.set.replicas };
 	if (goal->old_claims)
 		wish_for_volumes(deploy, goal);
-	return story_run_act(story, goal, note_step, deploy, err);
-}
-
-static int replace_pods(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err)
-{
-	struct deploy_story *deploy = context;
-	const struct model *model = &deploy->story->model;
-	_cleanup_free_ char *revision = view_revision(model->set.template);
-
-	(void)round;
-	(void)stage;
-	while (model->set.observed < model->set.generation)
-		if (pause_a_second(deploy, deploy->story->deadline_ms, err) < 0)
-			return -1;
-	return pursue(deploy, &(struct goal){ .kind = GOAL_ROLLOUT, .applied_revision = revision }, err);
+	if (story_run_act(story, goal, note_step, deploy, err) == 0)
+		return 0;
+	deploy->trail.has_last_plan = true;
+	return -1;
 }
 
 void deploy_set_tokens(struct deploy_story *deploy, bool exist)
@@ -389,7 +409,7 @@ static bool leader_has_acls(struct deploy_story *deploy)
 }
 
 /* Only a leader with ACLs can create tokens. */
-static int create_tokens(struct deploy_story *deploy, struct err *err)
+static int set_up_acls(struct deploy_story *deploy, struct err *err)
 {
 	struct model *model = &deploy->story->model;
 	const int64_t deadline_ms = model->now + MINUTES(1);
@@ -412,13 +432,11 @@ static int create_tokens(struct deploy_story *deploy, struct err *err)
 	return world_answer(&deploy->story->sim, err);
 }
 
-/* As in cmd/deploy, only an interruption fails the run. */
-static int try_to_create_tokens(struct deploy_story *deploy, struct err *err)
+static int create_tokens(const struct deploy_run *run, int64_t retry_ms, struct err *err)
 {
-	if (leader_has_acls(deploy) && create_tokens(deploy, err) < 0 && err->kind == ERR_INTERRUPTED)
-		return -1;
-	err_release(err);
-	return 0;
+	if (retry_ms < MINUTES(1) && !leader_has_acls(run->world))
+		return err_set(err, ERR_UNAVAILABLE, "there is no leader with ACLs");
+	return set_up_acls(run->world, err);
 }
 
 static int look_for_progress(struct deploy_story *deploy, bool *ret_is_done, struct err *err)
@@ -427,7 +445,7 @@ static int look_for_progress(struct deploy_story *deploy, bool *ret_is_done, str
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(deploy_progress_release) struct deploy_progress progress = DEPLOY_PROGRESS_INIT;
 
-	if (observe_servers(deploy, 0, &state, err) < 0)
+	if (observe_model(deploy, 0, &state, err) < 0)
 		return -1;
 	assess(&state, &assessment);
 	deploy_progress(&state, &assessment, &progress);
@@ -435,46 +453,28 @@ static int look_for_progress(struct deploy_story *deploy, bool *ret_is_done, str
 	return 0;
 }
 
-static int wait_for_servers(void *context, const struct deploy_round *round, const struct deploy_stage *stage,
-                            struct err *err)
+static int wait_for_servers(const struct deploy_run *run, struct consul_cluster *cluster,
+                            const struct deploy_wait_options *options, enum verdict *ret_verdict, struct err *err)
 {
-	struct deploy_story *deploy = context;
+	struct deploy_story *deploy = run->world;
 	const int64_t deadline_ms = deploy->story->model.now + WAIT_MS;
-	const bool sets_up = round->wanted.sets_up_acls && stage->step.acls;
-	const bool awaits_tokens = sets_up && deploy->story->model.lacks_probe_token;
+	const bool awaits_tokens = options->acls && deploy->story->model.lacks_probe_token;
 	bool is_done = false;
 
+	(void)cluster;
+	*ret_verdict = VERDICT_HEALTHY;
 	while (look_for_progress(deploy, &is_done, err) < 0 || !is_done) {
 		err_release(err);
-		if (awaits_tokens && try_to_create_tokens(deploy, err) < 0)
+		if (awaits_tokens && leader_has_acls(deploy) && set_up_acls(deploy, err) < 0 &&
+		    err->kind == ERR_INTERRUPTED)
 			return -1;
+		err_release(err);
 		if (pause_a_second(deploy, deadline_ms, err) < 0)
 			return -1;
 	}
-	return sets_up ? create_tokens(deploy, err) : 0;
+	return options->acls ? set_up_acls(deploy, err) : 0;
 }
 
-static int expand(struct deploy_story *deploy, const char *name, struct err *err)
-{
-	struct model *model = &deploy->story->model;
-	const int ordinal = view_claim_ordinal(name);
-	struct claim *claim = &model->servers[ordinal].claim;
-	_cleanup_free_ char *resource = xasprintf("persistentvolumeclaim/%s", name);
-
-	if (!wanted(model, ordinal) && !model->traits.has_operator)
-		rules_violation(model->rules, "7 claims", "claim %d expands, which no server uses", ordinal);
-	if (claim->volume.size > deploy->new.volume.size)
-		rules_violation(model->rules, "7 claims", "claim %d shrinks", ordinal);
-	if (begin_write(deploy, resource, NEED_EXPAND, err) < 0)
-		return -1;
-	if (!claim->exists)
-		return err_set(err, ERR_NOT_FOUND, "there is no such PVC");
-	claim->volume.size = deploy->new.volume.size;
-	claim->grown_at = model->now + SECONDS(random_between(&model->random, 1, 45));
-	return world_answer(&deploy->story->sim, err);
-}
-
-/* keys.h simulates the rotation itself. Here, it only must not start while a server lets anyone read the new key. */
 static int replace_gossip_key(struct deploy_story *deploy, struct err *err)
 {
 	const struct model *model = &deploy->story->model;
@@ -487,14 +487,29 @@ static int replace_gossip_key(struct deploy_story *deploy, struct err *err)
 		return -1;
 	deploy_rules_write(deploy, "statefulset.apps/consul", 0);
 	api_unmark_key(&deploy->api);
-	return world_answer(&deploy->story->sim, err) < 0 ? -1 : record(deploy, false, err);
+	return world_answer(&deploy->story->sim, err);
 }
 
-static int save_copy(struct deploy_story *deploy, const struct deploy_round *round, struct err *err)
+/* keys.h simulates the rotations. Here, a new gossip key only must not exist while a server lets anyone read it. */
+static int rotate(const struct deploy_run *run, const struct rotation_request *request, bool is_test,
+                  int64_t deadline_ms, struct err *err)
 {
-	if (deploy_check_undo(&round->plan.undo, &round->observed.storage, NULL, err) < 0)
-		return -1;
-	if (deploy->lacks_storage && !deploy->request.undo.file)
+	struct deploy_story *deploy = run->world;
+
+	(void)deadline_ms;
+	if (!request->gossip_key || is_test || replace_gossip_key(deploy, err) == 0)
+		return 0;
+	deploy->trail.has_failed_rotation = true;
+	return -1;
+}
+
+static int save_copy(const struct deploy_run *run, struct consul_cluster *cluster, const char *file, char **ret_image,
+                     struct err *err)
+{
+	struct deploy_story *deploy = run->world;
+
+	(void)cluster, (void)ret_image, (void)err;
+	if (deploy->lacks_storage && !file)
 		rules_violation(&deploy->story->rules, "undo", "the copy goes to storage that does not exist");
 	if (deploy->story->model.set.is_deleted)
 		rules_violation(&deploy->story->rules, "undo", "the copy is requested before the servers have started");
@@ -502,51 +517,66 @@ static int save_copy(struct deploy_story *deploy, const struct deploy_round *rou
 	return 0;
 }
 
-static int perform(void *context, struct deploy_round *round, const struct deploy_stage *stage, struct err *err)
+static int do_nothing(const struct deploy_run *run, struct err *err)
 {
-	struct deploy_story *deploy = context;
-	const struct strv *claims = &round->observed.volumes.expanded;
-
-	if (stage->kind == STAGE_SNAPSHOT)
-		return save_copy(deploy, round, err);
-	for (size_t i = 0; stage->kind == STAGE_EXPAND && i < claims->count; i++)
-		if (expand(deploy, claims->items[i], err) < 0)
-			return -1;
-	if (stage->kind == STAGE_DELETE_SET)
-		return delete_one(deploy, apply_list_find(&round->observed.existing.objects, "StatefulSet", NULL),
-		                  NEED_RECREATE, err);
-	if (stage->kind == STAGE_GOSSIP_KEY)
-		return replace_gossip_key(deploy, err);
-	if (stage->kind == STAGE_MISSING_TOKENS)
-		return try_to_create_tokens(deploy, err);
-	return stage->kind == STAGE_TOKENS ? create_tokens(deploy, err) : 0;
+	(void)run, (void)err;
+	return 0;
 }
 
-struct deploy_ops deploy_sim_ops(struct deploy_story *deploy)
+const struct deploy_effects deploy_sim_effects = {
+	.source = source_of,
+	.observe = observe_servers,
+	.find_storage = find_storage,
+	.read_clients = read_clients,
+	.inspect = inspect,
+	.preflight = check_permissions,
+	.try_new = try_new,
+	.validate = validate,
+	.lock = lock,
+	.open_journal = open_journal,
+	.check_lease = check_lease,
+	.unlock = unlock,
+	.apply = apply,
+	.remove = remove_object,
+	.annotate = annotate,
+	.record = record,
+	.add_token_file = do_nothing,
+	.expand = expand,
+	.pursue = pursue,
+	.wait = wait_for_servers,
+	.create_tokens = create_tokens,
+	.rotate = rotate,
+	.save_copy = save_copy,
+	.save_history = do_nothing,
+	.rejoin_agents = do_nothing,
+};
+
+/* ------------------------------------------------------------------------------------------------------- polling */
+
+static int64_t now_ms(void *context)
 {
-	return (struct deploy_ops){
-		.context = deploy,
-		.cluster = deploy->story->world,
-		.stage_timeout_ms = STAGE_MS,
-		.read = read_cluster,
-		.test = test,
-		.observe = observe_servers,
-		.can_expand = can_expand,
-		.inspect = inspect,
-		.review = review,
-		.user = { .context = deploy->story, .is_attended = true, .ask = ask, .notify = tell, .hint = hint },
-		.show = show,
-		.lock = lock,
-		.unlock = unlock,
-		.announce = announce,
-		.notify = notify,
-		.apply = apply,
-		.apply_set = apply_set,
-		.record = record,
-		.mark_pause = mark_pause,
-		.replace_pods = replace_pods,
-		.pursue = pursue,
-		.wait = wait_for_servers,
-		.perform = perform,
+	return ((const struct deploy_story *)context)->story->model.now;
+}
+
+/* Polling at most once per second saves CPU time. */
+static int sleep_coarsely(void *context, int64_t milliseconds, struct err *err)
+{
+	struct story *story = ((struct deploy_story *)context)->story;
+
+	return story->world.sleep(&story->sim, milliseconds < SECONDS(1) ? SECONDS(1) : milliseconds, err);
+}
+
+/* The wait for the controller only reads, and the rollout that follows it checks the Lease again. */
+static int keep_lease(void *context, struct err *err)
+{
+	struct deploy_story *deploy = context;
+
+	return deploy->trail.awaits_controller ? 0 : deploy->story->world.check_lease(&deploy->story->sim, err);
+}
+
+struct cluster_ops deploy_sim_polling(struct deploy_story *deploy)
+{
+	return (struct cluster_ops){
+		.context = deploy, .now_ms = now_ms, .sleep = sleep_coarsely, .check_lease = keep_lease
 	};
 }

@@ -33,7 +33,8 @@ void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsig
 		violation(deploy, "%s is written, although %s", name, deploy->obstacle);
 	if (need & deploy->denied)
 		violation(deploy, "%s is written with a permission that the preflight has not checked", name);
-	if (!trail->is_locked)
+	/* The final wait has released the Lease, and it only creates the tokens that are missing. */
+	if (!trail->is_locked && (resource || !trail->stage || trail->stage->kind != STAGE_WAIT))
 		violation(deploy, "%s is written without the Lease", name);
 	if (trail->has_waited)
 		violation(deploy, "%s is written with a plan from before a question or the Lease", name);
@@ -213,7 +214,7 @@ static void check_server(struct deploy_story *deploy, int ordinal)
 void deploy_rules_result(struct deploy_story *deploy)
 {
 	const struct model *model = &deploy->story->model;
-	const struct deploy_ops ops = deploy_sim_ops(deploy);
+	_cleanup_(deploy_sim_run_release) struct deploy_sim_run run = { 0 };
 	struct deploy_request diff = deploy->request;
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -229,7 +230,8 @@ void deploy_rules_result(struct deploy_story *deploy)
 		check_server(deploy, i);
 	check_volumes(deploy);
 	diff.only_compares = true;
-	if (deploy_prepare(&ops, &diff, &(struct deploy_history){ 0 }, false, &round, &err) < 0)
+	deploy_begin_run(deploy, &diff, &run);
+	if (deploy_prepare(&run.run, false, &round, &err) < 0)
 		violation(deploy, "diff fails after the run: %s", err.message);
 	else if (round.plan.differs || round.wanted.changes.count > 0)
 		violation(deploy, "diff is not empty after the run: %s", round.plan.stages[0].title);

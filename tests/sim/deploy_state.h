@@ -1,12 +1,14 @@
 /*
- * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and executor (tasks/deploy/execute.h).
- * deploy_ops.c stands in for the operations of cmd/deploy. A deploy can be followed by a rollback, and by
- * `uninstall`. Issuers, the renewal of certificates and a schedule in the values file are not simulated.
+ * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and stages (tasks/deploy/execute.h).
+ * deploy_effects.c replaces their effects on the world, and deploy_user.c their user. A deploy can be followed by a
+ * rollback, and by `uninstall`. Issuers, the renewal of certificates and the snapshot schedule are not simulated.
  */
 #ifndef SIM_DEPLOY_STATE_H
 #define SIM_DEPLOY_STATE_H
 
 #include "tasks/deploy/execute.h"
+#include "tasks/deploy/prepare.h"
+#include "tasks/deploy/read/cluster.h"
 #include "deploy_api.h"
 #include "story_state.h"
 
@@ -30,6 +32,10 @@ struct sim_client {
 /* What one run has done so far. */
 struct deploy_trail {
 	bool is_locked;
+	bool has_checked_lease;   /* since the last write to Kubernetes */
+	bool awaits_controller;   /* a rollout was tested, and its first step has not been planned */
+	bool has_last_plan;       /* the final stages have begun, or a rollout has failed */
+	bool has_failed_rotation; /* the run only warns about that */
 	bool has_waited; /* for the Lease or a response, since the cluster was last read */
 	bool has_snapshot, has_marked_pause;
 	bool defers_snapshot; /* the running stage finishes an earlier step of --via-versions */
@@ -62,10 +68,29 @@ struct deploy_story {
 	struct deploy_trail trail;
 };
 
-/* deploy_ops.c. Valid for one run. */
-struct deploy_ops deploy_sim_ops(struct deploy_story *deploy);
+/* deploy_effects.c. The run's `world` is the struct deploy_story. */
+extern const struct deploy_effects deploy_sim_effects;
 
-/* deploy_ops.c. Creates or deletes all tokens in Consul. */
+/* deploy_effects.c. Returns the clock and the Lease check for a run's polling loops. */
+struct cluster_ops deploy_sim_polling(struct deploy_story *deploy);
+
+/* deploy_effects.c. Lets time pass while the run waits for the Lease or for the user. */
+void deploy_take_time(struct deploy_story *deploy);
+
+/* One run of the plugin. It must not be moved. */
+struct deploy_sim_run {
+	struct consul_cluster cluster;
+	struct deploy_run run;
+};
+
+/* deploy_user.c. Prepares a run whose user is at a terminal. */
+void deploy_begin_run(struct deploy_story *deploy, const struct deploy_request *request, struct deploy_sim_run *ret);
+void deploy_sim_run_release(struct deploy_sim_run *run);
+
+/* deploy_user.c. Receives the events of a run. `context` is the struct deploy_story. */
+void deploy_sim_show(void *context, const struct deploy_event *event);
+
+/* deploy_effects.c. Creates or deletes all tokens in Consul. */
 void deploy_set_tokens(struct deploy_story *deploy, bool exist);
 
 /* story_uninstall.c. Runs `uninstall` with random options until it ends. */

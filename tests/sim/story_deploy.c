@@ -235,15 +235,12 @@ void deploy_end_trail(struct deploy_story *deploy)
 
 static int execute(struct deploy_story *deploy, struct deploy_round *round, struct err *err)
 {
-	const struct deploy_ops ops = deploy_sim_ops(deploy);
-	struct deploy_history history = { 0 };
-	int status;
+	_cleanup_(deploy_sim_run_release) struct deploy_sim_run run = { 0 };
 
 	deploy_end_trail(deploy);
 	rules_count_anew(&deploy->story->rules);
-	status = deploy_execute(&ops, &deploy->request, &history, round, err);
-	strv_release(&history.steps);
-	return status;
+	deploy_begin_run(deploy, &deploy->request, &run);
+	return deploy_execute(&run.run, round, err);
 }
 
 /* If no undo copy can be saved, the user adds the first option that the refusal offers. */

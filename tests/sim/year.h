@@ -76,7 +76,7 @@ struct year_end {
 };
 
 struct year {
-	struct deploy_story deploy; /* first, because it is the context of the deploy's operations */
+	struct deploy_story deploy; /* first, because it is the context of the deploy's effects */
 	struct story *story;
 	struct model *model;
 	struct sim_journal journal;

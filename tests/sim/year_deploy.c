@@ -52,15 +52,16 @@ static struct deploy_request make_request(const struct year *year, struct reques
 	return request;
 }
 
-/* ------------------------------------------------------------------------------------------ the operations */
+/* ------------------------------------------------------------------------------------------ the effects */
 
-static void show(void *context, const struct deploy_round *round)
+static void show(void *context, const struct deploy_event *event)
 {
 	struct year *year = context;
 
-	deploy_sim_ops(context).show(context, round);
-	if (year->request.command == YEAR_ROLLBACK && !year->deploy.has_applied_set) {
-		const cJSON *set = apply_list_find(&round->wanted.objects.applied, "StatefulSet", NULL)->json;
+	deploy_sim_show(context, event);
+	if (event->kind == DEPLOY_EVENT_PLAN && year->request.command == YEAR_ROLLBACK &&
+	    !year->deploy.has_applied_set) {
+		const cJSON *set = apply_list_find(&event->round->wanted.objects.applied, "StatefulSet", NULL)->json;
 		const struct year_values goal = year_values_of(year, json_at(set, "spec.template"));
 
 		year_rules_rollback(year, &goal);
@@ -69,27 +70,41 @@ static void show(void *context, const struct deploy_round *round)
 }
 
 /* The Lease is free and takes no time, so the plan stays current. story_deploy.c tests the second plan. */
-static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
+static int lock(const struct deploy_run *run, struct consul_cluster *cluster, bool *ret_is_new, struct err *err)
 {
-	struct year *year = context;
+	struct year *year = run->world;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	*ret_has_locked = false;
+	if (year->deploy.trail.stage)
+		return deploy_sim_effects.lock(run, cluster, ret_is_new, err);
+	*ret_is_new = false;
 	if (year->deploy.trail.is_locked)
 		return 0;
 	year->deploy.trail.is_locked = true;
 	sim_journal_lock(&year->journal);
 	/* The second plan would observe the servers again, and so update the journal. */
-	if (existing->state == DEPLOY_LIVE && year->story->rules.seen.any)
+	if (!year->model->set.is_deleted && year->story->rules.seen.any)
 		return year->story->world.observe(&year->story->sim, &state, err);
 	return 0;
 }
 
-static int apply(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err)
+/* No other run can know a new cluster, so its creation counts as holding the Lease. */
+static void open_journal(const struct deploy_run *run)
 {
-	const int status = deploy_sim_ops(context).apply(context, objects, begins_rollout, err);
+	struct year *year = run->world;
 
-	year_rules_changes(context);
+	if (!year->deploy.trail.is_locked)
+		sim_journal_lock(&year->journal);
+	year->deploy.trail.is_locked = true;
+}
+
+static int apply(const struct deploy_run *run, struct apply_object *object, const struct apply_options *options,
+                 struct err *err)
+{
+	const int status = deploy_sim_effects.apply(run, object, options, err);
+
+	if (options->mode == APPLY_FOR_REAL && (status < 0 || apply_is_kind(object, "StatefulSet")))
+		year_rules_changes(run->world);
 	return status;
 }
 
@@ -113,8 +128,8 @@ enum year_outcome year_deploy_once(struct year *year, const struct year_request 
 	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct deploy_history history = { 0 };
-	struct deploy_ops ops;
+	_cleanup_(deploy_sim_run_release) struct deploy_sim_run sim = { 0 };
+	struct deploy_effects effects = deploy_sim_effects;
 	bool has_paused;
 	int status;
 
@@ -129,20 +144,21 @@ enum year_outcome year_deploy_once(struct year *year, const struct year_request 
 	deploy->request = make_request(year, &memory);
 	deploy->has_applied_set = false;
 	deploy->data_minor = data_minor(year);
-	ops = deploy_sim_ops(deploy);
-	ops.user.is_attended = false;
-	ops.user.yes = year->request.yes;
-	ops.show = show;
-	ops.lock = lock;
-	ops.apply = apply;
-	status = deploy_execute(&ops, &deploy->request, &history, &round, &err);
+	effects.lock = lock;
+	effects.open_journal = open_journal;
+	effects.apply = apply;
+	deploy_begin_run(deploy, &deploy->request, &sim);
+	sim.run.effects = &effects;
+	sim.run.user.approval.is_attended = false;
+	sim.run.user.approval.yes = year->request.yes;
+	sim.run.user.show = show;
+	status = deploy_execute(&sim.run, &round, &err);
 	/* A run that is killed just after it has marked its pause has also paused. */
 	has_paused = deploy->trail.has_marked_pause;
 	if (has_paused) {
 		trace(year->model, "the run pauses");
 		deploy_clients_follow(deploy, &round.plan.client_steps);
 	}
-	strv_release(&history.steps);
 	deploy_end_trail(deploy);
 	return year_end_run(year, status, has_paused, &err);
 }

@@ -23,7 +23,6 @@
 struct change {
 	struct goal goal;
 	const char *label;         /* For example "scale 5". Other users see it in the Lease. */
-	const char *again;         /* The arguments of the printed resume command, or NULL to reuse the command line. */
 	int64_t older_than_s;      /* The --older-than time in the resume command, or 0 for none. */
 	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
 	bool yes;                  /* Do not ask for confirmation. */
@@ -44,7 +43,6 @@ struct change {
 	 */
 	bool continues;
 	bool follows_step;              /* See struct reconcile_options. */
-	bool brief;                     /* Omit the final verdict, because the caller prints it. */
 	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };

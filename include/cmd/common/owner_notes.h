@@ -15,15 +15,4 @@ void owner_print(const struct strv *lines, FILE *file, const struct term *term);
  */
 void owner_warn(const struct cmd_context *context, const struct owner *owner);
 
-/*
- * Checks for owners before `deploy` runs. If `deploy` created the cluster and the cluster now has an owner, fills
- * *ret_owner, which must be zero-initialized.
- *
- * If `deploy` is about to create a cluster without --name, and the namespace already has servers with an owner, the
- * user probably meant those servers. In that case, prints a warning, and sets *ret_is_second.
- * Blocks for one request.
- */
-int owner_before_deploy(const struct cmd_context *context, struct owner *ret_owner, bool *ret_is_second, struct err *err)
-	__attribute__((warn_unused_result));
-
 #endif

@@ -119,6 +119,10 @@ struct deploy_existing {
 int deploy_read_existing(struct kube_client *client, struct command_target target, int64_t deadline_ms,
 			 struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 
+/* Works like deploy_read_existing, with any source. */
+int deploy_read_existing_from(const struct deploy_source *source, struct command_target target,
+			      struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Returns whether cert-manager wrote the Secret for the Certificate `name` with another issuer than the one in `values`.
  * That can happen even after a failed deploy has deleted both objects. cert-manager replaces the contents as soon as the

@@ -1,24 +1,17 @@
-/*
- * This module sends the requests and prints the output for a deploy that makes the cluster reachable from outside
- * Kubernetes. The logic is in tasks/deploy/want/exposure.h.
- */
-#ifndef CMD_DEPLOY_EXPOSURE_H
-#define CMD_DEPLOY_EXPOSURE_H
+/* tasks/deploy/addresses.h - finds out how clients reach the cluster, at the end of a deploy. The functions block. */
+#ifndef TASKS_DEPLOY_ADDRESSES_H
+#define TASKS_DEPLOY_ADDRESSES_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
- * Tests the changes to the Service and the Ingress NAME-ui with a server-side dry run. Fails if the API server rejects
- * a change, for example because another Service uses the node port. Missing permissions are ignored, because the
- * preflight checks report them.
+ * Lists the addresses at which the cluster is reachable from outside Kubernetes (tasks/deploy/want/exposure.h). Adds a
+ * sentence to `notes` for each problem found, and for the checks that were not made.
  */
-int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
-	__attribute__((warn_unused_result));
+void deploy_find_addresses(const struct deploy_run *run, const struct manifest_settings *settings,
+			   struct strv *addresses, struct strv *notes);
 
-/*
- * Prints the addresses at which the cluster is reachable from outside Kubernetes, if there are any. Adds a sentence to
- * `notes` for each problem found, and for the checks that were not made.
- */
-void deploy_print_exposure(const struct deploy_run *run, const struct manifest_settings *settings, struct strv *notes);
+/* Asks the leader whether a DNS query has results. Returns TRISTATE_UNSET if that could not be checked. */
+enum tristate deploy_ask_dns(const struct deploy_run *run);
 
 #endif

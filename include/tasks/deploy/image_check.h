@@ -1,10 +1,12 @@
 /*
- * This module runs Consul to validate new settings and images before the servers use them (tasks/deploy/validate.h).
+ * tasks/deploy/image_check.h - decides when Consul validates new settings and images (tasks/deploy/validate.h), and
+ * what its answer means for the run.
  */
-#ifndef CMD_DEPLOY_VALIDATE_H
-#define CMD_DEPLOY_VALIDATE_H
+#ifndef TASKS_DEPLOY_IMAGE_CHECK_H
+#define TASKS_DEPLOY_IMAGE_CHECK_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
+#include "tasks/deploy/validate.h"
 
 /*
  * Runs Consul to validate the image and settings of the StatefulSet `set`, which is an element of `objects`. The check
@@ -24,5 +26,9 @@ int deploy_validate(struct deploy_run *run, const struct apply_list *objects, co
  */
 int deploy_validate_stages(struct deploy_run *run, const struct deploy_round *round, bool in_pod, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Implements the effect `validate` (tasks/deploy/run/effects.h) for a real cluster. */
+int deploy_ask_consul(const struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+		      bool in_pod, struct validation *ret, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -4,54 +4,66 @@
 #include "cmd/common/live_progress.h"
 #include "cmd/screen/health.h"
 
-struct display {
-	const struct cmd_context *context;
-	struct term_live live;
-	enum finding_id omitted;
-	int exit_code;
-};
+static void begin(void *context, const struct consul_cluster *cluster)
+{
+	struct await_display *display = context;
+
+	live_begin(&display->live, cluster, display->context->messages, &display->context->messages_term);
+}
 
 static void show_progress(void *context, const char *block, const char *summary)
 {
-	struct display *display = context;
+	struct await_display *display = context;
 
 	live_show(&display->live, block, summary);
 }
 
 static void log_line(void *context, const char *line)
 {
-	struct display *display = context;
+	struct await_display *display = context;
 
 	live_log(&display->live, line);
 }
 
-static void print_health(void *context, const struct cluster_state *state, const struct assessment *assessment)
+static void print_health(void *context, const struct cluster_state *state, const struct assessment *assessment,
+                         enum finding_id omitted)
 {
-	struct display *display = context;
-	struct health_screen_options options = { .program = display->context->program->name,
-		                                 .omitted = display->omitted };
+	struct await_display *display = context;
+	struct health_screen_options options = { .program = display->context->program->name, .omitted = omitted };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	term_live_clear(&display->live);
 	health_screen(state, assessment, &options, &display->context->output_term, &out);
 	fprintf(display->context->output, "\n%s", buf_text(&out));
-	display->exit_code = health_exit_code(assessment->verdict);
+}
+
+static void end(void *context, struct consul_cluster *cluster, const struct err *failure)
+{
+	struct await_display *display = context;
+
+	if (failure)
+		cmd_end_line(display->context, failure);
+	else
+		term_live_clear(&display->live);
+	live_end(&display->live, cluster);
+	if (failure)
+		(void)examine_after_failure(display->context, cluster, failure);
+}
+
+struct deploy_wait_output await_output(struct await_display *display)
+{
+	return (struct deploy_wait_output){ begin, show_progress, log_line, print_health, end, display };
 }
 
 int await_servers(const struct cmd_context *context, struct consul_cluster *cluster,
                   const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)
 {
-	struct display display = { .context = context, .omitted = options->omitted };
-	const struct deploy_wait_output output = { show_progress, log_line, print_health, &display };
-	int status;
+	struct await_display display = { .context = context };
+	const struct deploy_wait_output output = await_output(&display);
+	enum verdict verdict;
 
-	live_begin(&display.live, cluster, context->messages, &context->messages_term);
-	status = deploy_wait(cluster, options, &output, err);
-	cmd_end_line(context, err);
-	live_end(&display.live, cluster);
-	if (status < 0)
-		(void)examine_after_failure(context, cluster, err);
-	else
-		*ret_exit_code = display.exit_code;
-	return status;
+	if (deploy_wait(cluster, options, &output, &verdict, err) < 0)
+		return -1;
+	*ret_exit_code = health_exit_code(verdict);
+	return 0;
 }

@@ -444,7 +444,6 @@ static struct goal_run goal_run_for(struct change_display *display, struct consu
 		.is_dry_run = change->dry_run,
 		.continues = change->continues,
 		.follows_step = change->follows_step,
-		.is_stage = change->brief,
 	};
 }
 
@@ -483,7 +482,7 @@ static int hint_to_go_on(const struct cmd_context *context, const struct consul_
 	_cleanup_free_ char *pinned = change->older_than_s ? xasprintf("--older-than %s", time) : NULL;
 	_cleanup_free_ char *words = resume_arguments_with(context, omitted, pinned);
 
-	return printed_hint_command(err, cluster_target(cluster), "to resume", change->again ? change->again : words);
+	return printed_hint_command(err, cluster_target(cluster), "to resume", words);
 }
 
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)

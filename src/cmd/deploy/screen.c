@@ -1,43 +1,94 @@
-/*
- * This file runs the stages of a deploy on Kubernetes. It implements the operations in struct deploy_ops
- * (tasks/deploy/execute.h) that observe.c and rollout.c do not implement.
- */
-#include "access.h"
-#include "apply.h"
-#include "certificate.h"
-#include "check.h"
-#include "clients.h"
+#include "screen.h"
+
 #include "cmd/common/ca_notes.h"
-#include "cmd/common/confirm.h"
-#include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/common/resume.h"
 #include "cmd/screen/deploy.h"
-#include "consul/definition/claim_retention.h"
-#include "consul/run/agents_rejoin.h"
-#include "consul/run/state_annotations.h"
-#include "consul/run/volume_expansion.h"
-#include "consul/security/acl.h"
-#include "kube/objects/delete.h"
-#include "kube/rest/resource.h"
-#include "util/json.h"
-#include "gossip_key.h"
-#include "modes.h"
-#include "new_ca.h"
-#include "observe.h"
 #include "rollback.h"
-#include "rollout.h"
-#include "schedule_stage.h"
-#include "servers.h"
-#include "upgrade.h"
-#include "tasks/backup/schedule/status.h"
+#include "tasks/deploy/run/upgrade_hints.h"
+#include "util/format.h"
 
-/* -------------------------------------------------------------------------------------- before the first write */
+/* ------------------------------------------------------------------------------------------------------ warnings */
 
-static int review(void *context, struct deploy_round *round, struct err *err)
+static void notify_former(const struct deploy_screen *screen, const struct deploy_existing *existing)
 {
-	deploy_print_undone(context, round);
-	return deploy_review(context, round, err);
+	const struct cluster_settings was = deploy_definition(&(struct deploy_request){ 0 }, existing);
+	_cleanup_free_ char *image = str_visible(was.image, 0), *datacenter = str_visible(was.datacenter, 0);
+
+	cmd_notify(screen->context,
+	           "Cluster \"%s\" has no StatefulSet, but still has its %s. It keeps its settings: %lld server%s with "
+	           "image %s, datacenter %s, %s, %s%s.",
+	           screen->run->request.name, existing->state == DEPLOY_ORPHANED ? "pods" : "data",
+	           (long long)was.replicas, PLURAL(was.replicas), image, datacenter,
+	           was.tls == TRISTATE_YES ? "TLS" : "no TLS", was.acls == TRISTATE_YES ? "ACLs" : "no ACLs",
+	           was.mesh == TRISTATE_YES ? ", service mesh" : "");
+}
+
+void deploy_print_warnings(struct deploy_screen *screen, const struct deploy_round *round)
+{
+	const struct deploy_existing *existing = &round->observed.existing;
+
+	if (existing->set && existing->state != DEPLOY_LIVE && deploy_is_news(screen->run, "former"))
+		notify_former(screen, existing);
+	deploy_warn(screen->run, &round->wanted.warnings);
+	deploy_warn(screen->run, &round->plan.warnings);
+	deploy_warn_of_losses(screen->run, &round->wanted.losses);
+	if (round->plan.differs && deploy_is_news(screen->run, "owner"))
+		owner_warn(screen->context, &screen->owner);
+}
+
+void deploy_print_new_warnings(struct deploy_screen *screen, const struct deploy_round *round)
+{
+	if (round->wanted.keeps_pause)
+		deploy_warn(screen->run, &round->wanted.warnings);
+	deploy_warn(screen->run, &round->plan.warnings);
+	deploy_warn_of_losses(screen->run, &round->wanted.losses);
+}
+
+/* -------------------------------------------------------------------------------------------------------- checks */
+
+/* On a terminal, a Role would push the problems off the screen. It is omitted if --preflight can print it instead. */
+static void omit_role(const struct deploy_screen *screen, struct preflight *found)
+{
+	if (!screen->context->messages_term.is_tty || screen->options->mode != DEPLOY_APPLY ||
+	    screen->options->secrets == DEPLOY_SECRETS_ONLY ||
+	    !option_find(screen->context->command->options, "preflight", 0))
+		return;
+	ARRAY_FOR_EACH (check, found->items, found->count)
+		if (check->outcome == PREFLIGHT_PROBLEM && str_equal(check->name, "permissions")) {
+			replace_string(&check->paste, NULL);
+			replace_string(&check->hint,
+			               xstrdup("to print a Role that an administrator can apply, add --preflight"));
+		}
+}
+
+static void print_checks(const struct deploy_screen *screen, struct preflight *checks, bool refuses)
+{
+	const bool all = screen->options->mode == DEPLOY_PREFLIGHT;
+	const struct cmd_context context = cmd_divert_output(screen->context, !all);
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (!all && !refuses)
+		return;
+	omit_role(screen, checks);
+	preflight_screen(checks, !all, &context.output_term, &out);
+	fputs(buf_text(&out), context.output);
+	fflush(context.output);
+}
+
+/* ------------------------------------------------------------------------------------------------------ the plan */
+
+/* Prints the lines of a plan as messages, unless the run has already printed exactly these lines. */
+static void print_access(struct deploy_screen *screen, const struct strv *lines)
+{
+	_cleanup_free_ char *all = strv_join(lines, "\n", "\n");
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (!deploy_is_news(screen->run, all))
+		return;
+	fflush(screen->context->output);
+	list_screen(DEPLOY_ACCESS_TITLE, lines, &screen->context->messages_term, &out);
+	fputs(buf_text(&out), screen->context->messages);
 }
 
 /* Returns the number of stages that are shown to the user, counting from the stage `first` to the end of the plan. */
@@ -55,7 +106,7 @@ static size_t count_shown(const struct deploy_plan *plan, const struct deploy_st
  * list, because that stage prints its own steps. The list is still printed if the stage requires confirmation or
  * affects applications.
  */
-static bool needs_list(const struct deploy_run *run, const struct deploy_round *round)
+static bool needs_list(const struct deploy_screen *screen, const struct deploy_round *round)
 {
 	const struct deploy_plan *plan = &round->plan;
 	bool has_losses = plan->risks.count > 0;
@@ -64,337 +115,190 @@ static bool needs_list(const struct deploy_run *run, const struct deploy_round *
 		return plan->differs && round->observed.existing.set;
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
 		has_losses |= stage->losses.count + stage->notes.count > 0;
-	return round->observed.existing.set && run->stage_count == 0 && !deploy_has_changed(&run->history) &&
-	       (count_shown(plan, plan->stages) > 1 || has_losses || (run->request.rollback && plan->differs));
+	return round->observed.existing.set && screen->stage_count == 0 && !deploy_has_changed(&screen->run->history) &&
+	       (count_shown(plan, plan->stages) > 1 || has_losses || (screen->run->request.rollback && plan->differs));
 }
 
 /* The user has not specified the values of a rollback, so the run shows them. */
-static void print_rollback(const struct deploy_run *run, const struct deploy_round *round)
+static void print_rollback(const struct deploy_screen *screen, const struct deploy_round *round)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	list_screen("In short:", &round->wanted.changes, &run->context->messages_term, &out);
-	fputs(buf_text(&out), run->context->messages);
+	list_screen("In short:", &round->wanted.changes, &screen->context->messages_term, &out);
+	fputs(buf_text(&out), screen->context->messages);
 }
 
-static void print_new_warnings(struct deploy_run *run, const struct deploy_round *round)
+static void show_plan(struct deploy_screen *screen, const struct deploy_round *round)
 {
-	if (round->wanted.keeps_pause)
-		deploy_warn(run, &round->wanted.warnings);
-	deploy_warn(run, &round->plan.warnings);
-	deploy_print_losses(run, &round->wanted.losses);
-}
-
-static void show_plan(void *context, const struct deploy_round *round)
-{
-	struct deploy_run *run = context;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	print_new_warnings(run, round);
-	if (run->request.rollback && !deploy_has_changed(&run->history))
-		print_rollback(run, round);
-	if (needs_list(run, round)) {
-		stages_screen(&round->plan, &run->context->messages_term, &out);
-		risks_screen(&round->plan, &run->context->messages_term, &out);
-		fputs(buf_text(&out), run->context->messages);
-		run->stage_count = count_shown(&round->plan, round->plan.stages);
+	deploy_print_new_warnings(screen, round);
+	if (screen->run->request.rollback && !deploy_has_changed(&screen->run->history))
+		print_rollback(screen, round);
+	if (needs_list(screen, round)) {
+		stages_screen(&round->plan, &screen->context->messages_term, &out);
+		risks_screen(&round->plan, &screen->context->messages_term, &out);
+		fputs(buf_text(&out), screen->context->messages);
+		screen->stage_count = count_shown(&round->plan, round->plan.stages);
 	}
 	if (round->observed.existing.set)
-		deploy_print_access(run, &round->wanted.access.lines);
-	connect_print_warnings(run->context, run->context->connection);
+		print_access(screen, &round->wanted.access.lines);
+	connect_print_warnings(screen->context, screen->context->connection);
 }
 
-/*
- * Takes the Lease if the cluster exists or is being recreated. While the StatefulSet does not exist, the Lease is
- * optional, so that a user can recreate a cluster without permission to use Leases.
- */
-static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
-{
-	struct deploy_run *run = context;
-	const bool is_live = existing->state == DEPLOY_LIVE;
+/* ---------------------------------------------------------------------------------------------------- the stages */
 
-	*ret_has_locked = existing->set && !run->cluster->lease && (is_live || !run->has_tried_lock);
-	run->has_tried_lock = true;
-	if (!existing->set)
-		connect_open_journal(run->context, run->cluster);
-	return *ret_has_locked ? deploy_lock(run, run->cluster, !is_live, err) : 0;
+void deploy_print_client_steps(const struct deploy_screen *screen, const char *heading)
+{
+	const struct cmd_context context = cmd_divert_output(screen->context, true);
+
+	fflush(screen->context->output);
+	ca_notes_print(&context, heading, &screen->client_steps);
 }
 
-static void unlock(void *context)
+static void announce(struct deploy_screen *screen, const struct deploy_round *round, const struct deploy_stage *stage)
 {
-	struct deploy_run *run = context;
-
-	run->has_tried_lock = false;
-	cluster_unlock(run->cluster);
-}
-
-/* ------------------------------------------------------------------------------------------------- the stages */
-
-/* Prints the steps of run->client_steps as messages, below the heading. Prints nothing if there are no steps. */
-static void print_client_steps(const struct deploy_run *run, const char *heading)
-{
-	const struct cmd_context context = cmd_divert_output(run->context, true);
-
-	fflush(run->context->output);
-	ca_notes_print(&context, heading, &run->client_steps);
-}
-
-static void announce(void *context, const struct deploy_round *round, const struct deploy_stage *stage)
-{
-	struct deploy_run *run = context;
 	const struct deploy_plan *plan = &round->plan;
 	const size_t left = count_shown(plan, stage);
 	_cleanup_free_ char *title = str_visible(stage->title, 0);
 
-	print_new_warnings(run, round);
+	deploy_print_new_warnings(screen, round);
 	ARRAY_FOR_EACH (any, plan->stages, plan->count)
-		strv_add_except(&run->written, &any->writes, &run->written);
-	run->replaces_pods = stage->replaces_pods;
-	run->is_staged |= !stage->is_final && deploy_has_changed(&run->history);
-	fflush(run->context->output);
-	if (!stage->is_routine && run->stage_count > 1 && left <= run->stage_count)
-		cmd_notify(run->context, "Stage %zu of %zu: %s", run->stage_count - left + 1, run->stage_count, title);
+		strv_add_except(&screen->written, &any->writes, &screen->written);
+	fflush(screen->context->output);
+	if (!stage->is_routine && screen->stage_count > 1 && left <= screen->stage_count)
+		cmd_notify(screen->context, "Stage %zu of %zu: %s", screen->stage_count - left + 1, screen->stage_count,
+		           title);
 	if (plan->knows_clients) {
-		strv_release(&run->client_steps);
-		strv_add_all(&run->client_steps, &plan->client_steps);
+		strv_release(&screen->client_steps);
+		strv_add_all(&screen->client_steps, &plan->client_steps);
 	}
 	if (stage->cuts_off_clients)
-		print_client_steps(run, "Warning: this stage cuts off clients. To update them:");
-	run->sets_last_image = false;
-	if (stage->kind != STAGE_OBJECTS)
+		deploy_print_client_steps(screen, "Warning: this stage cuts off clients. To update them:");
+	if (stage->kind == STAGE_OBJECTS)
+		deploy_print_upgrade_path(screen->run, &plan->upgrade);
+}
+
+/*
+ * Prints one line that says how the object was changed. If the output is a terminal and this is not a dry run, created
+ * and unchanged objects are only counted, and print_numbers prints the totals later.
+ *
+ * Does nothing with -o. An unchanged object is skipped if the run has already applied its objects, or if it is listed
+ * in screen->written.
+ */
+static void print_change(struct deploy_screen *screen, const char *resource, enum apply_change change)
+{
+	static const char *const words[] = {
+		[CMD_DRY_RUN_NONE] = "", [CMD_DRY_RUN_CLIENT] = " (dry run)", [CMD_DRY_RUN_SERVER] = " (server dry run)"
+	};
+	const struct cmd_context *context = screen->context;
+	const enum cmd_dry_run dry_run = screen->options->dry_run;
+	_cleanup_free_ char *shown = str_visible(resource, 0);
+
+	if (screen->options->mode == DEPLOY_PRINT ||
+	    (change == APPLY_UNCHANGED && (screen->run->has_applied || strv_contains(&screen->written, resource))))
 		return;
-	deploy_print_upgrade_path(run, &plan->upgrade);
-	run->sets_last_image = !run->options->via_versions || plan->upgrade.images.count <= 1;
+	if (context->output_term.is_tty && dry_run == CMD_DRY_RUN_NONE && change != APPLY_CONFIGURED)
+		++*(change == APPLY_CREATED ? &screen->created : &screen->unchanged);
+	else
+		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(change), words[dry_run]);
 }
 
-static void notify(void *context, const char *line)
+static void print_numbers(struct deploy_screen *screen)
 {
-	const struct deploy_run *run = context;
+	FILE *output = screen->context->output;
 
-	cmd_notify(run->context, "%s", line);
+	if (screen->created > 0)
+		fprintf(output, "%zu object%s created\n", screen->created, PLURAL(screen->created));
+	if (screen->unchanged > 0)
+		fprintf(output, "%zu object%s unchanged\n", screen->unchanged, PLURAL(screen->unchanged));
+	fflush(output);
+	screen->created = screen->unchanged = 0;
 }
 
-static int record(void *context, bool is_required, struct err *err)
+/* ------------------------------------------------------------------------------------------------------ the user */
+
+static void show_event(void *context, const struct deploy_event *event)
 {
-	struct deploy_run *run = context;
+	struct deploy_screen *screen = context;
 
-	if (deploy_record(run, is_required, err) < 0)
-		return -1;
-	deploy_warn(run, &run->unchecked);
-	return 0;
-}
-
-static int mark_pause(void *context, const char *value, struct err *err)
-{
-	const struct deploy_run *run = context;
-	_cleanup_free_ char *path =
-	    kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, run->cluster->name);
-
-	if (cluster_check_lease(run->cluster, err) < 0)
-		return -1;
-	return state_annotation_set(run->cluster->client, path, MANIFEST_ANNOTATION_PAUSED, value,
-	                            deploy_deadline_ms(run), err);
-}
-
-static int wait_for_servers(void *context, const struct deploy_round *round, const struct deploy_stage *stage,
-                            struct err *err)
-{
-	struct deploy_run *run = context;
-	const struct deploy_wait_options options = deploy_wait_options_for(round, stage->step.acls);
-	struct progress progress;
-
-	if (!stage->is_final)
-		return deploy_await_servers(run, options, true, err);
-	cluster_unlock(run->cluster);
-	if (deploy_await_servers(run, options, false, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0)
-		return -1;
-	progress = plain_progress(run->context, run->cluster);
-	return agents_rejoin(run->cluster, true, &progress, err);
-}
-
-static int expand(const struct deploy_run *run, const struct deploy_observed *observed, struct err *err)
-{
-	for (size_t i = 0; i < observed->volumes.expanded.count; i++) {
-		const char *claim = observed->volumes.expanded.items[i];
-		bool can;
-
-		if (cluster_check_lease(run->cluster, err) < 0 ||
-		    volumes_expand(run->cluster, claim, observed->volume.size, false, &can, err) < 0)
-			return -1;
-		fprintf(run->context->output, "persistentvolumeclaim/%s configured\n", claim);
-	}
-	return 0;
-}
-
-static int delete_set(struct deploy_run *run, const struct deploy_existing *existing, struct err *err)
-{
-	const struct apply_object *set = apply_list_find(&existing->objects, "StatefulSet", NULL);
-	const int64_t deadline_ms = cmd_deadline_ms(run->context, DEPLOY_ROLL_TIMEOUT_MS);
-	const struct progress progress = plain_progress(run->context, run->cluster);
-
-	if (claim_retention_is_at_risk(existing->set) &&
-	    claim_retention_retain(&progress, run->cluster, existing->set, deadline_ms, err) < 0)
-		return -1;
-	if (cluster_check_lease(run->cluster, err) < 0)
-		return -1;
-	if (kube_delete_alone(run->cluster->client, set->path, json_string_at(existing->set, "metadata.uid"),
-	                      deadline_ms, err) < 0)
-		return err_wrap(err, "cannot delete %s to change its PVC template", set->resource);
-	cJSON_Delete(TAKE(run->sent_set));
-	fprintf(run->context->output, "%s deleted, without its pods\n", set->resource);
-	fflush(run->context->output);
-	return 0;
-}
-
-static int add_token_file(const struct deploy_run *run, struct err *err)
-{
-	if (cluster_check_lease(run->cluster, err) < 0)
-		return -1;
-	return acl_add_agent_file(run->cluster->client, run->request.namespace_name, run->request.name,
-	                          deploy_deadline_ms(run), err);
-}
-
-static int perform(void *context, struct deploy_round *round, const struct deploy_stage *stage, struct err *err)
-{
-	struct deploy_run *run = context;
-
-	switch (stage->kind) {
-	case STAGE_ISSUER:
-		return deploy_await_issuer(run, round, err);
-	case STAGE_SNAPSHOT:
-		return deploy_save_snapshot(run, run->request.name, &round->plan.undo, &round->observed.storage, err);
-	case STAGE_EXPAND:
-		return expand(run, &round->observed, err);
-	case STAGE_DELETE_SET:
-		return delete_set(run, &round->observed.existing, err);
-	case STAGE_CERTIFICATE:
-		return deploy_renew_certificate(run, round, err);
-	case STAGE_TOKEN_FILE:
-		return add_token_file(run, err);
-	case STAGE_MISSING_TOKENS:
-		return deploy_create_missing_tokens(run, err);
-	case STAGE_TOKENS:
-		return deploy_create_tokens(run, err);
-	case STAGE_GOSSIP_KEY:
-		return deploy_replace_gossip_key(run, err);
-	case STAGE_SCHEDULE:
-		return deploy_apply_schedule(run, round, err);
-	case STAGE_RENEWAL:
-		return deploy_finish_certificates(run, round, err);
-	case STAGE_ACCESS:
-		return deploy_apply_access(run, round, err);
-	case STAGE_RECREATE:
-	case STAGE_VOLUMES:
-	case STAGE_OBJECTS:
-	case STAGE_SCALE:
-	case STAGE_WAIT:
+	switch (event->kind) {
+	case DEPLOY_EVENT_REVIEW:
+		deploy_print_undone(screen, event->round);
+		deploy_print_warnings(screen, event->round);
+		break;
+	case DEPLOY_EVENT_CHECKS:
+		print_checks(screen, event->checks, event->refuses);
+		break;
+	case DEPLOY_EVENT_PLAN:
+		show_plan(screen, event->round);
+		break;
+	case DEPLOY_EVENT_ACCESS:
+		print_access(screen, event->lines);
+		break;
+	case DEPLOY_EVENT_TESTED:
+		connect_print_warnings(screen->context, screen->context->connection);
+		break;
+	case DEPLOY_EVENT_STAGE:
+		announce(screen, event->round, event->stage);
+		break;
+	case DEPLOY_EVENT_OBJECT:
+		print_change(screen, event->resource, event->change);
+		break;
+	case DEPLOY_EVENT_APPLIED:
+		print_numbers(screen);
 		break;
 	}
-	return 0;
 }
 
-/* ---------------------------------------------------------------------------------------------------- the run */
-
-static void advise_agents(const struct deploy_run *run, const struct deploy_changeover *changeover)
+static char *arguments_of(void *context, const char *const *omitted, const char *added)
 {
-	_cleanup_free_ char *command = printed_text(cluster_target(run->cluster),
-	                                            "kubectl consul client agent {set} | kubectl apply -f - {context}");
+	const struct deploy_screen *screen = context;
 
-	if (!changeover->agents_must_follow)
-		return;
-	cmd_notify(
-	    run->context,
-	    "Warning: the client agents still use their previous addresses or ports. To update and restart them:");
-	cmd_notify(run->context, "  %s", command);
-	if (json_get(changeover->ports_after, "open"))
-		cmd_notify(run->context, "Then run deploy again to close the previous ports in the NetworkPolicies.");
+	return resume_arguments_with(screen->context, omitted, added);
 }
 
-/* Prints why the run has stopped before the round's first stage, and how to continue. */
-static void print_pause(const struct deploy_run *run, const struct deploy_round *round)
+static void open_journal(void *context, struct consul_cluster *cluster)
 {
-	const struct deploy_stage *stage = &round->plan.stages[0];
-	_cleanup_free_ char *words = deploy_resume_arguments(run, "pause");
-	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
+	const struct deploy_screen *screen = context;
 
-	cmd_print(run->context, "paused: clients %s be cut off by the next stage, \"%s\"",
-	          stage->cuts_off_clients ? "would" : "may", stage->title);
-	ca_notes_print(run->context, "to update the clients, follow these steps in order:", &round->plan.client_steps);
-	cmd_print(run->context,
-	          "%supdate any clients that the plugin cannot find or read; for their settings, see: kubectl consul "
-	          "explain security",
-	          round->plan.client_steps.count > 0 ? "also " : "");
-	cmd_print(run->context, "when the clients are updated, continue; this command checks them again:");
-	cmd_print(run->context, "  %s", command);
+	connect_open_journal(screen->context, cluster);
 }
 
-static void warn_if_schedule_is_off(const struct deploy_run *run)
+static struct consul_cluster *cluster_of(void *context, const char *set_name)
 {
-	const struct progress progress = plain_progress(run->context, run->cluster);
+	const struct deploy_screen *screen = context;
 
-	schedule_warn_if_off(run->cluster, &progress);
+	return connect_set(screen->context, set_name);
 }
 
-static void print_result(struct deploy_run *run, const struct deploy_round *round)
+struct deploy_user deploy_screen_user(struct deploy_screen *screen)
 {
-	if (round->plan.stages[0].pauses) {
-		run->cluster->journal.is_paused = true;
-		print_new_warnings(run, round);
-		print_pause(run, round);
-		return;
-	}
-	if (run->options->wait) {
-		deploy_print_addresses(run, round);
-	} else {
-		if (round->wanted.renewal.agents_are_old)
-			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");
-		deploy_print_wait_commands(run);
-	}
-	deploy_print_access_steps(run);
-	if (!declaration_find(&run->clients, DECLARED_AGENTS_KEY))
-		advise_agents(run, &round->wanted.changeover);
-	deploy_warn_access(run, round->wanted.settings.acls);
-	if (run->options->wait && round->observed.existing.set)
-		warn_if_schedule_is_off(run);
-	if (strv_contains(&run->said, "owner"))
-		owner_warn(run->context, &run->owner);
-	print_client_steps(run, "Warning: unless you have updated the clients, follow these steps now:");
+	struct goal_user goals;
+
+	screen->user_name = connect_user(screen->context);
+	screen->goals = (struct change_display)CHANGE_DISPLAY_INIT(screen->context, NULL);
+	screen->waiting.context = screen->context;
+	goals = change_user(&screen->goals, screen->run->cluster, screen->options->yes);
+	return (struct deploy_user){
+		.approval = goals.approval,
+		.progress = goals.progress,
+		.goals = goals,
+		.waiting = await_output(&screen->waiting),
+		.name = screen->user_name,
+		.is_brief = screen->context->output_term.is_tty,
+		.context = screen,
+		.show = show_event,
+		.arguments = arguments_of,
+		.open_journal = open_journal,
+		.cluster_of = cluster_of,
+	};
 }
 
-int deploy_run_stages(struct deploy_run *run, struct err *err)
+void deploy_screen_release(struct deploy_screen *screen)
 {
-	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
-	_cleanup_free_ char *again = NULL;
-	struct deploy_ops ops = deploy_reading_ops(run);
-
-	ops.stage_timeout_ms = global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
-	ops.review = review;
-	ops.user = confirm_user(run->context, run->options->yes);
-	ops.show = show_plan;
-	ops.lock = lock;
-	ops.unlock = unlock;
-	ops.announce = announce;
-	ops.notify = notify;
-	ops.apply = deploy_apply_stage;
-	ops.apply_set = deploy_apply_set;
-	ops.record = record;
-	ops.mark_pause = mark_pause;
-	ops.replace_pods = deploy_replace_pods;
-	ops.pursue = deploy_pursue;
-	ops.wait = wait_for_servers;
-	ops.perform = perform;
-	if (deploy_execute(&ops, &run->request, &run->history, &round, err) == 0) {
-		/* A pause can last for days, and the jobs already need a token if ACLs were enabled before it. */
-		if (round.plan.stages[0].pauses && deploy_adapt_schedule(run, &round, err) < 0)
-			return -1;
-		print_result(run, &round);
-		return deploy_print_ca_steps(run, err);
-	}
-	deploy_explain_failure(run, &round, err);
-	if (err->kind == ERR_REFUSED)
-		deploy_withdraw_certificate(run);
-	again = deploy_resume_arguments(run, NULL);
-	if (!run->is_staged && (run->saved_sets.count == 0 || deploy_has_changed(&run->history)))
-		return -1;
-	return printed_hint_command(err, cluster_target(run->cluster), "to resume", again);
+	owner_release(&screen->owner);
+	free(screen->user_name);
+	strv_release(&screen->written);
+	strv_release(&screen->client_steps);
 }

@@ -1,18 +1,15 @@
-/* This file implements the modes that show the stages without running them: `diff`, --dry-run and --preflight. */
-#include "access.h"
-#include "apply.h"
-#include "certificate.h"
-#include "check.h"
-#include "clients.h"
+#include "show.h"
+
 #include "cmd/screen/deploy.h"
-#include "tasks/deploy/want/open_access.h"
 #include "diff.h"
-#include "modes.h"
-#include "observe.h"
+#include "result.h"
 #include "rollback.h"
-#include "rollout.h"
-#include "upgrade.h"
-#include "validate.h"
+#include "tasks/deploy/dry_run.h"
+#include "tasks/deploy/image_check.h"
+#include "tasks/deploy/prepare.h"
+#include "tasks/deploy/review.h"
+#include "tasks/deploy/run/upgrade_hints.h"
+#include "tasks/deploy/want/open_access.h"
 
 /* -------------------------------------------------------------------------------------------------- diff */
 
@@ -50,7 +47,8 @@ static bool is_updating(const cJSON *set)
  * Appends the list of stages to out, or a line that reports that nothing changes. Returns whether any servers are
  * restarted.
  */
-static bool add_stages(const struct deploy_run *run, const struct deploy_round *round, bool differs, struct buf *out)
+static bool add_stages(const struct deploy_screen *screen, const struct deploy_round *round, bool differs,
+                       struct buf *out)
 {
 	const struct deploy_plan *plan = &round->plan;
 	const struct deploy_stage *objects = deploy_find_stage(plan, STAGE_OBJECTS);
@@ -59,14 +57,14 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
 		restarts |= stage->restarts.count > 0;
 	if (plan->differs)
-		stages_screen(plan, &run->context->output_term, out);
+		stages_screen(plan, &screen->context->output_term, out);
 	else if (!differs)
 		buf_adds(out, "no object would change\n");
 	if (!plan->differs && objects->writes.count > 0)
 		buf_addf(out, "deploy would only update %s, which stores a backup copy of the StatefulSet\n",
 		         objects->writes.items[0]);
 	if (!plan->differs &&
-	    deploy_makes_access_choice(&run->request, &round->observed.existing, round->wanted.settings.acls))
+	    deploy_makes_access_choice(&screen->run->request, &round->observed.existing, round->wanted.settings.acls))
 		buf_adds(out, "deploy would record that you have chosen to allow requests without a token\n");
 	if (restarts || round->observed.existing.state != DEPLOY_LIVE)
 		return restarts;
@@ -77,45 +75,45 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 }
 
 /* Fails if deploy would refuse the request itself. A refusal because of the servers' current health is a warning. */
-static int check_difference(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+static int check_difference(struct deploy_screen *screen, const struct deploy_round *round, struct err *err)
 {
 	const struct deploy_plan *plan = &round->plan;
 
-	if (deploy_validate_stages(run, round, false, err) < 0)
+	if (deploy_validate_stages(screen->run, round, false, err) < 0)
 		return -1;
 	if (plan->upgrade.refusal || plan->obstacle == OBSTACLE_REQUEST || plan->refused == STAGE_VOLUMES)
 		return deploy_refuse(plan, err);
 	if (err_is_set(&plan->refusal))
-		cmd_notify(run->context, "Warning: deploy would refuse this: %s", plan->refusal.message);
+		cmd_notify(screen->context, "Warning: deploy would refuse this: %s", plan->refusal.message);
 	return 0;
 }
 
-static int show_difference(struct deploy_run *run, struct deploy_round *round, struct err *err)
+static int show_difference(struct deploy_screen *screen, struct deploy_round *round, struct err *err)
 {
 	struct deploy_wanted *wanted = &round->wanted;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
-	const struct term *term = &run->context->output_term;
+	const struct term *term = &screen->context->output_term;
 	bool differs = wanted->changes.count > 0 || round->plan.differs || wanted->access.lines.count > 0;
 
-	deploy_print_warnings(run, round);
-	if (check_difference(run, round, err) < 0)
+	deploy_print_warnings(screen, round);
+	if (check_difference(screen, round, err) < 0)
 		return -1;
-	deploy_print_upgrade_path(run, &round->plan.upgrade);
+	deploy_print_upgrade_path(screen->run, &round->plan.upgrade);
 	complete_set(round);
-	if (deploy_add_differences(run, &wanted->objects, &wanted->objects.applied, &out, &differs, err) < 0 ||
-	    deploy_add_differences(run, &wanted->objects, &wanted->schedule, &out, &differs, err) < 0)
+	if (deploy_add_differences(screen, &wanted->objects, &wanted->objects.applied, &out, &differs, err) < 0 ||
+	    deploy_add_differences(screen, &wanted->objects, &wanted->schedule, &out, &differs, err) < 0)
 		return -1;
-	if (deploy_add_differences(run, &wanted->objects, &wanted->access.agents, &out, &differs, err) < 0)
+	if (deploy_add_differences(screen, &wanted->objects, &wanted->access.agents, &out, &differs, err) < 0)
 		return -1;
 	list_screen("In short:", &wanted->changes, term, &out);
 	list_screen(DEPLOY_ACCESS_TITLE, &wanted->access.lines, term, &out);
-	differs |= add_stages(run, round, differs, &out);
+	differs |= add_stages(screen, round, differs, &out);
 	list_screen("The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
 	            term, &out);
 	list_screen("Deploy keeps these current settings, although they differ from the values file or the defaults:",
 	            &wanted->kept, term, &out);
 	risks_screen(&round->plan, term, &out);
-	deploy_print_differences(run, &out, differs,
+	deploy_print_differences(screen, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)
 	                             ? ""
 	                             : ", whether new volumes can be created, and whether the PVCs can be expanded "
@@ -123,7 +121,7 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	if (err_move(err, &wanted->access.unread) < 0 && !differs)
 		return err_wrap(err, "cannot compare the access of the declared clients");
 	if (err_is_set(err))
-		cmd_notify(run->context, "Warning: the access of the declared clients was not compared: %s",
+		cmd_notify(screen->context, "Warning: the access of the declared clients was not compared: %s",
 		           err->message);
 	err_release(err);
 	return 0;
@@ -131,70 +129,52 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 
 /* ----------------------------------------------------------------------------------------------- --dry-run */
 
-static int show_dry_run(struct deploy_run *run, struct deploy_round *round, struct err *err)
+static int show_dry_run(struct deploy_screen *screen, struct deploy_round *round, struct err *err)
 {
 	const struct deploy_plan *plan = &round->plan;
 	struct deploy_wanted *wanted = &round->wanted;
-	const struct goal scale = { .kind = GOAL_SCALE, .replicas = wanted->definition.replicas };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	deploy_print_upgrade_path(run, &plan->upgrade);
-	if (run->request.rollback)
-		list_screen("In short:", &wanted->changes, &run->context->output_term, &out);
+	deploy_print_upgrade_path(screen->run, &plan->upgrade);
+	if (screen->run->request.rollback)
+		list_screen("In short:", &wanted->changes, &screen->context->output_term, &out);
 	if (plan->differs && round->observed.existing.set)
-		stages_screen(plan, &run->context->output_term, &out);
-	list_screen(DEPLOY_ACCESS_TITLE, &wanted->access.lines, &run->context->output_term, &out);
-	fputs(buf_text(&out), run->context->output);
+		stages_screen(plan, &screen->context->output_term, &out);
+	list_screen(DEPLOY_ACCESS_TITLE, &wanted->access.lines, &screen->context->output_term, &out);
+	fputs(buf_text(&out), screen->context->output);
 	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
-		strv_add_all(&run->written, &stage->writes);
-	/* Any other schedule was tested when it was planned, and must not make the dry run fail. */
-	if (wanted->schedule_action == SCHEDULE_OF_FILE)
-		apply_list_move(&wanted->objects.applied, &wanted->schedule);
-	if (deploy_renew_certificate(run, round, err) < 0 || deploy_apply(run, &wanted->objects, err) < 0)
+		strv_add_all(&screen->written, &stage->writes);
+	if (deploy_try_objects(screen->run, round, err) < 0)
 		return -1;
-	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count)
-		deploy_print_predicted(run, object);
-	deploy_warn(run, &run->unchecked);
 	if (wanted->settings.acls == MANIFEST_ACLS_ALLOW)
-		deploy_warn_access(run, MANIFEST_ACLS_ALLOW);
-	/*
-	 * The steps of a rollout or of scaling are computed from the servers' current state. They can therefore be
-	 * shown only if no earlier stage changes the servers.
-	 */
-	if (round->observed.existing.state != DEPLOY_LIVE || deploy_find_stage(plan, STAGE_VOLUMES) ||
-	    !deploy_find_stage(plan, STAGE_OBJECTS)->is_final)
-		return 0;
-	if (deploy_find_stage(plan, STAGE_OBJECTS)->replaces_pods &&
-	    deploy_pursue(run, &(struct goal){ .kind = GOAL_ROLLOUT }, err) < 0)
-		return -1;
-	return deploy_find_stage(plan, STAGE_SCALE) ? deploy_pursue(run, &scale, err) : 0;
+		deploy_warn_access(screen, MANIFEST_ACLS_ALLOW);
+	return deploy_try_steps(screen->run, round, err);
 }
 
-static int show(struct deploy_run *run, struct deploy_round *round, struct err *err)
+static int show(struct deploy_screen *screen, struct deploy_round *round, struct err *err)
 {
-	const struct deploy_ops ops = deploy_reading_ops(run);
-	const enum deploy_mode mode = run->options->mode;
+	const enum deploy_mode mode = screen->options->mode;
 	_cleanup_buf_ struct buf risks = BUF_TEXT;
 
-	if (deploy_prepare(&ops, &run->request, &run->history, mode != DEPLOY_DIFF, round, err) < 0)
+	if (deploy_prepare(screen->run, mode != DEPLOY_DIFF, round, err) < 0)
 		return -1;
-	deploy_print_undone(run, round);
+	deploy_print_undone(screen, round);
 	if (mode == DEPLOY_DIFF)
-		return show_difference(run, round, err);
-	if (deploy_review(run, round, err) < 0 || deploy_refuse(&round->plan, err) < 0)
+		return show_difference(screen, round, err);
+	if (deploy_review(screen->run, round, err) < 0 || deploy_refuse(&round->plan, err) < 0)
 		return -1;
 	if (mode == DEPLOY_PREFLIGHT)
-		deploy_print_no_problem(run);
-	else if (show_dry_run(run, round, err) < 0)
+		deploy_print_no_problem(screen);
+	else if (show_dry_run(screen, round, err) < 0)
 		return -1;
-	risks_screen(&round->plan, &run->context->output_term, &risks);
-	fputs(buf_text(&risks), run->context->output);
+	risks_screen(&round->plan, &screen->context->output_term, &risks);
+	fputs(buf_text(&risks), screen->context->output);
 	return 0;
 }
 
-int deploy_show_stages(struct deploy_run *run, struct err *err)
+int deploy_show_stages(struct deploy_screen *screen, struct err *err)
 {
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 
-	return show(run, &round, err) < 0 ? deploy_explain_failure(run, &round, err) : 0;
+	return show(screen, &round, err) < 0 ? deploy_explain_failure(screen->run, &round, err) : 0;
 }

@@ -371,13 +371,20 @@ int deploy_read_named(const struct deploy_source *source, const struct deploy_re
 	return deploy_reads_send(&reads, source, err) < 0 ? -1 : take_existing(reads.calls, request, existing, err);
 }
 
+int deploy_read_existing_from(const struct deploy_source *source, struct command_target target,
+                              struct deploy_existing *ret, struct err *err)
+{
+	const struct deploy_request request = deploy_without_changes(target);
+
+	if (deploy_read_named(source, &request, ret, err) < 0)
+		return -1;
+	return ret->set ? deploy_read_named_tls(source, &request, ret, err) : 0;
+}
+
 int deploy_read_existing(struct kube_client *client, struct command_target target, int64_t deadline_ms,
                          struct deploy_existing *ret, struct err *err)
 {
 	const struct deploy_source source = deploy_source_kube(client, deadline_ms);
-	const struct deploy_request request = deploy_without_changes(target);
 
-	if (deploy_read_named(&source, &request, ret, err) < 0)
-		return -1;
-	return ret->set ? deploy_read_named_tls(&source, &request, ret, err) : 0;
+	return deploy_read_existing_from(&source, target, ret, err);
 }

@@ -632,7 +632,8 @@ const struct strv *kube_client_warnings(const struct kube_client *client)
 struct command_target kube_client_target(const struct kube_client *client, const char *namespace_name,
                                          const char *set_name)
 {
-	return (struct command_target){ &client->options->connection, namespace_name, set_name, false };
+	/* A command that only renders objects has no client. */
+	return (struct command_target){ client ? &client->options->connection : NULL, namespace_name, set_name, false };
 }
 
 int64_t kube_client_timeout_ms(const struct kube_client *client)

@@ -1,32 +1,9 @@
-#include "exposure.h"
+#include "tasks/deploy/addresses.h"
 
-#include "apply.h"
-#include "tasks/deploy/want/exposure.h"
 #include "consul/manifest/ui_service.h"
+#include "consul/observe/inventory/client_access.h"
 #include "kube/rest/batch.h"
-
-int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
-{
-	const struct apply_options options = deploy_apply_options(run, objects, APPLY_ON_SERVER);
-	_cleanup_free_ char *name = xasprintf("%s" UI_SUFFIX, run->request.name);
-	_cleanup_(apply_list_release) struct apply_list copies = APPLY_LIST_INIT;
-
-	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
-		_cleanup_err_ struct err refusal = ERR_INIT;
-		struct apply_object *copy;
-
-		if (!str_equal(json_string_at(object->json, "metadata.name"), name) || !deploy_object_changes(object))
-			continue;
-		copy = apply_list_add_like(&copies, cJSON_Duplicate(object->json, true), object);
-		if (apply_send(run->cluster->client, copy, &options, &refusal) == 0 || refusal.kind == ERR_FORBIDDEN)
-			continue;
-		err_move(err, &refusal);
-		if (err->kind == ERR_INVALID)
-			err_hint(err, "correct \"" VALUES_UI "\" in the values file; nothing was changed");
-		return -1;
-	}
-	return 0;
-}
+#include "tasks/deploy/want/exposure.h"
 
 /*
  * Adds a request to the batch for the object whose name is settings->name followed by `suffix`. If `exists` is false,
@@ -58,21 +35,8 @@ static const struct server *find_ready_server(const struct cluster_state *state)
 	return NULL;
 }
 
-static void print_addresses(const struct deploy_run *run, const struct strv *addresses)
-{
-	const struct term *term = &run->context->output_term;
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-
-	for (size_t i = 0; i < addresses->count; i++) {
-		_cleanup_free_ char *shown = term_visible(term, addresses->items[i]);
-		_cleanup_free_ char *line = xasprintf("%-8s %s", "outside", shown);
-
-		term_add_line(&out, term, line, "  ");
-	}
-	fputs(buf_text(&out), run->context->output);
-}
-
-void deploy_print_exposure(const struct deploy_run *run, const struct manifest_settings *settings, struct strv *notes)
+void deploy_find_addresses(const struct deploy_run *run, const struct manifest_settings *settings,
+                           struct strv *addresses, struct strv *notes)
 {
 	const cJSON *ui = json_get(settings->values, VALUES_UI);
 	const char *secret_name = json_string_at(ui, "ingress.tls.secretName");
@@ -84,7 +48,6 @@ void deploy_print_exposure(const struct deploy_run *run, const struct manifest_s
 	    start_read(&batch, settings, json_get(ui, "ingress"), KUBE_INGRESSES, UI_SUFFIX);
 	const struct kube_call *secret = NULL;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_strv_ struct strv addresses = STRV_INIT;
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	struct exposure_observed observed = { 0 };
 
@@ -98,6 +61,20 @@ void deploy_print_exposure(const struct deploy_run *run, const struct manifest_s
 	observed.lacks_ingress_secret = secret && secret->err.kind == ERR_NOT_FOUND;
 	if (deploy_observe(run, settings->name, &state, &ignored) == 0)
 		observed.server = find_ready_server(&state);
-	exposure_describe(settings, &observed, &addresses, notes);
-	print_addresses(run, &addresses);
+	exposure_describe(settings, &observed, addresses, notes);
+}
+
+enum tristate deploy_ask_dns(const struct deploy_run *run)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	const struct client_access *seen = &state.diagnostics.clients;
+	_cleanup_err_ struct err ignored = ERR_INIT;
+
+	if (deploy_observe(run, run->request.name, &state, &ignored) < 0 ||
+	    client_access_ask_dns(run->cluster->client, &state, deploy_deadline_ms(run), &ignored) < 0 ||
+	    !seen->dns_name)
+		return TRISTATE_UNSET;
+	if (seen->dns_code == 0)
+		return TRISTATE_YES;
+	return seen->dns_code == DNS_NXDOMAIN ? TRISTATE_NO : TRISTATE_UNSET;
 }

@@ -1,47 +1,15 @@
-/*
- * This file implements `deploy -f`, which applies the user's own objects. Unlike other deploys, it has no stages,
- * because Kubernetes, not the plugin, replaces the servers.
- */
-#include "tasks/deploy/files.h"
+#include "tasks/deploy/files_run.h"
 
-#include "apply.h"
-#include "check.h"
-#include "cmd/common/confirm.h"
-#include "tasks/deploy/read/cluster.h"
-#include "consul/manifest/diff.h"
 #include "consul/model/stored_format.h"
-#include "diff.h"
-#include "modes.h"
-#include "render.h"
-#include "servers.h"
-#include "upgrade.h"
-#include "validate.h"
+#include "tasks/deploy/image_check.h"
+#include "tasks/deploy/read/cluster.h"
+#include "tasks/deploy/review.h"
+#include "tasks/deploy/run/apply.h"
+#include "tasks/deploy/run/upgrade_hints.h"
+#include "tasks/deploy/stages/servers.h"
+#include "tasks/deploy/stages/snapshot.h"
 
-/* Describes how the data of one StatefulSet is saved before the pass. */
-struct saving {
-	char *set_name;
-	struct deploy_undo undo;
-	struct undo_storage storage;
-};
-
-/*
- * A pass compares the objects from the files with the cluster at one point in time. With --via-versions, there is one
- * pass for each version.
- */
-struct pass {
-	struct deploy_files files;
-	/*
-	 * The planned upgrade. If the files contain several StatefulSets, this is the first upgrade that is refused. If
-	 * none is refused, it is the first allowed upgrade.
-	 */
-	struct upgrade upgrade;
-	struct strv steps; /* The intermediate images that this pass applies, each as "RESOURCE IMAGE". */
-	struct saving *savings;
-	size_t saving_count;
-	struct err undo_refusal; /* Why a copy that is needed cannot be saved. */
-};
-
-static void pass_release(struct pass *pass)
+void deploy_pass_release(struct deploy_pass *pass)
 {
 	deploy_files_release(&pass->files);
 	upgrade_release(&pass->upgrade);
@@ -55,21 +23,17 @@ static void pass_release(struct pass *pass)
 	err_release(&pass->undo_refusal);
 }
 
-/*
- * Returns whether the object is a StatefulSet of Consul servers. Callers must not stop at the first match for a name,
- * because several files can define the same StatefulSet.
- */
-static bool has_servers(const struct apply_object *object)
+bool deploy_is_server_set(const struct apply_object *object)
 {
 	return apply_is_kind(object, "StatefulSet") && manifest_runs_consul(object->json);
 }
 
-static bool set_exists(const struct pass *pass, const char *name)
+static bool set_exists(const struct deploy_pass *pass, const char *name)
 {
 	return apply_list_find(&pass->files.objects.applied, "StatefulSet", name)->live != NULL;
 }
 
-static bool is_planned(const struct pass *pass, const char *name)
+static bool is_planned(const struct deploy_pass *pass, const char *name)
 {
 	ARRAY_FOR_EACH (saving, pass->savings, pass->saving_count)
 		if (str_equal(saving->set_name, name))
@@ -78,7 +42,7 @@ static bool is_planned(const struct pass *pass, const char *name)
 }
 
 /* `state` is NULL if the servers were not observed. The StatefulSet must still have the image from the files. */
-static int plan_saving(struct deploy_run *run, struct pass *pass, const struct apply_object *set,
+static int plan_saving(struct deploy_run *run, struct deploy_pass *pass, const struct apply_object *set,
                        const struct cluster_state *state, const struct strv *steps, struct err *err)
 {
 	const char *name = json_string_at(set->json, "metadata.name");
@@ -86,17 +50,17 @@ static int plan_saving(struct deploy_run *run, struct pass *pass, const struct a
 	const char *former = json_string_at(manifest_consul_container(set->live), "image");
 	const bool changes_image = image && !str_equal(image, former);
 	_cleanup_err_ struct err refusal = ERR_INIT;
-	struct saving *saving;
+	struct deploy_saving *saving;
 
 	if (run->request.only_renders || strv_contains(&run->saved_sets, name) || is_planned(pass, name))
 		return 0;
 	saving = ARRAY_PUSH(pass->savings, pass->saving_count);
-	*saving = (struct saving){ .set_name = xstrdup(name) };
+	*saving = (struct deploy_saving){ .set_name = xstrdup(name) };
 	saving->undo.way = undo_decide(&run->request.undo, &saving->storage, false);
 	if (!changes_image)
 		return 0;
 	if (undo_uses_storage(&run->request.undo) &&
-	    undo_find_storage(deploy_cluster(run, name), &saving->storage, err) < 0)
+	    run->effects->find_storage(run, deploy_cluster(run, name), &saving->storage, err) < 0)
 		return -1;
 	saving->undo = deploy_decide_undo(&run->request, &saving->storage, state, former, image, steps);
 	if (deploy_check_undo(&saving->undo, &saving->storage, state, &refusal) < 0 && !err_is_set(&pass->undo_refusal))
@@ -104,7 +68,7 @@ static int plan_saving(struct deploy_run *run, struct pass *pass, const struct a
 	return 0;
 }
 
-static int judge_live(struct deploy_run *run, struct pass *pass, const struct apply_object *set,
+static int judge_live(struct deploy_run *run, struct deploy_pass *pass, const struct apply_object *set,
                       struct upgrade *ret_upgrade, struct err *err)
 {
 	const char *name = json_string_at(set->json, "metadata.name");
@@ -113,9 +77,9 @@ static int judge_live(struct deploy_run *run, struct pass *pass, const struct ap
 
 	if (!image || str_equal(image, json_string_at(manifest_consul_container(set->live), "image")))
 		return plan_saving(run, pass, set, NULL, &ret_upgrade->images, err);
-	if (cluster_observe(deploy_cluster(run, name), OBSERVE_FOR_UPGRADE | OBSERVE_JOURNAL, CLUSTER_OBSERVE_MS,
-	                    &state, err) < 0) {
-		if (err->kind == ERR_INTERRUPTED || run->options->via_versions)
+	if (run->effects->observe(run, deploy_cluster(run, name), OBSERVE_FOR_UPGRADE | OBSERVE_JOURNAL, &state, err) <
+	    0) {
+		if (err->kind == ERR_INTERRUPTED || run->request.via_versions)
 			return -1;
 		strv_addf(&pass->files.warnings, "the servers' versions are unknown: %s", err->message);
 		err_release(err);
@@ -128,10 +92,10 @@ static int judge_live(struct deploy_run *run, struct pass *pass, const struct ap
 }
 
 /* A StatefulSet that does not exist yet can start with the data of a deleted StatefulSet. */
-static int judge_former(struct deploy_run *run, struct pass *pass, const struct apply_object *set,
+static int judge_former(struct deploy_run *run, struct deploy_pass *pass, const struct apply_object *set,
                         struct upgrade *ret_upgrade, struct err *err)
 {
-	const struct deploy_source source = deploy_source_kube(run->cluster->client, deploy_deadline_ms(run));
+	const struct deploy_source source = run->effects->source(run);
 	const char *image = json_string_at(manifest_consul_container(set->json), "image");
 	struct deploy_request request = run->request;
 	_cleanup_free_ char *former = NULL;
@@ -150,7 +114,7 @@ static int judge_former(struct deploy_run *run, struct pass *pass, const struct 
 	                          err);
 }
 
-static int judge_image(struct deploy_run *run, struct pass *pass, struct apply_object *set, struct err *err)
+static int judge_image(struct deploy_run *run, struct deploy_pass *pass, struct apply_object *set, struct err *err)
 {
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 
@@ -158,7 +122,7 @@ static int judge_image(struct deploy_run *run, struct pass *pass, struct apply_o
 		return -1;
 	if (!set->live && judge_former(run, pass, set, &upgrade, err) < 0)
 		return -1;
-	if (run->options->via_versions && upgrade.images.count > 1) {
+	if (run->request.via_versions && upgrade.images.count > 1) {
 		strv_addf(&pass->steps, "%s %s", set->resource, upgrade.images.items[0]);
 		manifest_set_image(set->json, upgrade.images.items[0]);
 	}
@@ -173,7 +137,7 @@ static int judge_image(struct deploy_run *run, struct pass *pass, struct apply_o
 /* Checks the clusters that the files would change, and the files themselves, which a newer plugin may have rendered. */
 static int check_formats(const struct deploy_run *run, const struct deploy_files *files, struct err *err)
 {
-	if (run->options->mode == DEPLOY_PRINT)
+	if (run->mode == DEPLOY_PRINT)
 		return 0;
 	ARRAY_FOR_EACH (name, files->sets.items, files->sets.count)
 		if (cluster_check_format(deploy_cluster(run, *name), err) < 0)
@@ -186,40 +150,41 @@ static int check_formats(const struct deploy_run *run, const struct deploy_files
 	return 0;
 }
 
-static int read_pass(struct deploy_run *run, struct pass *pass, struct err *err)
+int deploy_read_pass(struct deploy_run *run, struct deploy_pass *pass, struct err *err)
 {
 	struct deploy_files *files = &pass->files;
 
-	pass_release(pass);
+	deploy_pass_release(pass);
 	if (deploy_check_not_reverted(run, NULL, err) < 0 ||
 	    deploy_files_locate(run->cluster->client, run->request.namespace_name, &run->files, deploy_deadline_ms(run),
 	                        files, err) < 0)
 		return -1;
-	if (!run->options->force_conflicts && run->options->mode != DEPLOY_PRINT)
+	if (!run->request.overwrites && run->mode != DEPLOY_PRINT)
 		deploy_files_keep_replaced(files);
 	strv_add_except(&run->sets, &files->sets, &run->sets);
 	if (check_formats(run, files, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (object, files->objects.applied.items, files->objects.applied.count)
-		if (has_servers(object) && judge_image(run, pass, object, err) < 0)
+		if (deploy_is_server_set(object) && judge_image(run, pass, object, err) < 0)
 			return -1;
 	if (!run->has_applied)
 		deploy_warn(run, &files->warnings);
-	deploy_print_losses(run, &files->losses);
+	deploy_warn_of_losses(run, &files->losses);
 	return 0;
 }
 
-static int validate(struct deploy_run *run, const struct pass *pass, bool in_pod, struct err *err)
+static int validate(struct deploy_run *run, const struct deploy_pass *pass, bool in_pod, struct err *err)
 {
 	const struct apply_list *objects = &pass->files.objects.applied;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count)
-		if (has_servers(object) && deploy_validate(run, objects, object, object->live, in_pod, err) < 0)
+		if (deploy_is_server_set(object) &&
+		    deploy_validate(run, objects, object, object->live, in_pod, err) < 0)
 			return -1;
 	return 0;
 }
 
-static int refuse_image(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err)
+int deploy_refuse_image(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err)
 {
 	if (!upgrade->refusal)
 		return 0;
@@ -227,7 +192,7 @@ static int refuse_image(const struct deploy_run *run, const struct upgrade *upgr
 	return deploy_hint_versions(run, upgrade, err);
 }
 
-static unsigned needs_of(const struct pass *pass)
+static unsigned needs_of(const struct deploy_pass *pass)
 {
 	ARRAY_FOR_EACH (saving, pass->savings, pass->saving_count)
 		if (saving->undo.way == UNDO_STORAGE)
@@ -235,87 +200,26 @@ static unsigned needs_of(const struct pass *pass)
 	return 0;
 }
 
-static int check(struct deploy_run *run, const struct pass *pass, struct err *err)
+int deploy_check_pass(struct deploy_run *run, const struct deploy_pass *pass, struct err *err)
 {
 	const struct preflight_request request = { .objects = &pass->files.objects.applied, .needs = needs_of(pass) };
 
 	if (validate(run, pass, false, err) < 0 || deploy_preflight(run, request, &pass->upgrade, err) < 0 ||
-	    refuse_image(run, &pass->upgrade, err) < 0)
+	    deploy_refuse_image(run, &pass->upgrade, err) < 0)
 		return -1;
 	err_copy(err, &pass->undo_refusal);
 	return err_is_set(err) ? -1 : validate(run, pass, true, err);
 }
 
-static void print_savings(const struct deploy_run *run, const struct pass *pass)
-{
-	if (err_is_set(&pass->undo_refusal)) {
-		cmd_notify(run->context, "Warning: deploy would refuse this: %s", pass->undo_refusal.message);
-		return;
-	}
-	ARRAY_FOR_EACH (saving, pass->savings, pass->saving_count)
-		if (saving->undo.is_irreversible && deploy_undo_title(&saving->undo))
-			cmd_notify(run->context, "Before it changes statefulset.apps/%s, deploy would %s.",
-			           saving->set_name, deploy_undo_title(&saving->undo));
-}
-
-static int show_difference(struct deploy_run *run, struct pass *pass, struct err *err)
-{
-	struct deploy_objects *objects = &pass->files.objects;
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-	bool differs = false;
-
-	if (refuse_image(run, &pass->upgrade, err) < 0)
-		return -1;
-	print_savings(run, pass);
-	deploy_print_upgrade_path(run, &pass->upgrade);
-	if (deploy_add_differences(run, objects, &objects->applied, &out, &differs, err) < 0)
-		return -1;
-	if (!differs)
-		buf_adds(&out, "no object would change\n");
-	ARRAY_FOR_EACH (set, objects->applied.items, objects->applied.count) {
-		if (!has_servers(set))
-			continue;
-		if (difference_restarts(set->live, set->result))
-			buf_addf(
-			    &out,
-			    "%s gets a new pod template; its updateStrategy determines how the servers are replaced\n",
-			    set->resource);
-		else if (set->live)
-			buf_adds(&out, "no server is restarted\n");
-	}
-	deploy_print_differences(run, &out, differs, "");
-	return 0;
-}
-
-static int show(struct deploy_run *run, struct pass *pass, struct err *err)
-{
-	if (run->options->mode == DEPLOY_DIFF)
-		return show_difference(run, pass, err);
-	if (run->options->mode == DEPLOY_PRINT) {
-		deploy_warn_of_image(run, &pass->upgrade);
-		return deploy_print_objects(run, &pass->files.objects, err);
-	}
-	if (check(run, pass, err) < 0)
-		return -1;
-	if (run->options->mode == DEPLOY_PREFLIGHT) {
-		deploy_print_no_problem(run);
-		return 0;
-	}
-	print_savings(run, pass);
-	deploy_print_upgrade_path(run, &pass->upgrade);
-	deploy_warn(run, &run->unchecked);
-	return deploy_apply(run, &pass->files.objects, err);
-}
-
 /* This is the context of the approval. */
 struct files_run {
 	struct deploy_run *run;
-	struct pass pass;
+	struct deploy_pass pass;
 };
 
 static void files_run_release(struct files_run *files)
 {
-	pass_release(&files->pass);
+	deploy_pass_release(&files->pass);
 }
 
 static void promise_copy(const char *set_name, struct promises *ret)
@@ -328,7 +232,7 @@ static int plan_pass(void *context, struct promises *ret, struct err *err)
 {
 	struct files_run *files = context;
 
-	if (read_pass(files->run, &files->pass, err) < 0 || check(files->run, &files->pass, err) < 0)
+	if (deploy_read_pass(files->run, &files->pass, err) < 0 || deploy_check_pass(files->run, &files->pass, err) < 0)
 		return -1;
 	deploy_add_losses(&files->pass.files.losses, ret);
 	upgrade_risks(&files->pass.upgrade, ret);
@@ -340,13 +244,13 @@ static int plan_pass(void *context, struct promises *ret, struct err *err)
 	return 0;
 }
 
-/* read_pass has already printed the warnings and the losses. */
+/* deploy_read_pass has already printed the warnings and the losses. */
 static int show_pass(void *context, bool asks, struct err *err)
 {
-	const struct cmd_context *command = ((const struct files_run *)context)->run->context;
+	const struct files_run *files = context;
 
 	(void)asks, (void)err;
-	connect_print_warnings(command, command->connection);
+	deploy_show(files->run, (struct deploy_event){ .kind = DEPLOY_EVENT_TESTED });
 	return 0;
 }
 
@@ -360,7 +264,7 @@ static int lock_sets(void *context, bool *ret_is_new, struct err *err)
 		if (!set_exists(&files->pass, run->sets.items[i]))
 			continue;
 		*ret_is_new = true;
-		if (deploy_lock(run, deploy_cluster(run, run->sets.items[i]), true, err) < 0)
+		if (deploy_lock(run, deploy_cluster(run, run->sets.items[i]), true, NULL, err) < 0)
 			return -1;
 	}
 	run->has_tried_lock = true;
@@ -372,11 +276,11 @@ static void unlock_sets(void *context)
 	struct deploy_run *run = ((struct files_run *)context)->run;
 
 	ARRAY_FOR_EACH (name, run->sets.items, run->sets.count)
-		cluster_unlock(deploy_cluster(run, *name));
+		run->effects->unlock(run, deploy_cluster(run, *name));
 	run->has_tried_lock = false;
 }
 
-static int save_snapshots(struct deploy_run *run, const struct pass *pass, struct err *err)
+static int save_snapshots(struct deploy_run *run, const struct deploy_pass *pass, struct err *err)
 {
 	ARRAY_FOR_EACH (saving, pass->savings, pass->saving_count) {
 		if (!deploy_undo_title(&saving->undo) || saving->undo.is_deferred)
@@ -387,7 +291,7 @@ static int save_snapshots(struct deploy_run *run, const struct pass *pass, struc
 	return 0;
 }
 
-static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err)
+static int apply_pass(struct deploy_run *run, struct deploy_pass *pass, struct err *err)
 {
 	const bool has_next = pass->steps.count > 0;
 
@@ -405,13 +309,10 @@ static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err
 	if (deploy_apply(run, &pass->files.objects, err) < 0)
 		return -1;
 	run->has_irreversible_step &= has_next;
-	if (deploy_record(run, false, err) < 0)
+	if (deploy_record_stage(run, false, err) < 0)
 		return -1;
-	deploy_warn(run, &run->unchecked);
-	if (!run->options->wait) {
-		deploy_print_wait_commands(run);
+	if (!run->waits)
 		return 0;
-	}
 	if (deploy_await_servers(run, (struct deploy_wait_options){ 0 }, has_next, err) < 0)
 		return -1;
 	return deploy_check_not_reverted(run, NULL, err);
@@ -420,20 +321,15 @@ static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err
 int deploy_run_files(struct deploy_run *run, struct err *err)
 {
 	_cleanup_(files_run_release) struct files_run files = { .run = run };
-	_cleanup_(approval_release) struct approval approval = { .user = confirm_user(run->context, run->options->yes),
+	_cleanup_(approval_release) struct approval approval = { .user = run->user.approval,
 		                                                 .context = &files,
 		                                                 .plan = plan_pass,
 		                                                 .show = show_pass,
 		                                                 .lock = lock_sets,
 		                                                 .unlock = unlock_sets };
-	struct pass *pass = &files.pass;
+	struct deploy_pass *pass = &files.pass;
 	_cleanup_free_ char *again = NULL;
 
-	if (deploy_files_read(&run->options->files, run->options->recursive, run->request.namespace_name, &run->files,
-	                      err) < 0)
-		return -1;
-	if (deploy_only_shows(run->options))
-		return read_pass(run, pass, err) < 0 ? -1 : show(run, pass, err);
 	while (approval_obtain(&approval, err) == 0 && apply_pass(run, pass, err) == 0) {
 		if (pass->steps.count == 0)
 			return 0;

@@ -1,7 +1,4 @@
-#include "validate.h"
-
-#include "cmd/common/live_progress.h"
-#include "tasks/deploy/validate.h"
+#include "tasks/deploy/image_check.h"
 
 /* Pulling an image may take minutes. */
 #define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
@@ -10,7 +7,7 @@
 
 /* This struct holds the state of the progress line while the plugin waits for the pod. */
 struct checking {
-	struct term_live live;
+	const struct deploy_wait_output *output;
 	char *line;
 	int64_t started_ms;
 	bool shown;
@@ -70,9 +67,9 @@ static const struct server *find_server(const struct cluster_state *state, const
 	return NULL;
 }
 
-static int ask_server(struct deploy_run *run, const struct apply_object *set, struct err *err)
+static int ask_server(const struct deploy_run *run, const struct apply_object *set, struct validation *ret,
+                      struct err *err)
 {
-	_cleanup_(validation_release) struct validation validation = VALIDATION_INIT;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	const struct server *server;
@@ -80,10 +77,10 @@ static int ask_server(struct deploy_run *run, const struct apply_object *set, st
 	if (deploy_observe(run, json_string_at(set->json, "metadata.name"), &state, &failure) < 0)
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	server = find_server(&state, image_of(set));
-	if (server && validate_in_server(run->cluster->client, server, set->json,
-	                                 cluster_deadline(run->cluster, REQUEST_VERDICT), &validation, err) < 0)
-		return -1;
-	return conclude(run, set, &validation, err);
+	if (!server)
+		return 0;
+	return validate_in_server(run->cluster->client, server, set->json,
+	                          cluster_deadline(run->cluster, REQUEST_VERDICT), ret, err);
 }
 
 /* --------------------------------------------------------------------------------------------- in a pod */
@@ -95,7 +92,7 @@ static void show_waiting(void *context)
 	if (!checking->shown && clock_monotonic_ms() - checking->started_ms >= QUIET_MS) {
 		_cleanup_free_ char *block = xasprintf("%s\n", checking->line);
 
-		live_show(&checking->live, block, checking->line);
+		checking->output->show(checking->output->context, block, checking->line);
 		checking->shown = true;
 	}
 }
@@ -148,50 +145,65 @@ static const char *pull_secret_to_come(const struct apply_list *objects, const c
 	return secret_to_come(objects, json_get(account->json, "imagePullSecrets"));
 }
 
-static int ask_pod(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
-                   struct err *err)
+static int ask_pod(const struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+                   struct validation *ret, struct err *err)
 {
-	const struct cmd_context *context = run->context;
+	const struct deploy_wait_output *output = &run->user.waiting;
 	struct consul_cluster *cluster = run->cluster;
-	struct checking checking = { .started_ms = clock_monotonic_ms() };
+	struct checking checking = { .output = output, .started_ms = clock_monotonic_ms() };
 	struct validate_pod_options options = {
 		.namespace_name = cluster->namespace_name,
 		.set_name = json_string_at(set->json, "metadata.name"),
 		.set = set->result ? set->result : set->json,
 		.has_account = has_account(objects, set->json),
-		.deadline_ms = cmd_deadline_ms(context, POD_TIMEOUT_MS),
+		.deadline_ms = cluster_timeout_end(cluster, POD_TIMEOUT_MS),
 		.lease = lease_check_of(cluster),
 		.waiting = show_waiting,
 		.context = &checking,
 	};
-	_cleanup_(validation_release) struct validation validation = VALIDATION_INIT;
 	_cleanup_free_ char *path = NULL;
-	int status;
+	int status, interrupt_fd;
 
-	if (run->options->mode == DEPLOY_PREFLIGHT)
-		cmd_notify(context, "Checking the image %s in a temporary pod, which is deleted afterwards.",
-		           image_of(set));
+	if (run->mode == DEPLOY_PREFLIGHT)
+		progress_notify(&run->user.progress,
+		                "Checking the image %s in a temporary pod, which is deleted afterwards.",
+		                image_of(set));
 	checking.line = xasprintf("waiting for a pod that checks the image %s", image_of(set));
-	live_begin(&checking.live, cluster, context->messages, &context->messages_term);
-	status = validate_in_pod(cluster->client, &options, &path, &validation, err);
+	output->begin(output->context, cluster);
+	status = validate_in_pod(cluster->client, &options, &path, ret, err);
 	/* Interrupts are disabled here so that the pod is deleted even after Ctrl-C. */
-	loop_set_interrupt(kube_client_loop(cluster->client), -1);
+	interrupt_fd = loop_set_interrupt(kube_client_loop(cluster->client), -1);
 	validate_delete_pod(cluster->client, path, kube_deadline(cluster->client, REQUEST_OPTIONAL, CLOCK_NEVER));
-	loop_set_interrupt(kube_client_loop(cluster->client), context->interrupt_fd);
-	term_live_clear(&checking.live);
-	live_end(&checking.live, cluster);
+	loop_set_interrupt(kube_client_loop(cluster->client), interrupt_fd);
+	output->end(output->context, cluster, NULL);
 	free(checking.line);
-	if (status < 0 || conclude(run, set, &validation, err) < 0)
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------------ both */
+
+int deploy_ask_consul(const struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+                      bool in_pod, struct validation *ret, struct err *err)
+{
+	return in_pod ? ask_pod(run, objects, set, ret, err) : ask_server(run, set, ret, err);
+}
+
+static int validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+                    bool in_pod, struct err *err)
+{
+	_cleanup_(validation_release) struct validation validation = VALIDATION_INIT;
+
+	if (run->effects->validate(run, objects, set, in_pod, &validation, err) < 0 ||
+	    conclude(run, set, &validation, err) < 0)
 		return -1;
-	if (validation.outcome == VALIDATE_UNKNOWN) {
-		cmd_notify(context, "Warning: Consul could not validate the settings and the image in advance: %s",
-		           validation.words ? validation.words : "no reason was given");
+	if (in_pod && validation.outcome == VALIDATE_UNKNOWN) {
+		progress_notify(&run->user.progress,
+		                "Warning: Consul could not validate the settings and the image in advance: %s",
+		                validation.words ? validation.words : "no reason was given");
 		strv_take(&run->validated, key_of(set));
 	}
 	return 0;
 }
-
-/* ------------------------------------------------------------------------------------------------ both */
 
 int deploy_validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
                     const cJSON *live, bool in_pod, struct err *err)
@@ -199,23 +211,24 @@ int deploy_validate(struct deploy_run *run, const struct apply_list *objects, co
 	_cleanup_free_ char *key = key_of(set);
 	const char *waits_for = pull_secret_to_come(objects, set->json);
 
-	if (run->options->skip_preflight || run->options->rollback || !validate_is_needed(set->json, live) ||
+	if (run->request.unchecked || run->request.rollback || !validate_is_needed(set->json, live) ||
 	    strv_contains(&run->validated, key))
 		return 0;
 	if (!in_pod)
-		return set->live ? ask_server(run, set, err) : 0;
-	if (run->options->dry_run != CMD_DRY_RUN_NONE)
+		return set->live ? validate(run, objects, set, false, err) : 0;
+	if (run->apply_mode != APPLY_FOR_REAL)
 		strv_addf(&run->unchecked,
 		          "not checked, because a dry run starts no pod: whether the nodes can pull %s, and whether "
 		          "Consul in that image accepts the settings; use --preflight to check both",
 		          image_of(set));
 	else if (waits_for)
-		cmd_notify(run->context,
-		           "Warning: the image was not checked in advance, because pulling it requires %s, which does "
-		           "not exist yet",
-		           waits_for);
+		progress_notify(
+		    &run->user.progress,
+		    "Warning: the image was not checked in advance, because pulling it requires %s, which does "
+		    "not exist yet",
+		    waits_for);
 	else
-		return ask_pod(run, objects, set, err);
+		return validate(run, objects, set, true, err);
 	return 0;
 }
 

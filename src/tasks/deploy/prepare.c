@@ -1,25 +1,79 @@
 /* This file collects the input for deploy_plan. The servers are observed only if a stage may depend on them. */
-#include "tasks/deploy/execute.h"
+#include "tasks/deploy/prepare.h"
 
-#include "tasks/deploy/want/exposure.h"
-#include "consul/run/poller.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/run/reconcile.h"
+#include "tasks/deploy/read/cluster.h"
+#include "tasks/deploy/run/apply.h"
+#include "tasks/deploy/stages/access.h"
+#include "tasks/deploy/stages/certificate.h"
+#include "tasks/deploy/stages/schedule_plan.h"
+#include "tasks/deploy/want/exposure.h"
 
 #define INTERVAL_MS ((int64_t)1000)
 
-void deploy_round_release(struct deploy_round *round)
+static int read_cluster(const struct deploy_run *run, struct deploy_existing *ret, struct err *err)
 {
-	struct deploy_observed *observed = &round->observed;
+	const struct deploy_source source = run->effects->source(run);
 
-	deploy_plan_release(&round->plan);
-	deploy_wanted_release(&round->wanted);
-	deploy_existing_release(&observed->existing);
-	cluster_state_release(&observed->servers);
-	volumes_plan_release(&observed->volumes);
-	start_blockers_release(&observed->new_volumes);
-	err_release(&observed->new_volumes_err);
-	undo_storage_release(&observed->storage);
-	*round = (struct deploy_round){ 0 };
+	if (deploy_check_not_reverted(run, NULL, err) < 0)
+		return -1;
+	return deploy_read_cluster(&source, &run->request, ret, err);
+}
+
+int deploy_read_wanted(struct deploy_run *run, bool is_new, struct deploy_round *round, struct err *err)
+{
+	struct deploy_existing *existing = &round->observed.existing;
+
+	deploy_round_release(round);
+	if ((is_new ? deploy_assume_new(run->cluster->client, &run->request, deploy_deadline_ms(run), existing, err)
+	            : read_cluster(run, existing, err)) < 0 ||
+	    deploy_want(&run->request, existing, &round->wanted, err) < 0 ||
+	    deploy_warn_of_early_expiry(run, &round->wanted, err) < 0)
+		return -1;
+	return deploy_render_schedule(run, round, err);
+}
+
+/*
+ * If the cluster is live, tests the changes to its existing objects with a server-side dry run. Also plans the snapshot
+ * schedule and the declared clients, and looks for the storage of an undo copy.
+ */
+static int test_objects(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	struct deploy_objects *objects = &round->wanted.objects;
+	const bool may_send = run->mode != DEPLOY_PRINT && run->apply_mode != APPLY_ON_CLIENT;
+
+	if (deploy_warn_of_early_expiry(run, &round->wanted, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count)
+		if (may_send && round->observed.existing.state == DEPLOY_LIVE && object->live && !object->create_only &&
+		    deploy_test_object(run, objects, object, err) < 0)
+			return -1;
+	if (deploy_may_need_storage(&round->wanted, &round->observed.existing, &run->history) &&
+	    run->effects->find_storage(run, run->cluster, &round->observed.storage, err) < 0)
+		return -1;
+	if (deploy_plan_schedule(run, round, may_send, err) < 0)
+		return -1;
+	return deploy_plan_access(run, round, err);
+}
+
+/*
+ * Checks whether the PVC can be expanded. If the user lacks permission for the check, assumes that it can. The
+ * preflight checks report the missing permission.
+ */
+static int can_expand(struct deploy_run *run, const char *claim, const char *size, bool *ret_can, struct err *err)
+{
+	_cleanup_free_ char *user = NULL;
+
+	if (run->effects->expand(run, claim, size, true, ret_can, err) == 0)
+		return 0;
+	user = err->kind == ERR_FORBIDDEN ? permission_error_user(err) : NULL;
+	if (!user || (run->request.unchecked && run->mode != DEPLOY_DIFF))
+		return -1;
+	err_release(err);
+	run->is_predicted |= run->mode == DEPLOY_DIFF;
+	*ret_can = true;
+	return 0;
 }
 
 /*
@@ -50,7 +104,7 @@ static int take_former_claims(const struct deploy_request *request, struct deplo
 	return 0;
 }
 
-static int observe_volumes(const struct deploy_ops *ops, const struct deploy_request *request,
+static int observe_volumes(struct deploy_run *run, const struct deploy_request *request,
                            struct deploy_observed *observed, struct err *err)
 {
 	const struct deploy_existing *existing = &observed->existing;
@@ -73,7 +127,7 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	for (size_t i = 0; i < volumes->expanded.count;) {
 		bool can = true;
 
-		if (ops->can_expand(ops->context, volumes->expanded.items[i], observed->volume.size, &can, err) < 0)
+		if (can_expand(run, volumes->expanded.items[i], observed->volume.size, &can, err) < 0)
 			return -1;
 		if (can)
 			i++;
@@ -111,57 +165,56 @@ static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 	return wants;
 }
 
-static int observe_servers(const struct deploy_ops *ops, const struct deploy_history *history,
-                           struct deploy_round *round, struct err *err)
+static int observe_servers(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	const struct deploy_request *request = &round->wanted.request;
+	const struct deploy_history *history = &run->history;
 	struct deploy_observed *observed = &round->observed;
 	const bool changes_volumes = observed->existing.set && !request->only_renders &&
 	                             (request->given.storage_size || request->given.storage_class) &&
 	                             !deploy_has_started(history, STAGE_VOLUMES);
 	const unsigned wants = observed->existing.state == DEPLOY_LIVE ? wants_of(round, changes_volumes) : 0;
 
-	observed->has_servers = wants && ops->observe(ops->context, wants, &observed->servers, err) == 0;
+	run->cluster->records_damage = !deploy_only_shows(run);
+	observed->has_servers = wants && run->effects->observe(run, run->cluster, wants, &observed->servers, err) == 0;
 	if (wants && !observed->has_servers) {
 		if (!request->only_renders || request->via_versions || err->kind == ERR_INTERRUPTED)
 			return -1;
 		err_release(err);
 	}
-	if (changes_volumes && observe_volumes(ops, request, observed, err) < 0)
+	if (changes_volumes && observe_volumes(run, request, observed, err) < 0)
 		return -1;
 	/*
-	 * ops->inspect checks in advance whether new pods can start, and reads the registered services. It is skipped
+	 * The inspection checks in advance whether new pods can start, and reads the registered services. It is skipped
 	 * once this deploy has changed the cluster, because each stage checks its own steps before it performs them.
 	 */
 	if (request->only_renders || deploy_has_changed(history))
 		return 0;
-	return ops->inspect(ops->context, round, err);
+	return run->effects->inspect(run, round, err);
 }
 
-static int prepare(const struct deploy_ops *ops, const struct deploy_request *request,
-                   const struct deploy_history *history, struct deploy_round *round, struct err *err)
+static int prepare(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	struct deploy_existing *existing = &round->observed.existing;
 
 	deploy_round_release(round);
 	round->observed.servers = (struct cluster_state)CLUSTER_STATE_INIT;
-	if (ops->read(ops->context, request, existing, err) < 0)
+	if (read_cluster(run, existing, err) < 0)
 		return -1;
-	existing->gets_token_file =
-	    existing->state == DEPLOY_LIVE && !request->only_renders && !deploy_has_started(history, STAGE_TOKEN_FILE);
-	if (deploy_want(request, existing, &round->wanted, err) < 0 || ops->test(ops->context, round, err) < 0 ||
-	    observe_servers(ops, history, round, err) < 0)
+	existing->gets_token_file = existing->state == DEPLOY_LIVE && !run->request.only_renders &&
+	                            !deploy_has_started(&run->history, STAGE_TOKEN_FILE);
+	if (deploy_want(&run->request, existing, &round->wanted, err) < 0)
 		return -1;
-	return deploy_plan(&round->wanted, &round->observed, history, &round->plan, err);
+	if (test_objects(run, round, err) < 0 || observe_servers(run, round, err) < 0)
+		return -1;
+	return deploy_plan(&round->wanted, &round->observed, &run->history, &round->plan, err);
 }
 
-int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *request,
-                   const struct deploy_history *history, bool is_patient, struct deploy_round *round, struct err *err)
+int deploy_prepare(struct deploy_run *run, bool is_patient, struct deploy_round *round, struct err *err)
 {
-	struct poller poller =
-	    poller_on_ops(&ops->cluster, INTERVAL_MS, ops->cluster.now_ms(ops->cluster.context) + RECONCILE_GRACE_MS);
+	struct poller poller = deploy_poller(run, INTERVAL_MS, RECONCILE_GRACE_MS);
 
-	while (poller_next(&poller, err) && prepare(ops, request, history, round, err) == 0)
+	while (poller_next(&poller, err) && prepare(run, round, err) == 0)
 		if (!is_patient || round->plan.obstacle != OBSTACLE_TRANSIENT || poller_is_late(&poller))
 			return 0;
 	return -1;

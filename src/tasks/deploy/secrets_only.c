@@ -1,29 +1,22 @@
-/*
- * This file implements --secrets, which splits a cluster's objects into two parts. A GitOps tool syncs the objects that
- * depend only on the values file (--secrets=none). The plugin manages the objects that cannot be recreated from that
- * file (--secrets=only): keys, tokens, the published CA, the PVC with the snapshots, and the snapshots' series.
- */
-#include "access.h"
-#include "apply.h"
-#include "certificate.h"
-#include "clients.h"
-#include "tasks/backup/schedule/schedule.h"
+#include "tasks/deploy/secrets_only.h"
+
 #include "consul/definition/record_configmap.h"
-#include "tasks/deploy/want/open_access.h"
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
-#include "gossip_key.h"
 #include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
-#include "modes.h"
-#include "new_ca.h"
-#include "observe.h"
-#include "render.h"
-#include "schedule_stage.h"
-#include "servers.h"
-#include "cmd/common/live_progress.h"
 #include "tasks/backup/schedule/status.h"
+#include "tasks/deploy/prepare.h"
+#include "tasks/deploy/printed_objects.h"
+#include "tasks/deploy/run/apply.h"
+#include "tasks/deploy/stages/access.h"
+#include "tasks/deploy/stages/certificate.h"
+#include "tasks/deploy/stages/gossip_key.h"
+#include "tasks/deploy/stages/new_ca.h"
+#include "tasks/deploy/stages/schedule.h"
+#include "tasks/deploy/stages/servers.h"
+#include "tasks/deploy/want/open_access.h"
 
 /*
  * Adds annotations that keep GitOps tools from pruning the object. The user may have committed the object to Git as
@@ -74,9 +67,9 @@ static int find_servers(struct deploy_run *run, struct err *err)
 	ARRAY_FOR_EACH (server, state.servers, state.server_count)
 		if (server->has_pod && !str_equal(server->pod.phase, "Pending"))
 			run->request.awaits_keys = false;
-	if (deploy_only_shows(run->options))
+	if (deploy_only_shows(run))
 		return 0;
-	return connect_lock(run->context, run->cluster, "deploy --secrets=only", NULL, deploy_deadline_ms(run), err);
+	return deploy_lock(run, run->cluster, false, NULL, err);
 }
 
 static bool has_exposed_key(const struct deploy_round *round)
@@ -101,7 +94,7 @@ static int apply_keys(struct deploy_run *run, struct deploy_round *round, struct
 	objects->takes_over = claim && !claim->create_only && manifest_is_ours(claim->live);
 	if (deploy_distribute_ca(run, objects, err) < 0 || deploy_apply(run, objects, err) < 0)
 		return -1;
-	if (deploy_only_shows(run->options))
+	if (deploy_only_shows(run))
 		return 0;
 	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count)
 		if (protect(run, object, err) < 0)
@@ -128,10 +121,11 @@ static int adopt_state(const struct deploy_run *run, struct err *err)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	cmd_notify(run->context,
-	           "Warning: could not update the field manager of annotations that an earlier release of the plugin "
-	           "wrote, so Flux may remove them: %s",
-	           failure.message);
+	progress_notify(
+	    &run->user.progress,
+	    "Warning: could not update the field manager of annotations that an earlier release of the plugin "
+	    "wrote, so Flux may remove them: %s",
+	    failure.message);
 	return 0;
 }
 
@@ -141,14 +135,13 @@ static int adopt_state(const struct deploy_run *run, struct err *err)
  */
 static void notify_of_new_schedule(const struct deploy_run *run)
 {
-	const struct progress progress = plain_progress(run->context, run->cluster);
 	_cleanup_err_ struct err unread = ERR_INIT;
 	_cleanup_json_ cJSON *cron_job = NULL;
 
-	if (run->options->schedule.request.is_of_file &&
+	if (run->request.has_schedule &&
 	    schedule_read_last(run->cluster, deploy_deadline_ms(run), &cron_job, &unread) == 0 && cron_job &&
 	    !schedule_is_removed(cron_job) && !json_at(cron_job, "status.lastSuccessfulTime"))
-		schedule_notify_no_backup(run->cluster, &progress);
+		schedule_notify_no_backup(run->cluster, &run->user.progress);
 }
 
 static int replace_exposed_key(struct deploy_run *run, const struct deploy_round *round, struct err *err)
@@ -157,8 +150,9 @@ static int replace_exposed_key(struct deploy_run *run, const struct deploy_round
 		return 0;
 	if (manifest_acls_of(round->observed.existing.config) == MANIFEST_ACLS_DENY)
 		return deploy_replace_gossip_key(run, err);
-	cmd_notify(run->context, "After the sync has set the default ACL policy to \"deny\", run this command again to "
-	                         "rotate the gossip key, which anyone can read until then.");
+	progress_notify(&run->user.progress,
+	                "After the sync has set the default ACL policy to \"deny\", run this command again to "
+	                "rotate the gossip key, which anyone can read until then.");
 	return 0;
 }
 
@@ -169,8 +163,8 @@ static int apply_access(struct deploy_run *run, const struct deploy_round *round
 	if (has_acls || round->wanted.settings.acls == MANIFEST_ACLS_OFF)
 		return deploy_apply_access(run, round, err);
 	if (run->clients.exists)
-		cmd_notify(run->context,
-		           "After the sync has enabled ACLs, run this command again to set up the clients.");
+		progress_notify(&run->user.progress,
+		                "After the sync has enabled ACLs, run this command again to set up the clients.");
 	return 0;
 }
 
@@ -194,29 +188,21 @@ static int complete_setup(struct deploy_run *run, struct deploy_round *round, st
 	if (apply_access(run, round, err) < 0)
 		return -1;
 	notify_of_new_schedule(run);
-	deploy_print_addresses(run, round);
-	deploy_print_access_steps(run);
-	return deploy_print_ca_steps(run, err);
+	return 0;
 }
 
-int deploy_secrets_only(struct deploy_run *run, struct err *err)
+int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
 	bool exists;
 
-	if (find_servers(run, err) < 0 || apply_keys(run, &round, err) < 0 ||
-	    deploy_renew_certificate(run, &round, err) < 0)
+	if (find_servers(run, err) < 0 || apply_keys(run, round, err) < 0 ||
+	    deploy_renew_certificate(run, round, err) < 0)
 		return -1;
-	exists = round.observed.existing.state == DEPLOY_LIVE;
-	if (deploy_only_shows(run->options))
-		return exists && !run->request.awaits_keys ? apply_access(run, &round, err) : 0;
+	exists = round->observed.existing.state == DEPLOY_LIVE;
+	if (deploy_only_shows(run))
+		return exists && !run->request.awaits_keys ? apply_access(run, round, err) : 0;
 	if (deploy_renew_license(run, err) < 0 || (exists && adopt_state(run, err) < 0))
 		return -1;
-	cluster_unlock(run->cluster);
-	if (exists && run->options->wait)
-		return complete_setup(run, &round, err);
-	cmd_notify(run->context,
-	           "After the sync, run this command again%s to wait for the servers and complete their setup.",
-	           run->options->wait ? "" : " without --wait=false");
-	return deploy_print_ca_steps(run, err);
+	deploy_unlock(run);
+	return exists && run->waits ? complete_setup(run, round, err) : 0;
 }

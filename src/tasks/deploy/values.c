@@ -1,19 +1,15 @@
-/* This file implements --show-values, which prints the values of a cluster as a file for --values. */
-#include "tasks/clients/declared.h"
+#include "tasks/deploy/values.h"
+
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
-#include "modes.h"
+#include "tasks/clients/declared.h"
 #include "util/format.h"
-#include "util/yaml.h"
 
-/*
- * Adds the values stored on the StatefulSet to the JSON object `file`, after its existing keys, and prints the result
- * as YAML.
- */
-static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err *err)
+/* Adds the values stored on the StatefulSet to the JSON object `file`, after its existing keys. */
+static int add_stored(const cJSON *set, cJSON *file, struct err *err)
 {
 	_cleanup_json_ cJSON *values = NULL, *server = NULL, *config = NULL;
-	_cleanup_free_ char *text = NULL;
 
 	if (values_stored(json_at(set, "metadata.annotations"), &values, err) < 0 ||
 	    manifest_configuration(json_at(set, "spec.template"), &server, &config, err) < 0)
@@ -24,8 +20,6 @@ static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err 
 	json_set(values, "config", config && (config->child || cJSON_IsString(config)) ? TAKE(config) : NULL);
 	while (values->child)
 		cJSON_AddItemToArray(file, cJSON_DetachItemViaPointer(values, values->child));
-	text = yaml_text(file);
-	fputs(text, output);
 	return 0;
 }
 
@@ -52,8 +46,8 @@ static int add_options(struct deploy_run *run, cJSON *file, struct err *err)
 			json_set(file, "tls", NULL);
 		if (paused.goal.denies)
 			json_set(file, "aclDefaultPolicy", NULL);
-		cmd_notify(run->context, "Warning: these values omit %s, because that change is paused",
-		           unfinished_pause_subject(&paused));
+		progress_notify(&run->user.progress, "Warning: these values omit %s, because that change is paused",
+		                unfinished_pause_subject(&paused));
 	}
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &schedule, err) < 0)
 		return -1;
@@ -72,7 +66,7 @@ static int add_clients(const struct deploy_run *run, cJSON *file, struct err *er
 	}
 	if (err->kind != ERR_FORBIDDEN)
 		return -1;
-	cmd_notify(run->context, "Warning: these values omit any declared clients: %s", err->message);
+	progress_notify(&run->user.progress, "Warning: these values omit any declared clients: %s", err->message);
 	err_release(err);
 	return 0;
 }
@@ -92,7 +86,7 @@ static int refuse_foreign(const struct deploy_run *run, const cJSON *set, struct
 	return printed_hint(err, target, "to show the values of its Helm release: helm get values %s {helm}", release);
 }
 
-int deploy_show_values(struct deploy_run *run, struct err *err)
+int deploy_read_values(struct deploy_run *run, bool with_options, cJSON **ret_file, struct err *err)
 {
 	const char *name = run->request.name;
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, name);
@@ -102,11 +96,12 @@ int deploy_show_values(struct deploy_run *run, struct err *err)
 		return -1;
 	if (!manifest_is_ours(set))
 		return refuse_foreign(run, set, err);
-	if (run->options->show_values == DEPLOY_SHOW_ALL && add_options(run, file, err) < 0)
+	if (with_options && add_options(run, file, err) < 0)
 		return -1;
 	if (add_clients(run, file, err) < 0)
 		return -1;
-	if (print_values(set, file, run->context->output, err) < 0)
+	if (add_stored(set, file, err) < 0)
 		return err_wrap(err, "statefulset.apps/%s", name);
+	*ret_file = TAKE(file);
 	return 0;
 }

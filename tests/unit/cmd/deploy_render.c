@@ -15,10 +15,10 @@ static char *print(struct fixture *fixture, enum deploy_output format)
 	size_t length = 0;
 	const struct cmd_context context = { .output = open_memstream(&text, &length) };
 	const struct deploy_options options = { .output = format };
-	struct deploy_run run = { .context = &context, .options = &options };
+	struct deploy_screen screen = { .context = &context, .options = &options };
 
 	cr_assert_eq(fixture_plan(fixture, &usual), 0, "%s", fixture->err.message);
-	cr_assert_eq(deploy_print_objects(&run, &fixture->stage->objects, &fixture->err), 0);
+	cr_assert_eq(deploy_print_objects(&screen, &fixture->stage->objects, &fixture->err), 0);
 	cr_assert_eq(fclose(context.output), 0);
 	return text;
 }

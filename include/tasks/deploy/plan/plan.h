@@ -185,7 +185,7 @@ struct deploy_plan {
 struct deploy_observed {
 	struct deploy_existing existing;
 	bool has_servers;             /* Whether the servers were observed. They are observed only if a stage may need them. */
-	/* Whether `servers` also contains the results of the `inspect` callback (tasks/deploy/execute.h). */
+	/* Whether `servers` also contains the results of the effect `inspect` (tasks/deploy/run/effects.h). */
 	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
 	struct undo_storage storage;  /* Read only if deploy_may_need_storage returns true. */

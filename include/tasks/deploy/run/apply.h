@@ -1,8 +1,8 @@
-/* This module sends objects to the API server, and prints the result for each object. */
-#ifndef CMD_DEPLOY_APPLY_H
-#define CMD_DEPLOY_APPLY_H
+/* tasks/deploy/run/apply.h - applies the objects of a deploy, and notices if another tool reverts them. */
+#ifndef TASKS_DEPLOY_RUN_APPLY_H
+#define TASKS_DEPLOY_RUN_APPLY_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects, enum apply_mode mode);
 
@@ -14,8 +14,8 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Deletes objects->removed and applies objects->applied. With --dry-run, nothing is changed. Prints the result for each
- * object, unless -o is set. After a real apply, the caller must call deploy_record.
+ * Deletes objects->removed and applies objects->applied. With --dry-run, nothing is changed. Reports the result for
+ * each object. After a real apply, the caller must call deploy_record.
  */
 int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
@@ -24,6 +24,9 @@ int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct 
  * causes a warning, unless is_required is true or the run was interrupted.
  */
 int deploy_record(struct deploy_run *run, bool is_required, struct err *err) __attribute__((warn_unused_result));
+
+/* Calls deploy_record at the end of a stage, and then prints the warnings about skipped checks. */
+int deploy_record_stage(struct deploy_run *run, bool is_required, struct err *err) __attribute__((warn_unused_result));
 
 /* Writes the license from --license-file into the license Secret, if that Secret already exists. */
 int deploy_renew_license(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
@@ -37,7 +40,7 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *ob
  */
 int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err) __attribute__((warn_unused_result));
 
-/* Prints the line of a dry run for an object that is not sent again. */
-void deploy_print_predicted(struct deploy_run *run, const struct apply_object *object);
+/* Sends DEPLOY_EVENT_OBJECT. */
+void deploy_show_object(const struct deploy_run *run, const char *resource, enum apply_change change);
 
 #endif

@@ -1,6 +1,6 @@
-/* tasks/deploy/progress.h - computes the rollout progress of the servers during a deploy. */
-#ifndef TASKS_DEPLOY_PROGRESS_H
-#define TASKS_DEPLOY_PROGRESS_H
+/* tasks/deploy/run/progress.h - computes the rollout progress of the servers during a deploy. */
+#ifndef TASKS_DEPLOY_RUN_PROGRESS_H
+#define TASKS_DEPLOY_RUN_PROGRESS_H
 
 #include "consul/health/assess.h"
 #include "kube/rest/client.h"

@@ -1,55 +1,102 @@
-/* This module holds the state that one run of `deploy`, `diff` or `upgrade` keeps from one plan to the next. */
-#ifndef CMD_DEPLOY_RUN_H
-#define CMD_DEPLOY_RUN_H
+/*
+ * tasks/deploy/run/run.h - holds the state that one run of `deploy`, `diff` or `upgrade` keeps from one plan to the
+ * next.
+ */
+#ifndef TASKS_DEPLOY_RUN_RUN_H
+#define TASKS_DEPLOY_RUN_RUN_H
 
-#include "cmd/common/connect.h"
-#include "cmd/deploy.h"
-#include "tasks/deploy/execute.h"
 #include "consul/model/tokens/declaration.h"
+#include "consul/run/poller.h"
+#include "tasks/backup/schedule/schedule.h"
+#include "tasks/deploy/run/effects.h"
+#include "tasks/deploy/run/user.h"
 #include "util/clock.h"
 
 /* This is the timeout for a stage, such as replacing or scaling servers, unless --timeout is set. */
 #define DEPLOY_ROLL_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 
-struct deploy_run {
-	const struct cmd_context *context;
-	const struct deploy_options *options;
-	struct consul_cluster *cluster;
-	struct deploy_request request;
-	struct apply_list files; /* The objects from -f. */
-	struct strv sets;        /* The StatefulSets of Consul servers that the run applies. */
-	struct owner owner;      /* The tool that manages the StatefulSet, if the command must warn about it. */
-	struct deploy_history history;
-	struct declaration clients; /* What the values file declares. */
-	struct strv access_steps;   /* What the user must do for those clients. */
-	int exit_code;
+/* Lists the values of --secrets. */
+enum deploy_secrets_part {
+	DEPLOY_SECRETS_ALL,
+	DEPLOY_SECRETS_NONE,
+	DEPLOY_SECRETS_ONLY,
+	DEPLOY_SECRETS_OMITTED, /* The default of -o yaml and -o json. Unlike "none", it reads the cluster. */
+};
 
-	struct strv said;      /* The keys that identify already printed messages; see deploy_is_news. */
-	struct strv validated; /* Images and settings that Consul accepted, or whose validation could not run. */
-	struct strv unchecked; /* Warnings about skipped checks that are not among the plan's warnings. */
-	struct strv written;   /* The objects that any stage writes. They are never reported as unchanged. */
-	struct strv saved_sets; /* The StatefulSets whose data the run has saved, to a file or as an undo copy. */
-	struct strv client_steps; /* From the last plan that has observed the clients. */
-	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
-	size_t created, unchanged; /* The counts of objects for the next summary line on a terminal. */
+/* Selects what a run does. Only DEPLOY_APPLY changes servers. */
+enum deploy_mode {
+	DEPLOY_APPLY,
+	DEPLOY_PREFLIGHT,
+	DEPLOY_DIFF,
+	DEPLOY_PRINT, /* Print the objects (-o). */
+	DEPLOY_SHOW_VALUES,
+	DEPLOY_SCHEMA,
+};
+
+/*
+ * A round holds one observation of the cluster and the plan computed from it. The struct must be zero-initialized, and
+ * must not be moved.
+ */
+struct deploy_round {
+	struct deploy_observed observed;
+	struct deploy_wanted wanted;
+	struct deploy_plan plan;
+};
+
+void deploy_round_release(struct deploy_round *round);
+
+struct deploy_run {
+	/* The caller sets the members of this group, and initializes the others to zero. */
+	struct consul_cluster *cluster; /* Borrowed. It has no client if the run only renders the objects offline. */
+	struct deploy_request request;
+	enum deploy_mode mode;
+	enum apply_mode apply_mode; /* --dry-run */
+	enum deploy_secrets_part secrets;
+	bool waits;                       /* --wait */
+	const char *label;                /* For example "upgrade". Other users see it in the Lease. */
+	struct strv paths;                /* The arguments of -f. Borrowed. */
+	struct schedule_request schedule; /* The schedule in the values file, if request.has_schedule is set. */
+	bool removes_schedule;
+	struct declaration clients; /* What the values file declares. */
+	struct deploy_user user;
+	const struct deploy_effects *effects;
+	void *world;            /* For the effects. */
+	struct cluster_ops ops; /* The clock and the Lease check of the run's polling loops. */
+
+	/* These members are results. */
+	enum verdict verdict;     /* The worst verdict of the last wait for the servers. */
+	struct strv access_steps; /* What the user must do for the declared clients. */
+	struct strv unchecked;    /* Warnings about skipped checks that are not among the plan's warnings. */
 	bool is_predicted;        /* Part of the diff was predicted locally, because RBAC forbade a dry run. */
-	bool has_applied;         /* Whether objects were applied. Later applies do not list unchanged objects. */
-	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
-	bool replaces_pods; /* The current stage changes the pod template. */
+
+	struct deploy_history history;
+	struct apply_list files;    /* The objects from -f. */
+	struct strv sets;           /* The StatefulSets of Consul servers that the run applies. */
+	struct strv said;           /* The keys that identify already printed messages; see deploy_is_news. */
+	struct strv validated;      /* Images and settings that Consul accepted, or whose validation could not run. */
+	struct strv saved_sets;     /* The StatefulSets whose data the run has saved, to a file or as an undo copy. */
+	bool has_applied;           /* The run has applied its objects at least once. */
+	bool is_staged;             /* The run has started the first of several stages that change the cluster. */
 	bool has_irreversible_step; /* The run has saved a copy, and a change of the minor version has yet to start. */
-	bool sets_last_image;       /* The current stage applies the requested image, and not an intermediate one. */
-	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
-	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
-	/* The CA in the ConfigMap NAME-ca had expired, or its key was not the servers' CA key. */
-	bool has_new_ca;
-	/* Whether applying the snapshot schedule overwrites changes by other users or tools. */
-	bool overwrites_schedule;
-	char *asked_secret;       /* If this run created a cert-manager Certificate, the name of its Secret. */
+	bool has_tried_lock;        /* The run has tried to take the Lease. An optional Lease is tried only once. */
+	bool has_renewed;           /* The run has renewed the server certificate, or made the servers load it. */
+	bool has_new_ca;            /* The CA in the ConfigMap NAME-ca had expired, or did not have the servers' CA key. */
+	bool overwrites_schedule;   /* Applying the snapshot schedule overwrites changes by other users or tools. */
+	char *asked_secret;         /* If this run created a cert-manager Certificate, the name of its Secret. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */
 	cJSON *sent_set;       /* The API server's response to the last apply of the StatefulSet, or NULL. */
 	int64_t sent_replicas; /* The number of replicas that the run has set, or 0 if it has not scaled. */
 };
+
+void deploy_run_release(struct deploy_run *run);
+
+/* Returns whether the run changes nothing. */
+bool deploy_only_shows(const struct deploy_run *run);
+
+/* ------------------------------------------------------------------------------------------------------ the user */
+
+void deploy_show(const struct deploy_run *run, struct deploy_event event);
 
 /*
  * Returns true only on the first call with this key. A run computes its plan repeatedly, and each plan produces the
@@ -60,7 +107,19 @@ bool deploy_is_news(struct deploy_run *run, const char *key);
 /* Prints each line as a warning, unless the run has already printed it. */
 void deploy_warn(struct deploy_run *run, const struct strv *lines);
 
-bool deploy_only_shows(const struct deploy_options *options);
+/*
+ * Lists the user's settings that the deploy would remove or overwrite. Prints the whole list again whenever it contains
+ * an entry that has not been printed before.
+ */
+void deploy_warn_of_losses(struct deploy_run *run, const struct strv *losses);
+
+/*
+ * Returns the arguments of the command that resumes the run, as a new string, without the option `omitted`, which may be
+ * NULL. If the run has saved a file and a step that cannot be reversed remains, the command names a new file.
+ */
+char *deploy_resume_arguments(const struct deploy_run *run, const char *omitted) __attribute__((warn_unused_result));
+
+/* --------------------------------------------------------------------------------------------------- the cluster */
 
 /* Returns the cluster handle for set_name, which is one of the StatefulSets in run->sets. */
 struct consul_cluster *deploy_cluster(const struct deploy_run *run, const char *set_name);
@@ -75,14 +134,18 @@ int deploy_observe(const struct deploy_run *run, const char *set_name, struct cl
  */
 int64_t deploy_deadline_ms(const struct deploy_run *run);
 
-/* Takes the Lease. If is_optional is true, a missing permission only causes a warning. */
-int deploy_lock(const struct deploy_run *run, struct consul_cluster *cluster, bool is_optional, struct err *err)
-	__attribute__((warn_unused_result));
+/* Returns a poller that uses the run's clock, checks its Lease, and ends after timeout_ms. */
+struct poller deploy_poller(const struct deploy_run *run, int64_t interval_ms, int64_t timeout_ms);
 
 /*
- * Returns the arguments of the command that resumes the run, as a new string, without the option `omitted`, which may be
- * NULL. If the run has saved a file and a step that cannot be reversed remains, the command names a new file.
+ * Takes the Lease. If is_optional is true, a missing permission only causes a warning. Unless ret_is_new is NULL, it
+ * says whether the run did not already have the Lease.
  */
-char *deploy_resume_arguments(const struct deploy_run *run, const char *omitted) __attribute__((warn_unused_result));
+int deploy_lock(const struct deploy_run *run, struct consul_cluster *cluster, bool is_optional, bool *ret_is_new,
+		struct err *err) __attribute__((warn_unused_result));
+
+/* These functions check and release the Lease of run->cluster. */
+int deploy_check_lease(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
+void deploy_unlock(const struct deploy_run *run);
 
 #endif

@@ -1,11 +1,15 @@
-/*
- * This module handles a deploy that changes the Consul version. It prints the messages about the upgrade, and saves a
- * snapshot of Consul's data.
- */
-#ifndef CMD_DEPLOY_UPGRADE_H
-#define CMD_DEPLOY_UPGRADE_H
+/* tasks/deploy/run/upgrade_hints.h - tells the user how to reach another Consul version. Sends no requests. */
+#ifndef TASKS_DEPLOY_RUN_UPGRADE_HINTS_H
+#define TASKS_DEPLOY_RUN_UPGRADE_HINTS_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
+
+/*
+ * Returns lines of advice for reaching upgrade->image: the command for the next step and the command that runs all
+ * steps. If there is no upgrade path, returns upgrade->advice and the command with --force instead. The caller frees
+ * the result.
+ */
+char *deploy_next_versions(const struct deploy_run *run, const struct upgrade *upgrade) __attribute__((warn_unused_result));
 
 /* Adds a hint to err with the commands that the user can run after the upgrade was refused. Returns -1. */
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err);
@@ -15,10 +19,5 @@ void deploy_warn_of_image(const struct deploy_run *run, const struct upgrade *up
 
 /* Prints the remaining versions of the upgrade if --via-versions is set. */
 void deploy_print_upgrade_path(const struct deploy_run *run, const struct upgrade *upgrade);
-
-/* Saves the file of --snapshot or the undo copy, and says how to use it. Fails if `undo` is UNDO_IMPOSSIBLE. */
-int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const struct deploy_undo *undo,
-			 const struct undo_storage *storage, struct err *err)
-	__attribute__((warn_unused_result));
 
 #endif

@@ -1,6 +1,6 @@
-/* tasks/deploy/wait.h - the second half of `deploy`, which waits until all servers are voters. The function blocks. */
-#ifndef TASKS_DEPLOY_WAIT_H
-#define TASKS_DEPLOY_WAIT_H
+/* tasks/deploy/run/wait.h - waits until all servers are voters. The function blocks. */
+#ifndef TASKS_DEPLOY_RUN_WAIT_H
+#define TASKS_DEPLOY_RUN_WAIT_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,10 +21,15 @@ struct deploy_wait_options {
 	enum finding_id omitted; /* A finding to omit from the health report, because deploy reports it separately. */
 };
 
+/* Displays a wait, between the calls of `begin` and `end`. */
 struct deploy_wait_output {
+	void (*begin)(void *context, const struct consul_cluster *cluster);
 	void (*show)(void *context, const char *block, const char *summary); /* Replaces the displayed progress. */
 	void (*log)(void *context, const char *line);
-	void (*finished)(void *context, const struct cluster_state *state, const struct assessment *assessment);
+	void (*finished)(void *context, const struct cluster_state *state, const struct assessment *assessment,
+			 enum finding_id omitted);
+	/* `failure` is the reason why the servers did not become ready, or NULL. */
+	void (*end)(void *context, struct consul_cluster *cluster, const struct err *failure);
 	void *context;
 };
 
@@ -37,6 +42,7 @@ struct deploy_wait_output {
  * user has no permission to delete pods, the function prints the command instead.
  */
 int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options *options,
-		const struct deploy_wait_output *output, struct err *err) __attribute__((warn_unused_result));
+		const struct deploy_wait_output *output, enum verdict *ret_verdict, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

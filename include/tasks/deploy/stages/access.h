@@ -1,8 +1,8 @@
-/* access.h - shows and applies the clients that the values file declares (tasks/clients/declared.h). */
-#ifndef CMD_DEPLOY_ACCESS_H
-#define CMD_DEPLOY_ACCESS_H
+/* tasks/deploy/stages/access.h - plans and applies the clients that the values file declares (STAGE_ACCESS). */
+#ifndef TASKS_DEPLOY_STAGES_ACCESS_H
+#define TASKS_DEPLOY_STAGES_ACCESS_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /* Fills round->wanted.access, unless the run is an upgrade, a rollback or a render. */
 int deploy_plan_access(struct deploy_run *run, struct deploy_round *round, struct err *err)
@@ -14,13 +14,5 @@ int deploy_plan_access(struct deploy_run *run, struct deploy_round *round, struc
  */
 int deploy_apply_access(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 	__attribute__((warn_unused_result));
-
-#define DEPLOY_ACCESS_TITLE "Access:"
-
-/* Prints the lines of a plan as messages, unless the run has already printed exactly these lines. */
-void deploy_print_access(struct deploy_run *run, const struct strv *lines);
-
-/* Prints what the user must do after deploy_apply_access. */
-void deploy_print_access_steps(const struct deploy_run *run);
 
 #endif

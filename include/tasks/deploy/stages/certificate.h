@@ -1,11 +1,11 @@
 /*
- * This module handles certificates during a deploy. It updates the DNS names in them, renews them, and waits for an
- * external issuer.
+ * tasks/deploy/stages/certificate.h - waits for an external issuer, updates the DNS names in the certificates, and
+ * renews them (STAGE_ISSUER, STAGE_CERTIFICATE and STAGE_RENEWAL).
  */
-#ifndef CMD_DEPLOY_CERTIFICATE_H
-#define CMD_DEPLOY_CERTIFICATE_H
+#ifndef TASKS_DEPLOY_STAGES_CERTIFICATE_H
+#define TASKS_DEPLOY_STAGES_CERTIFICATE_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * Adds a warning to `wanted` if the CA will expire before the external issuer is due to renew the server certificate.
@@ -41,8 +41,5 @@ int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *want
  * names in the certificate is always an error.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
-
-/* Prints the "renewal" line, unless the certificates need nothing before the CA is replaced. */
-void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal);
 
 #endif

@@ -1,8 +1,11 @@
-/* This module replaces a gossip key that anyone could read before the default ACL policy became "deny". */
-#ifndef CMD_DEPLOY_GOSSIP_KEY_H
-#define CMD_DEPLOY_GOSSIP_KEY_H
+/*
+ * tasks/deploy/stages/gossip_key.h - replaces a gossip key that anyone could read before the default ACL policy became
+ * "deny" (STAGE_GOSSIP_KEY).
+ */
+#ifndef TASKS_DEPLOY_STAGES_GOSSIP_KEY_H
+#define TASKS_DEPLOY_STAGES_GOSSIP_KEY_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * Takes the Lease, and rotates the key. If the rotation is refused or fails, prints a warning with the command to run,

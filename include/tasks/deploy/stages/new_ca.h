@@ -1,8 +1,10 @@
-/* This module updates the clients during `deploy` after an external issuer has changed or renewed the servers' CA. */
-#ifndef CMD_DEPLOY_NEW_CA_H
-#define CMD_DEPLOY_NEW_CA_H
+/*
+ * tasks/deploy/stages/new_ca.h - updates the clients after an external issuer has changed or renewed the servers' CA.
+ */
+#ifndef TASKS_DEPLOY_STAGES_NEW_CA_H
+#define TASKS_DEPLOY_STAGES_NEW_CA_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * If applying `objects` would change the CA in the ConfigMap NAME-ca, copies the new CA to the Secrets created by
@@ -13,9 +15,10 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 	__attribute__((warn_unused_result));
 
 /*
- * Prints the steps that the user must still take if this run has distributed a CA that has a new key or replaces an
+ * Lists the steps that the user must still take if this run has distributed a CA that has a new key or replaces an
  * expired CA. Fails only when interrupted.
  */
-int deploy_print_ca_steps(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
+int deploy_find_ca_steps(const struct deploy_run *run, struct strv *steps, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

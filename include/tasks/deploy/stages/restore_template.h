@@ -1,6 +1,6 @@
-/* tasks/deploy/restore_template.h - makes a pod template match an earlier ControllerRevision exactly. */
-#ifndef TASKS_DEPLOY_RESTORE_TEMPLATE_H
-#define TASKS_DEPLOY_RESTORE_TEMPLATE_H
+/* tasks/deploy/stages/restore_template.h - makes a pod template match an earlier ControllerRevision exactly. */
+#ifndef TASKS_DEPLOY_STAGES_RESTORE_TEMPLATE_H
+#define TASKS_DEPLOY_STAGES_RESTORE_TEMPLATE_H
 
 #include "kube/apply/apply.h"
 

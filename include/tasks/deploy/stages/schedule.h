@@ -1,8 +1,8 @@
-/* This module writes the snapshot schedule at the end of a deploy. */
-#ifndef CMD_DEPLOY_SCHEDULE_STAGE_H
-#define CMD_DEPLOY_SCHEDULE_STAGE_H
+/* tasks/deploy/stages/schedule.h - writes the snapshot schedule at the end of a deploy (STAGE_SCHEDULE). */
+#ifndef TASKS_DEPLOY_STAGES_SCHEDULE_H
+#define TASKS_DEPLOY_STAGES_SCHEDULE_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * Performs STAGE_SCHEDULE. Afterward, round->wanted.schedule has the schedule's objects, or is empty if there is no

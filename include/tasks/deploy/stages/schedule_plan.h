@@ -1,8 +1,8 @@
-/* This module plans the snapshot schedule of a deploy. schedule_stage.h writes it. */
-#ifndef CMD_DEPLOY_SCHEDULE_H
-#define CMD_DEPLOY_SCHEDULE_H
+/* tasks/deploy/stages/schedule_plan.h - plans the snapshot schedule of a deploy. schedule.h writes it. */
+#ifndef TASKS_DEPLOY_STAGES_SCHEDULE_PLAN_H
+#define TASKS_DEPLOY_STAGES_SCHEDULE_PLAN_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * Renders the objects of the snapshot schedule into round->wanted.schedule. If deploy assumes a new cluster (see

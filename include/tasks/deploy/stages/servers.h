@@ -1,12 +1,20 @@
-/* This module waits for the servers during a deploy, and sets up their ACLs. */
-#ifndef CMD_DEPLOY_SERVERS_H
-#define CMD_DEPLOY_SERVERS_H
+/*
+ * tasks/deploy/stages/servers.h - scales the servers, waits for them, and sets up their ACLs (STAGE_SCALE, STAGE_WAIT
+ * and the stages for tokens).
+ */
+#ifndef TASKS_DEPLOY_STAGES_SERVERS_H
+#define TASKS_DEPLOY_STAGES_SERVERS_H
 
-#include "cmd/common/await_servers.h"
-#include "run.h"
+#include "tasks/deploy/run/run.h"
+
+/* Changes the servers until they reach the goal, without asking again. A dry run only shows the steps. */
+int deploy_pursue(struct deploy_run *run, const struct goal *goal, struct err *err) __attribute__((warn_unused_result));
+
+int deploy_scale(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
- * Waits until the servers of run->sets are voters, prints their health, and sets run->exit_code. If options.acls is
+ * Waits until the servers of run->sets are voters, reports their health, and sets run->verdict. If options.acls is
  * true, also sets up the ACLs. Pass has_next if another step follows. The function then fails if a cluster has no
  * quorum, so that the next step does not start.
  */
@@ -19,8 +27,12 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
  */
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls);
 
-/* Prints the commands with which the user can wait for the servers after --wait=false. */
-void deploy_print_wait_commands(const struct deploy_run *run);
+/* Calls deploy_await_servers for a stage. The final wait releases the Lease first, and also waits for the agents. */
+int deploy_await_stage(struct deploy_run *run, const struct deploy_round *round, const struct deploy_stage *stage,
+		       struct err *err) __attribute__((warn_unused_result));
+
+/* Adds the key MANIFEST_AGENT_FILE_1_11 to an ACL Secret that an earlier release created. */
+int deploy_add_token_file(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* Creates the servers' ACL tokens if they do not exist in Consul. Retries for up to a minute. */
 int deploy_create_tokens(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));

@@ -45,7 +45,7 @@ struct deploy_renewal {
 	bool extension_needs_key;    /* A certificate would get a longer lifetime if the CA's key were passed. */
 	int64_t days;                /* The wanted lifetime (consul/model/tls/lifetime.h). */
 	bool authority_ends;         /* The CA expires soon. */
-	bool has_failed;             /* The renewal failed. src/cmd/deploy/certificate.c sets this member after the attempt. */
+	bool has_failed;             /* The renewal failed. STAGE_RENEWAL sets this member. */
 	struct lifetime_end first;   /* The earliest expiry of a certificate that deploy renews. */
 	/* When the certificate in the servers' Secret expires, even if another tool renews it. */
 	int64_t stored_ends_s;

@@ -1,13 +1,11 @@
-#include "apply.h"
+#include "tasks/deploy/run/apply.h"
 
 #include "consul/definition/record_configmap.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/errors/permission_error.h"
 #include "consul/model/owners/owner_advice.h"
-#include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
-#include "util/format.h"
 
 /* Without --timeout, the deadline is extended so that the apply of each object gets at least this much time. */
 #define OBJECT_MS ((int64_t)60 * 1000)
@@ -17,7 +15,7 @@ struct apply_options deploy_apply_options(const struct deploy_run *run, const st
 {
 	return (struct apply_options){
 		.mode = mode,
-		.force_conflicts = run->options->force_conflicts || objects->takes_over,
+		.force_conflicts = run->request.overwrites || objects->takes_over,
 		.deadline_ms = deploy_deadline_ms(run),
 	};
 }
@@ -28,10 +26,10 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 	const struct apply_options options = deploy_apply_options(run, objects, APPLY_ON_SERVER);
 	_cleanup_free_ char *user = NULL;
 
-	if (apply_send(run->cluster->client, object, &options, err) == 0)
+	if (run->effects->apply(run, object, &options, err) == 0)
 		return 0;
 	user = err->kind == ERR_FORBIDDEN ? permission_error_user(err) : NULL;
-	if (!user || run->options->mode != DEPLOY_DIFF)
+	if (!user || run->mode != DEPLOY_DIFF)
 		return -1;
 	err_release(err);
 	run->is_predicted = true;
@@ -40,59 +38,17 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 	return 0;
 }
 
-/* ----------------------------------------------------------------------------------------------- printing */
-
-/*
- * Prints one line that says how the object was changed. If the output is a terminal and this is not a dry run, created
- * and unchanged objects are only counted, and print_numbers prints the totals later.
- *
- * Does nothing with -o. An unchanged object is skipped if the run has already applied its objects, or if it is listed
- * in run->written.
- */
-static void print_change(struct deploy_run *run, const char *resource, enum apply_change change)
-{
-	static const char *const words[] = {
-		[CMD_DRY_RUN_NONE] = "", [CMD_DRY_RUN_CLIENT] = " (dry run)", [CMD_DRY_RUN_SERVER] = " (server dry run)"
-	};
-	const struct cmd_context *context = run->context;
-	const enum cmd_dry_run dry_run = run->options->dry_run;
-	_cleanup_free_ char *shown = str_visible(resource, 0);
-
-	if (run->options->mode == DEPLOY_PRINT ||
-	    (change == APPLY_UNCHANGED && (run->has_applied || strv_contains(&run->written, resource))))
-		return;
-	if (context->output_term.is_tty && dry_run == CMD_DRY_RUN_NONE && change != APPLY_CONFIGURED)
-		++*(change == APPLY_CREATED ? &run->created : &run->unchanged);
-	else
-		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(change), words[dry_run]);
-}
-
-void deploy_print_predicted(struct deploy_run *run, const struct apply_object *object)
-{
-	if (!deploy_object_changes(object))
-		print_change(run, object->resource, APPLY_UNCHANGED);
-	else
-		print_change(run, object->resource, object->live ? APPLY_CONFIGURED : APPLY_CREATED);
-}
-
-static void print_numbers(struct deploy_run *run)
-{
-	FILE *output = run->context->output;
-
-	if (run->created > 0)
-		fprintf(output, "%zu object%s created\n", run->created, PLURAL(run->created));
-	if (run->unchanged > 0)
-		fprintf(output, "%zu object%s unchanged\n", run->unchanged, PLURAL(run->unchanged));
-	fflush(output);
-	run->created = run->unchanged = 0;
-}
-
 /* ------------------------------------------------------------------------------------------------ writing */
+
+void deploy_show_object(const struct deploy_run *run, const char *resource, enum apply_change change)
+{
+	deploy_show(run, (struct deploy_event){ .kind = DEPLOY_EVENT_OBJECT, .resource = resource, .change = change });
+}
 
 static int check_locks(const struct deploy_run *run, struct err *err)
 {
 	for (size_t i = 0; i < run->sets.count; i++)
-		if (cluster_check_lease(deploy_cluster(run, run->sets.items[i]), err) < 0)
+		if (run->effects->check_lease(run, deploy_cluster(run, run->sets.items[i]), err) < 0)
 			return -1;
 	return 0;
 }
@@ -104,24 +60,32 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 		_cleanup_free_ char *resource = xasprintf("configmap/%s" RECORD_SUFFIX, name);
 		enum apply_change change = APPLY_NOT_DONE;
 
-		if (cluster_check_lease(deploy_cluster(run, name), err) == 0 &&
-		    record_save(run->cluster->client, run->cluster->namespace_name, name, deploy_deadline_ms(run),
-		                &change, err) == 0) {
+		if (run->effects->check_lease(run, deploy_cluster(run, name), err) == 0 &&
+		    run->effects->record(run, name, &change, err) == 0) {
 			if (change != APPLY_NOT_DONE && deploy_is_news(run, resource))
-				print_change(run, resource, change);
+				deploy_show_object(run, resource, change);
 			continue;
 		}
 		if (is_required || err->kind == ERR_INTERRUPTED || err->kind == ERR_UNAVAILABLE)
 			break;
 		if (deploy_is_news(run, "record"))
-			cmd_notify(run->context,
-			           "Warning: could not save a backup copy of statefulset.apps/%s. If the StatefulSet "
-			           "is deleted, this change will be lost. The error was: %s",
-			           name, err->message);
+			progress_notify(
+			    &run->user.progress,
+			    "Warning: could not save a backup copy of statefulset.apps/%s. If the StatefulSet "
+			    "is deleted, this change will be lost. The error was: %s",
+			    name, err->message);
 		err_release(err);
 	}
-	print_numbers(run);
+	deploy_show(run, (struct deploy_event){ .kind = DEPLOY_EVENT_APPLIED });
 	return err_is_set(err) ? -1 : 0;
+}
+
+int deploy_record_stage(struct deploy_run *run, bool is_required, struct err *err)
+{
+	if (deploy_record(run, is_required, err) < 0)
+		return -1;
+	deploy_warn(run, &run->unchecked);
+	return 0;
 }
 
 /*
@@ -146,12 +110,9 @@ static bool loses_fields(const struct apply_object *object)
 static int delete_object(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
 	const char *uid = json_string_at(object->live, "metadata.uid");
-	bool deleted;
 
-	if (apply_is_kind(object, "Certificate"))
-		return kube_delete_alone(run->cluster->client, object->path, uid, deploy_deadline_ms(run), err);
-	return kube_delete_as_seen(run->cluster->client, object->path, uid, NULL, deploy_deadline_ms(run), &deleted,
-	                           err);
+	return run->effects->remove(run, object, uid, apply_is_kind(object, "Certificate"), deploy_deadline_ms(run),
+	                            err);
 }
 
 /*
@@ -161,40 +122,37 @@ static int delete_object(const struct deploy_run *run, const struct apply_object
  */
 static int delete_removed(const struct deploy_run *run, const struct apply_list *removed, struct err *err)
 {
-	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
+	const bool is_real = run->apply_mode == APPLY_FOR_REAL;
 
 	ARRAY_FOR_EACH (object, removed->items, removed->count) {
 		if (is_real && (check_locks(run, err) < 0 || delete_object(run, object, err) < 0))
 			return err_wrap(err, "cannot delete %s", object->resource);
-		if (run->options->mode != DEPLOY_PRINT)
-			fprintf(run->context->output, "%s deleted%s\n", object->resource, is_real ? "" : " (dry run)");
+		if (run->mode != DEPLOY_PRINT)
+			progress_print(&run->user.progress, "%s deleted%s", object->resource,
+			               is_real ? "" : " (dry run)");
 	}
 	return 0;
 }
 
 int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
 {
-	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
-		                                 [CMD_DRY_RUN_CLIENT] = APPLY_ON_CLIENT,
-		                                 [CMD_DRY_RUN_SERVER] = APPLY_ON_SERVER };
-	struct apply_options options = deploy_apply_options(run, objects, modes[run->options->dry_run]);
-	struct kube_client *client = run->cluster->client;
+	struct apply_options options = deploy_apply_options(run, objects, run->apply_mode);
 
-	if (options.mode == APPLY_FOR_REAL && apply_try_new(client, &objects->applied, options.deadline_ms, err) < 0)
+	if (options.mode == APPLY_FOR_REAL && run->effects->try_new(run, &objects->applied, err) < 0)
 		return -1;
-	connect_print_warnings(run->context, run->context->connection);
+	deploy_show(run, (struct deploy_event){ .kind = DEPLOY_EVENT_TESTED });
 	if (delete_removed(run, &objects->removed, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
 		if (run->cluster->idle_ms > 0)
 			options.deadline_ms = clock_later(options.deadline_ms, OBJECT_MS);
-		if (check_locks(run, err) < 0 || apply_send(client, object, &options, err) < 0) {
-			print_numbers(run);
+		if (check_locks(run, err) < 0 || run->effects->apply(run, object, &options, err) < 0) {
+			deploy_show(run, (struct deploy_event){ .kind = DEPLOY_EVENT_APPLIED });
 			return -1;
 		}
 		if (options.mode == APPLY_ON_CLIENT && loses_fields(object))
 			object->change = APPLY_CONFIGURED;
-		print_change(run, object->resource, object->change);
+		deploy_show_object(run, object->resource, object->change);
 	}
 	if (options.mode == APPLY_FOR_REAL) {
 		run->has_applied = true;
@@ -212,10 +170,11 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 	if (deploy_update_license(run->cluster->client, &run->request, deploy_deadline_ms(run), &changed, err) < 0)
 		return -1;
 	if (changed)
-		cmd_notify(run->context,
-		           "secret/%s-license has the new license; the servers load it when they restart. To load it "
-		           "without a restart, wait a few minutes and run `consul reload` on each server",
-		           run->request.name);
+		progress_notify(
+		    &run->user.progress,
+		    "secret/%s-license has the new license; the servers load it when they restart. To load it "
+		    "without a restart, wait a few minutes and run `consul reload` on each server",
+		    run->request.name);
 	return 0;
 }
 
@@ -253,6 +212,17 @@ static const char *reverted_field(const struct deploy_run *run, const cJSON *liv
 	return NULL;
 }
 
+static int read_object(const struct deploy_run *run, const char *path, cJSON **ret_json, struct err *err)
+{
+	const struct deploy_source source = run->effects->source(run);
+	_cleanup_(kube_call_release) struct kube_call call = { .path = path };
+
+	if (source.get(&source, &call, 1, err) < 0 || err_move(err, &call.err) < 0)
+		return -1;
+	*ret_json = TAKE(call.json);
+	return 0;
+}
+
 int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err)
 {
 	const char *name = json_string_at(run->sent_set, "metadata.name"), *field;
@@ -263,7 +233,7 @@ int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, st
 
 	if (!path)
 		return 0;
-	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &live, err) < 0)
+	if (read_object(run, path, &live, err) < 0)
 		return -1;
 	field = reverted_field(run, live);
 	if (field) {

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "tasks/deploy/progress.h"
+#include "tasks/deploy/run/progress.h"
 #include "consul/health/conditions.h"
 #include "consul/model/labels.h"
 #include "consul/observe/diagnostics/not_ready_reason.h"

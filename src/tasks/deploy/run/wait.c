@@ -1,9 +1,9 @@
-#include "tasks/deploy/wait.h"
+#include "tasks/deploy/run/wait.h"
 
 #include <stdlib.h>
 
 #include "tasks/advice/advice.h"
-#include "tasks/deploy/progress.h"
+#include "tasks/deploy/run/progress.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
 #include "consul/plan/unblock.h"
@@ -34,6 +34,8 @@ struct set_wait {
 	bool acls_changed; /* The ACL setup has changed something since the last observation. */
 	bool reset_acls;
 	bool existed;
+	enum finding_id omitted;
+	enum verdict verdict;
 	bool answered; /* A server has reported a leader in at least one observation. */
 	int64_t started_ms;
 	int64_t changed_ms; /* When the summary last changed. */
@@ -348,7 +350,9 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 	/* If the ACL setup has just changed something, the observation is out of date and is not printed. */
 	if (progress->done && !wait->acls && !wait->acls_changed &&
 	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(wait->done_since_ms, progress->settle_ms))) {
-		wait->output->finished(wait->output->context, &observation->state, &observation->assessment);
+		wait->output->finished(wait->output->context, &observation->state, &observation->assessment,
+		                       wait->omitted);
+		wait->verdict = observation->assessment.verdict;
 		*ret_over = true;
 		return 0;
 	}
@@ -406,7 +410,7 @@ static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 }
 
 int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options *options,
-                const struct deploy_wait_output *output, struct err *err)
+                const struct deploy_wait_output *output, enum verdict *ret_verdict, struct err *err)
 {
 	struct set_wait wait = {
 		.output = output,
@@ -415,6 +419,7 @@ int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options
 		.acls = options->acls,
 		.reset_acls = options->reset_acls,
 		.existed = options->exists,
+		.omitted = options->omitted,
 		.started_ms = clock_monotonic_ms(),
 		.poller = poller_on(cluster, INTERVAL_MS, clock_later(options->deadline_ms, cluster->idle_ms)),
 		.cause_due_ms = CLOCK_NEVER,
@@ -425,6 +430,7 @@ int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options
 	bool over = false;
 	int status;
 
+	output->begin(output->context, cluster);
 	do
 		status = take_turn(&wait, &over, err);
 	while (status == 0 && !over && !poller_is_last(&wait.poller));
@@ -432,6 +438,8 @@ int deploy_wait(struct consul_cluster *cluster, const struct deploy_wait_options
 		status = time_is_up(&wait, err);
 	if (status < 0 && err->kind == ERR_INTERRUPTED)
 		hint_to_go_on(&wait, err);
+	output->end(output->context, cluster, status < 0 ? err : NULL);
+	*ret_verdict = wait.verdict;
 	poller_release(&wait.poller);
 	free(wait.acl_failure);
 	free(wait.by_hand);

@@ -1,10 +1,6 @@
-#include "access.h"
+#include "tasks/deploy/stages/access.h"
 
-#include "cmd/common/confirm.h"
-#include "cmd/common/live_progress.h"
-#include "cmd/screen/deploy.h"
 #include "tasks/clients/declared.h"
-#include "consul/run/poller.h"
 
 /* After the earlier stages, an election can delay the plan. New agents may first have to pull their image. */
 #define LEADER_MS     ((int64_t)60 * 1000)
@@ -17,21 +13,12 @@
 struct access_stage {
 	struct deploy_run *run;
 	const struct deploy_round *round;
-	struct progress progress;
-	char *user;
 	struct declared *declared;
 };
 
 static void access_stage_release(struct access_stage *stage)
 {
 	declared_free(stage->declared);
-	free(stage->user);
-}
-
-static struct access_stage stage_of(struct deploy_run *run, const struct deploy_round *round)
-{
-	return (struct access_stage){ run, round, plain_progress(run->context, run->cluster),
-		                      connect_user(run->context), NULL };
 }
 
 static struct declared_request request_of(const struct access_stage *stage)
@@ -43,12 +30,12 @@ static struct declared_request request_of(const struct access_stage *stage)
 		.wanted = run->request.values ? &run->clients : NULL,
 		.has_blank_file = run->request.has_blank_file,
 		.authority = run->request.authority,
-		.user = stage->user,
-		.progress = &stage->progress,
+		.user = run->user.name,
+		.progress = &run->user.progress,
 		.deadline_ms = deploy_deadline_ms(run),
-		.per_client_ms = run->context->global->timeout_ms ? 0 : PER_CLIENT_MS,
-		.agents_deadline_ms = cmd_deadline_ms(run->context, AGENTS_MS),
-		.only_compares = run->options->mode == DEPLOY_DIFF,
+		.per_client_ms = kube_client_timeout_ms(run->cluster->client) ? 0 : PER_CLIENT_MS,
+		.agents_deadline_ms = cluster_timeout_end(run->cluster, AGENTS_MS),
+		.only_compares = run->mode == DEPLOY_DIFF,
 		.has_servers = true,
 		.has_acls = stage->round->wanted.settings.acls != MANIFEST_ACLS_OFF,
 	};
@@ -66,19 +53,19 @@ static int postpone_failure(const struct deploy_run *run, struct deploy_access *
 
 int deploy_plan_access(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	_cleanup_(access_stage_release) struct access_stage stage = stage_of(run, round);
+	_cleanup_(access_stage_release) struct access_stage stage = { .run = run, .round = round };
 	struct declared_request request = request_of(&stage);
 	struct deploy_wanted *wanted = &round->wanted;
 	struct deploy_access *access = &wanted->access;
 
-	if (run->options->is_upgrade || run->request.only_renders)
+	if (run->request.must_exist || run->request.only_renders)
 		return 0;
 	request.has_servers = round->observed.existing.state == DEPLOY_LIVE;
 	if (wanted->changes.count > 0) {
 		request.settings = &wanted->settings;
 		request.set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL)->json;
 	}
-	if (declared_plan(&request, &stage.declared, err) < 0)
+	if (run->effects->read_clients(run, &request, &stage.declared, err) < 0)
 		return postpone_failure(run, access, err);
 	if (!stage.declared)
 		return 0;
@@ -99,7 +86,7 @@ static int plan_once(struct access_stage *stage, struct err *err)
 	const struct declared_request request = request_of(stage);
 
 	declared_free(TAKE(stage->declared));
-	if (declared_plan(&request, &stage->declared, err) < 0)
+	if (stage->run->effects->read_clients(stage->run, &request, &stage->declared, err) < 0)
 		return -1;
 	if (stage->declared)
 		err_copy(err, declared_unread(stage->declared));
@@ -109,8 +96,7 @@ static int plan_once(struct access_stage *stage, struct err *err)
 static int make_plan(void *context, struct promises *ret, struct err *err)
 {
 	struct access_stage *stage = context;
-	struct poller poller =
-	    poller_on(stage->run->cluster, AGAIN_MS, cmd_deadline_ms(stage->run->context, LEADER_MS));
+	struct poller poller = deploy_poller(stage->run, AGAIN_MS, cluster_timeout_ms(stage->run->cluster, LEADER_MS));
 
 	while (poller_next(&poller, err) && plan_once(stage, err) < 0)
 		if (!poller_retries(&poller, err))
@@ -131,7 +117,7 @@ static int show_plan(void *context, bool asks, struct err *err)
 	(void)asks, (void)err;
 	if (stage->declared)
 		access_plan_describe(declared_access(stage->declared), &lines);
-	deploy_print_access(stage->run, &lines);
+	deploy_show(stage->run, (struct deploy_event){ .kind = DEPLOY_EVENT_ACCESS, .lines = &lines });
 	return 0;
 }
 
@@ -143,7 +129,7 @@ static int lock(void *context, bool *ret_is_new, struct err *err)
 	*ret_is_new = !run->cluster->lease;
 	if (!*ret_is_new)
 		return 0;
-	if (deploy_lock(run, run->cluster, true, err) < 0)
+	if (deploy_lock(run, run->cluster, true, NULL, err) < 0)
 		return -1;
 	*ret_is_new = run->cluster->lease != NULL;
 	return 0;
@@ -153,56 +139,37 @@ static void unlock(void *context)
 {
 	const struct access_stage *stage = context;
 
-	cluster_unlock(stage->run->cluster);
-}
-
-void deploy_print_access(struct deploy_run *run, const struct strv *lines)
-{
-	_cleanup_free_ char *all = strv_join(lines, "\n", "\n");
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-
-	if (!deploy_is_news(run, all))
-		return;
-	fflush(run->context->output);
-	list_screen(DEPLOY_ACCESS_TITLE, lines, &run->context->messages_term, &out);
-	fputs(buf_text(&out), run->context->messages);
+	deploy_unlock(stage->run);
 }
 
 static int carry_out(struct access_stage *stage, struct err *err)
 {
 	if (show_plan(stage, false, err) < 0 || declared_apply(stage->declared, &stage->run->access_steps, err) < 0)
 		return err_wrap(err, UNFINISHED);
-	cmd_print(stage->run->context, "declared clients configured");
+	progress_print(&stage->run->user.progress, "declared clients configured");
 	return 0;
 }
 
 int deploy_apply_access(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
 	const struct deploy_access *shown = &round->wanted.access;
-	_cleanup_(access_stage_release) struct access_stage stage = stage_of(run, round);
-	_cleanup_(approval_release) struct approval approval = { .user = confirm_user(run->context, run->options->yes),
+	_cleanup_(access_stage_release) struct access_stage stage = { .run = run, .round = round };
+	_cleanup_(approval_release) struct approval approval = { .user = run->user.approval,
 		                                                 .context = &stage,
 		                                                 .plan = make_plan,
 		                                                 .show = show_plan,
 		                                                 .lock = lock,
 		                                                 .unlock = unlock,
-		                                                 .is_dry_run = deploy_only_shows(run->options),
+		                                                 .is_dry_run = deploy_only_shows(run),
 		                                                 .has_changed = true };
 	int status;
 
 	/* --yes covers the first complete plan. A user at a terminal is not asked twice about a risk. */
-	approval.has_agreed = shown->is_complete || (shown->is_managed && !run->options->yes);
+	approval.has_agreed = shown->is_complete || (shown->is_managed && !run->user.approval.yes);
 	promises_add_all(&approval.agreed, &shown->promises);
 	status = approval_obtain(&approval, err);
 	if (status == 0 && approval.may_run)
 		status = carry_out(&stage, err);
-	cluster_unlock(run->cluster);
+	deploy_unlock(run);
 	return status;
-}
-
-void deploy_print_access_steps(const struct deploy_run *run)
-{
-	fflush(run->context->output);
-	ARRAY_FOR_EACH (step, run->access_steps.items, run->access_steps.count)
-		cmd_notify(run->context, "%s", *step);
 }

@@ -1,15 +1,13 @@
-#include "certificate.h"
+#include "tasks/deploy/stages/certificate.h"
 
-#include "apply.h"
-#include "cmd/common/live_progress.h"
-#include "tasks/clients/manifests.h"
 #include "consul/model/labels.h"
 #include "consul/observe/tls/issuer.h"
-#include "tasks/rotate/execute.h"
-#include "consul/run/poller.h"
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
+#include "tasks/clients/manifests.h"
+#include "tasks/deploy/run/apply.h"
+#include "tasks/rotate/execute.h"
 
 /* The timeout for a renewal is long, because the kubelet may take two minutes to update the files in a pod. */
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
@@ -46,9 +44,7 @@ static bool presents_replaced(const struct cluster_state *state, const struct de
 static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wanted, bool only_loads, bool is_test,
                          struct err *err)
 {
-	struct rotation_kube kube = { run->cluster, plain_progress(run->context, run->cluster),
-		                      cmd_deadline_ms(run->context, RENEW_TIMEOUT_MS) };
-	const struct rotation_ops ops = rotation_ops_kube(&kube);
+	const int64_t deadline_ms = cluster_timeout_end(run->cluster, RENEW_TIMEOUT_MS);
 	const struct rotation_request request = { .certificates = true,
 		                                  .is_renewal = true,
 		                                  .datacenter = wanted->definition.datacenter,
@@ -58,18 +54,18 @@ static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wan
 		                                  .days = wanted->renewal.days,
 		                                  .only_loads = only_loads };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_(rotation_round_release) struct rotation_round round = { 0 };
 
 	if (only_loads && deploy_observe(run, run->request.name, &state, err) < 0)
 		return -1;
 	if (only_loads && !presents_replaced(&state, &wanted->renewal))
 		return 0;
-	if (!is_test && deploy_lock(run, run->cluster, false, err) < 0)
+	if (!is_test && deploy_lock(run, run->cluster, false, NULL, err) < 0)
 		return -1;
-	if (rotation_prepare(&ops, &request, &round, err) < 0 || (!is_test && rotation_execute(&ops, &round, err) < 0))
+	if (run->effects->rotate(run, &request, is_test, deadline_ms, err) < 0)
 		return -1;
-	if (is_test && run->options->dry_run != CMD_DRY_RUN_NONE)
-		fprintf(run->context->output, "secret/%s-tls gets a new certificate (dry run)\n", run->request.name);
+	if (is_test && run->apply_mode != APPLY_FOR_REAL)
+		progress_print(&run->user.progress, "secret/%s-tls gets a new certificate (dry run)",
+		               run->request.name);
 	run->has_renewed |= !is_test;
 	return 0;
 }
@@ -88,8 +84,8 @@ int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *want
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
 	const struct deploy_wanted *wanted = &round->wanted;
-	const bool is_test = deploy_only_shows(run->options);
-	const bool is_last_chance = is_test || !run->options->wait;
+	const bool is_test = deploy_only_shows(run);
+	const bool is_last_chance = is_test || !run->waits;
 	const bool is_optional = wanted->renewal.changes_lifetime && is_last_chance;
 
 	if (wanted->renewal.is_due)
@@ -99,12 +95,14 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *
 	if (renew_servers(run, wanted, false, is_test, err) == 0)
 		return 0;
 	if (is_optional && err->kind != ERR_INTERRUPTED)
-		cmd_notify(run->context, "Warning: the certificate cannot get its new lifetime now: %s", err->message);
+		progress_notify(&run->user.progress, "Warning: the certificate cannot get its new lifetime now: %s",
+		                err->message);
 	else if (err->kind != ERR_REFUSED && err->kind != ERR_FORBIDDEN)
 		return err_wrap(err, "cannot renew the certificate");
 	else if (is_last_chance)
-		cmd_notify(run->context, "Warning: the certificate is due for renewal, but cannot be renewed now: %s",
-		           err->message);
+		progress_notify(&run->user.progress,
+		                "Warning: the certificate is due for renewal, but cannot be renewed now: %s",
+		                err->message);
 	err_release(err);
 	return 0;
 }
@@ -129,10 +127,10 @@ int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_want
 
 static int read_first_expiry(const struct deploy_run *run, struct deploy_renewal *renewal, struct err *err)
 {
+	const struct deploy_source source = run->effects->source(run);
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
 
-	if (deploy_read_existing(run->cluster->client, deploy_target(&run->request), deploy_deadline_ms(run), &existing,
-	                         err) < 0)
+	if (deploy_read_existing_from(&source, deploy_target(&run->request), &existing, err) < 0)
 		return -1;
 	renewal->first = deploy_first_expiry(&existing);
 	return 0;
@@ -140,7 +138,6 @@ static int read_first_expiry(const struct deploy_run *run, struct deploy_renewal
 
 static int renew_agents(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
-	const struct progress progress = plain_progress(run->context, run->cluster);
 	const struct deploy_existing *existing = &round->observed.existing;
 	const struct deploy_renewal *renewal = &round->wanted.renewal;
 	const struct clients_request request = { deploy_target(&run->request), run->request.authority,
@@ -153,8 +150,9 @@ static int renew_agents(struct deploy_run *run, const struct deploy_round *round
 	if (deploy_observe(run, run->request.name, &state, err) < 0)
 		return -1;
 	if (!renewal->agents_are_old)
-		return client_agents_finish_reload(client, &state, existing->bundle, &progress, err);
-	return clients_renew_agents(client, &request, &state, renewal->days, &progress, deploy_deadline_ms(run), err);
+		return client_agents_finish_reload(client, &state, existing->bundle, &run->user.progress, err);
+	return clients_renew_agents(client, &request, &state, renewal->days, &run->user.progress,
+	                            deploy_deadline_ms(run), err);
 }
 
 /* The agents do not depend on the servers' new certificate, so they are renewed even if the servers' renewal fails. */
@@ -218,7 +216,7 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_round *roun
 	    deploy_change_names(run, wanted, false, err) < 0)
 		return -1;
 	status = renew_all(run, round, err);
-	cluster_unlock(run->cluster);
+	deploy_unlock(run);
 	if (status == 0 && (run->has_renewed || renewal->agents_are_old || wanted->secrets.any))
 		status = read_first_expiry(run, renewal, err);
 	else if (renewal->changes_lifetime && renewal->agents_are_old && err->kind != ERR_INTERRUPTED)
@@ -240,55 +238,10 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_round *roun
 		return err_wrap(err, "the servers are deployed, but a certificate is valid only until %.10s", end);
 	}
 	if (status < 0)
-		cmd_notify(run->context, "Warning: a certificate was not renewed or loaded: %s%s%s", err->message,
-		           err->hint ? "; " : "", err->hint ? err->hint : "");
+		progress_notify(&run->user.progress, "Warning: a certificate was not renewed or loaded: %s%s%s",
+		                err->message, err->hint ? "; " : "", err->hint ? err->hint : "");
 	err_release(err);
 	return check_early_expiry(run, &renewal->early_expiry, err);
-}
-
-/* Prints the line for a certificate that is not due yet. A certificate that ends with its own CA needs no line. */
-static void print_next_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal)
-{
-	const struct lifetime_end *first = &renewal->first;
-	/* `from` is the first full day of the renewal period. */
-	_cleanup_free_ char *from = clock_format_rfc3339(first->at_s - first->window_s + CERTIFICATE_DAY_S);
-	_cleanup_free_ char *end = clock_format_rfc3339(first->at_s);
-
-	if (renewal->renewer)
-		cmd_print_field(run->context, "renewal",
-		                "%s renews the servers' certificate; the client agents' certificate expires on %.10s: "
-		                "to renew it, run deploy after %.10s with --tls-ca-cert and --tls-ca-key",
-		                renewal->renewer, end, from);
-	else if (renewal->extension_needs_key)
-		cmd_print_field(run->context, "renewal",
-		                "a certificate expires on %.10s; to extend it, run deploy with --tls-ca-cert and "
-		                "--tls-ca-key",
-		                end);
-	else if (first->is_with_ca)
-		return;
-	else if (renewal->has_failed)
-		cmd_print_field(run->context, "renewal", "run deploy again; a certificate expires on %.10s", end);
-	else
-		cmd_print_field(run->context, "renewal",
-		                "run deploy after %.10s to renew a certificate that expires on %.10s", from, end);
-}
-
-void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal)
-{
-	const struct lifetime_end *first = &renewal->first;
-	_cleanup_free_ char *end = clock_format_rfc3339(first->at_s);
-	_cleanup_free_ char *authority_end = clock_format_rfc3339(renewal->early_expiry.authority.not_after);
-
-	if (early_expiry_precedes_renewal(&renewal->early_expiry))
-		cmd_print_field(run->context, "renewal", "reissue the certificate before its CA expires on %.10s",
-		                authority_end);
-	else if (first->at_s - run->request.now_s >= first->window_s)
-		print_next_renewal(run, renewal);
-	else if (first->at_s > 0)
-		cmd_print_field(run->context, "renewal", "%s; a certificate expires on %.10s",
-		                renewal->has_failed ? "overdue" : "needs a new CA", end);
-	else if (renewal->renewer)
-		cmd_print_field(run->context, "renewal", "handled by %s", renewal->renewer);
 }
 
 /* ---------------------------------------------------------------------------------------- an issuer */
@@ -313,7 +266,7 @@ static int explain_wait(struct deploy_run *run, const cJSON *certificate, struct
 		_cleanup_free_ char *line = xasprintf("Still waiting; %s", status.problems.items[i]);
 
 		if (deploy_is_news(run, line))
-			cmd_notify(run->context, "%s", line);
+			progress_notify(&run->user.progress, "%s", line);
 	}
 	return 0;
 }
@@ -365,7 +318,8 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 	const struct deploy_wanted *wanted = &round->wanted;
 	const struct apply_options options = deploy_apply_options(run, &wanted->objects, APPLY_FOR_REAL);
 	struct apply_object *certificate = find_certificate(round);
-	struct poller poller = poller_on(run->cluster, INTERVAL_MS, cmd_deadline_ms(run->context, ISSUE_TIMEOUT_MS));
+	struct poller poller =
+	    poller_on(run->cluster, INTERVAL_MS, cluster_timeout_end(run->cluster, ISSUE_TIMEOUT_MS));
 	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, wanted->tls_secret);
 	int64_t explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 
@@ -373,13 +327,12 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 		return err_set(err, ERR_REFUSED,
 		               "secret/%s does not exist, and the servers need it until TLS is disabled",
 		               wanted->tls_secret);
-	if (apply_send(run->cluster->client, certificate, &options, err) < 0)
+	if (run->effects->apply(run, certificate, &options, err) < 0)
 		return -1;
 	if (!certificate->live)
 		replace_string(&run->asked_secret, xstrdup(wanted->tls_secret));
-	fprintf(run->context->output, "%s %s\n", certificate->resource, apply_change_name(certificate->change));
-	fflush(run->context->output);
-	cmd_notify(run->context, "Waiting for the issuer to write secret/%s.", wanted->tls_secret);
+	progress_print(&run->user.progress, "%s %s", certificate->resource, apply_change_name(certificate->change));
+	progress_notify(&run->user.progress, "Waiting for the issuer to write secret/%s.", wanted->tls_secret);
 	while (poller_next(&poller, err)) {
 		_cleanup_json_secret_ cJSON *secret = NULL;
 
@@ -411,11 +364,10 @@ static void take_back(const struct deploy_run *run, enum kube_resource resource,
 	if (kube_get_visible(run->cluster->client, path, deploy_deadline_ms(run), &live, &failure) < 0 ||
 	    (live && kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
 	                                 deploy_deadline_ms(run), &deleted, &failure) < 0))
-		cmd_notify(run->context, "Warning: could not delete %s/%s, which no server uses: %s", kind, name,
-		           failure.message);
+		progress_notify(&run->user.progress, "Warning: could not delete %s/%s, which no server uses: %s", kind,
+		                name, failure.message);
 	if (deleted)
-		fprintf(run->context->output, "%s/%s deleted\n", kind, name);
-	fflush(run->context->output);
+		progress_print(&run->user.progress, "%s/%s deleted", kind, name);
 }
 
 void deploy_withdraw_certificate(const struct deploy_run *run)

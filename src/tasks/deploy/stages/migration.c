@@ -29,40 +29,34 @@ static bool is_enterprise(const struct server *server)
 	return false;
 }
 
-/*
- * Observes the servers and returns the leader, which has the autopilot settings. *ret_leader is NULL if there is no
- * leader. The caller releases ret_state even after a failure.
- */
-static int find_leader(struct deploy_run *run, const char *set_name, struct cluster_state *ret_state,
-                       const struct server **ret_leader, struct err *err)
+/* Returns the leader, which has the autopilot settings, or NULL. */
+static const struct server *find_leader(const struct cluster_state *state)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
-	if (deploy_observe(run, set_name, ret_state, err) < 0)
+	assess(state, &assessment);
+	return assessment.leader;
+}
+
+static int migrates(const struct deploy_run *run, struct cluster_state *state, bool *ret_migrates, struct err *err)
+{
+	const struct server *leader = find_leader(state);
+
+	if (!leader || !is_enterprise(leader))
+		return 0;
+	if (autopilot_read(run->cluster->client, leader, &run->cluster->access,
+	                   cluster_deadline(run->cluster, REQUEST_REQUIRED), &state->autopilot, err) < 0)
 		return -1;
-	assess(ret_state, &assessment);
-	*ret_leader = assessment.leader;
+	*ret_migrates = state->autopilot.known && state->autopilot.migrates;
 	return 0;
 }
 
-static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migrates, struct err *err)
-{
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	const struct server *leader = NULL;
-	int status = find_leader(run, set_name, &state, &leader, err);
-
-	if (status == 0 && leader && is_enterprise(leader))
-		status = autopilot_read(run->cluster->client, leader, &run->cluster->access,
-		                        cluster_deadline(run->cluster, REQUEST_REQUIRED), &state.autopilot, err);
-	*ret_migrates = state.autopilot.known && state.autopilot.migrates;
-	return status;
-}
-
-int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err)
+int deploy_mark_migration(const struct deploy_run *run, struct cluster_state *state, struct apply_object *set,
+                          struct err *err)
 {
 	bool marks = is_marked(set->live);
 
-	if (!marks && migrates(run, json_string_at(set->json, "metadata.name"), &marks, err) < 0)
+	if (!marks && migrates(run, state, &marks, err) < 0)
 		return -1;
 	if (marks)
 		json_set(annotations_of(set), MANIFEST_ANNOTATION_MIGRATION, json_string("on"));
@@ -78,7 +72,9 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 
 	if (!is_marked(set->json))
 		return 0;
-	status = find_leader(run, json_string_at(set->json, "metadata.name"), &state, &leader, err);
+	status = deploy_observe(run, json_string_at(set->json, "metadata.name"), &state, err);
+	if (status == 0)
+		leader = find_leader(&state);
 	if (status == 0 && !leader)
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
 	/*
@@ -95,8 +91,8 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 		status = state_annotation_set(run->cluster->client, set->path, MANIFEST_ANNOTATION_MIGRATION, NULL,
 		                              deploy_deadline_ms(run), err);
 	if (status == 0) {
-		cmd_notify(run->context, "Consul Enterprise's upgrade migration is %s",
-		           on ? "on again" : "off while servers are replaced");
+		progress_notify(&run->user.progress, "Consul Enterprise's upgrade migration is %s",
+		                on ? "on again" : "off while servers are replaced");
 		return 0;
 	}
 	err_wrap(err, "cannot turn Consul Enterprise's upgrade migration %s", on ? "on again" : "off");

@@ -4,16 +4,18 @@
  * are replaced one at a time. An annotation on the StatefulSet records that migration must be enabled again, even if
  * the run is interrupted.
  */
-#ifndef CMD_DEPLOY_MIGRATION_H
-#define CMD_DEPLOY_MIGRATION_H
+#ifndef TASKS_DEPLOY_STAGES_MIGRATION_H
+#define TASKS_DEPLOY_STAGES_MIGRATION_H
 
-#include "run.h"
+#include "tasks/deploy/run/run.h"
 
 /*
  * Adds an annotation to `set` before it is applied. The annotation records that upgrade migration must be enabled again
- * after the rollout. It is added only if migration is enabled, or was enabled before an interrupted run.
+ * after the rollout. It is added only if migration is enabled, or was enabled before an interrupted run. `state` is a
+ * current observation of the servers.
  */
-int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err) __attribute__((warn_unused_result));
+int deploy_mark_migration(const struct deploy_run *run, struct cluster_state *state, struct apply_object *set,
+			  struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Enables or disables upgrade migration if `set` has the annotation from deploy_mark_migration. This function blocks.

@@ -1,7 +1,5 @@
-#include "new_ca.h"
+#include "tasks/deploy/stages/new_ca.h"
 
-#include "cmd/common/ca_notes.h"
-#include "cmd/common/live_progress.h"
 #include "consul/model/inventory/ca_steps.h"
 #include "consul/model/labels.h"
 #include "consul/model/tls/client_copy.h"
@@ -28,12 +26,11 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 	const struct apply_object *published = apply_list_find(&objects->applied, "ConfigMap", name);
 	const char *before = published ? json_string_at(published->live, CA_PATH) : NULL;
 	const char *bundle = published ? json_string_at(published->json, CA_PATH) : NULL;
-	const struct progress progress = plain_progress(run->context, run->cluster);
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	struct kube_client *client = run->cluster->client;
 	bool is_skipped = false;
 
-	if (!before || !bundle || str_equal(before, bundle) || deploy_only_shows(run->options))
+	if (!before || !bundle || str_equal(before, bundle) || deploy_only_shows(run))
 		return 0;
 	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS | OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, err) <
 	    0) {
@@ -46,21 +43,21 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 		return 0;
 	run->has_new_ca |= disconnects_clients(&state);
 	if ((disconnects_clients(&state) && !str_equal(state.inventory.ca.new_ca, bundle) &&
-	     client_copies_record_change(client, &state, bundle, state.taken_at, &progress, err) < 0) ||
-	    client_copies_publish(client, &state, bundle, &progress, err) < 0)
+	     client_copies_record_change(client, &state, bundle, state.taken_at, &run->user.progress, err) < 0) ||
+	    client_copies_publish(client, &state, bundle, &run->user.progress, err) < 0)
 		return -1;
 	/* The apply would write the ConfigMap only after the agents have waited for it. */
 	if (ca_holders_use_config_map(&state) &&
-	    client_copies_publish_config_map(client, &state, bundle, &progress, &is_skipped, err) < 0)
+	    client_copies_publish_config_map(client, &state, bundle, &run->user.progress, &is_skipped, err) < 0)
 		return -1;
-	return client_agents_reload(client, &state, bundle, &progress, err);
+	return client_agents_reload(client, &state, bundle, &run->user.progress, err);
 }
 
-int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
+int deploy_find_ca_steps(const struct deploy_run *run, struct strv *steps, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_ca_holders_ struct ca_holders holders = { 0 };
-	_cleanup_strv_ struct strv steps = STRV_INIT, gaps = STRV_INIT;
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (!run->has_new_ca)
@@ -68,16 +65,14 @@ int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
 	if (cluster_observe(run->cluster, OBSERVE_FOR_CA_HOLDERS, CLUSTER_OBSERVE_MS, &state, &failure) < 0) {
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		cmd_notify(run->context, "Warning: could not check which clients still have the old CA: %s",
-		           failure.message);
+		progress_notify(&run->user.progress, "Warning: could not check which clients still have the old CA: %s",
+		                failure.message);
 		return 0;
 	}
 	holders = ca_holders_find(&state, CA_GOAL_CURRENT);
-	ca_steps_lines(&holders, false, &steps);
+	ca_steps_lines(&holders, false, steps);
 	inventory_describe_gaps(&state.inventory, &gaps);
 	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
-		cmd_notify(run->context, "Warning: %s", *gap);
-	ca_notes_print(run->context,
-	               "the servers have a new CA; to reconnect the clients, follow these steps in order:", &steps);
+		progress_notify(&run->user.progress, "Warning: %s", *gap);
 	return 0;
 }

@@ -1,4 +1,4 @@
-#include "tasks/deploy/restore_template.h"
+#include "tasks/deploy/stages/restore_template.h"
 
 #include "consul/manifest/diff.h"
 #include "consul/model/labels.h"

@@ -1,7 +1,5 @@
-#include "schedule_stage.h"
+#include "tasks/deploy/stages/schedule.h"
 
-#include "cmd/common/connect.h"
-#include "cmd/common/live_progress.h"
 #include "tasks/backup/schedule/apply.h"
 #include "tasks/backup/schedule/job_run.h"
 #include "tasks/backup/schedule/remove.h"
@@ -10,16 +8,16 @@
 #include "consul/manifest/merge.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"
-#include "schedule.h"
+#include "consul/run/server_choice.h"
+#include "tasks/deploy/stages/schedule_plan.h"
 
 int deploy_add_snapshot_token(const struct deploy_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	struct consul_cluster *cluster;
+	struct consul_cluster *cluster = run->cluster;
 	const struct server *server;
 
-	if (connect_open(run->context, &cluster, err) < 0 ||
-	    connect_server(run->context, SERVER_ANY, &state, &server, err) < 0 ||
+	if (server_choose(cluster, SERVER_ANY, &run->user.progress, &state, &server, err) < 0 ||
 	    snapshot_token_add(cluster->client, &state, server, &cluster->access, &(struct lease_check){ 0 },
 	                       deploy_deadline_ms(run), err) < 0)
 		return err_wrap(err, "the snapshot jobs have no ACL token yet");
@@ -29,9 +27,9 @@ int deploy_add_snapshot_token(const struct deploy_run *run, struct err *err)
 /* On a terminal, the line "backup" of the result stands for the objects that were created. */
 static void print_change(const struct deploy_run *run, const struct apply_object *object)
 {
-	if (object->change == APPLY_CREATED && run->context->output_term.is_tty && run->options->wait)
+	if (object->change == APPLY_CREATED && run->user.is_brief && run->waits)
 		return;
-	cmd_print(run->context, "%s %s", object->resource, apply_change_name(object->change));
+	progress_print(&run->user.progress, "%s %s", object->resource, apply_change_name(object->change));
 }
 
 /*
@@ -41,14 +39,14 @@ static void print_change(const struct deploy_run *run, const struct apply_object
 static int write_objects(const struct deploy_run *run, const struct deploy_round *round, struct apply_list *objects,
                          struct err *err)
 {
-	const bool checks_token = round->wanted.sets_up_acls && run->options->wait;
+	const bool checks_token = round->wanted.sets_up_acls && run->waits;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count) {
 		const struct apply_options options = { .force_conflicts = true,
 			                               .deadline_ms = deploy_deadline_ms(run) };
 		const bool changes = object->change != APPLY_UNCHANGED;
 
-		if (changes && apply_send(run->cluster->client, object, &options, err) < 0)
+		if (changes && run->effects->apply(run, object, &options, err) < 0)
 			return -1;
 		if (changes)
 			print_change(run, object);
@@ -85,12 +83,11 @@ static int finish(const struct deploy_run *run, const struct deploy_round *round
 	const cJSON *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL)->json;
 	/* In an older PVC, a snapshot of the empty cluster would hide the snapshots that the user wants to restore. */
 	const bool has_new_claim = claim && claim->change == APPLY_CREATED;
-	const struct progress progress = plain_progress(run->context, run->cluster);
 
 	if (copy && schedule_restore_edits(run->cluster, copy, cron_job, true, deploy_deadline_ms(run), err) < 0)
 		return -1;
-	if (has_new_claim && run->options->wait && !json_bool_at(copy ? copy : cron_job->live, "spec.suspend", false) &&
-	    schedule_start_first_job(run->cluster, run->context->output_term.is_tty, &progress, err) < 0)
+	if (has_new_claim && run->waits && !json_bool_at(copy ? copy : cron_job->live, "spec.suspend", false) &&
+	    schedule_start_first_job(run->cluster, run->user.is_brief, &run->user.progress, err) < 0)
 		return -1;
 	if (round->observed.existing.schedule.has_copy && delete_copy(run, err) < 0)
 		return -1;
@@ -103,7 +100,7 @@ static int check_quota(const struct deploy_run *run, const struct deploy_round *
 	_cleanup_free_ char *path = kube_list_path(KUBE_QUOTAS, run->request.namespace_name, NULL);
 	_cleanup_json_ cJSON *quotas = NULL;
 
-	if (run->options->wait || round->observed.existing.state == DEPLOY_LIVE)
+	if (run->waits || round->observed.existing.state == DEPLOY_LIVE)
 		return 0;
 	if (kube_get_visible(run->cluster->client, path, deploy_deadline_ms(run), &quotas, err) < 0)
 		return -1;
@@ -144,8 +141,7 @@ static bool is_updatable(const struct deploy_run *run, const cJSON *cron_job)
 	if (!cron_job)
 		return false;
 	others = merge_part_of_others(cron_job);
-	return run->options->secrets != DEPLOY_SECRETS_ONLY ||
-	       !json_at(others, "metadata.labels|app.kubernetes.io/managed-by");
+	return run->secrets != DEPLOY_SECRETS_ONLY || !json_at(others, "metadata.labels|app.kubernetes.io/managed-by");
 }
 
 /* The objects are rendered again, because the user may have changed the schedule during the rollout. */
@@ -185,7 +181,7 @@ static int apply_implied(struct deploy_run *run, struct deploy_round *round, str
 	if (kube_client_lasting_failure(run->cluster->client))
 		return err_move(err, &failure);
 	if (status == 0) {
-		cmd_notify(run->context, "Warning: %s", failure.message);
+		progress_notify(&run->user.progress, "Warning: %s", failure.message);
 		return 0;
 	}
 	deploy_warn_of_schedule(run, wanted->schedule_action, &failure);
@@ -196,22 +192,18 @@ static int apply_implied(struct deploy_run *run, struct deploy_round *round, str
 static int apply_requested(const struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
 	const struct schedule_change change = {
-		.request = run->options->schedule.request,
-		.skips_trial = run->options->skip_preflight,
+		.request = run->schedule,
+		.skips_trial = run->request.unchecked,
 		.overwrites = run->overwrites_schedule,
 		.starts_first_job = round->observed.existing.state == DEPLOY_NEW,
-		.is_brief = run->context->output_term.is_tty,
+		.is_brief = run->user.is_brief,
 		.check_pods = preflight_pods,
 	};
-	struct consul_cluster *cluster;
-	struct progress progress;
 
-	if (connect_open(run->context, &cluster, err) < 0)
-		return -1;
-	progress = plain_progress(run->context, cluster);
-	if (run->options->schedule.remove)
-		return schedule_remove(cluster, (struct schedule_removal){ .may_be_absent = true }, &progress, err);
-	return schedule_apply(cluster, &change, &progress, err);
+	if (run->removes_schedule)
+		return schedule_remove(run->cluster, (struct schedule_removal){ .may_be_absent = true },
+		                       &run->user.progress, err);
+	return schedule_apply(run->cluster, &change, &run->user.progress, err);
 }
 
 int deploy_apply_schedule(struct deploy_run *run, struct deploy_round *round, struct err *err)

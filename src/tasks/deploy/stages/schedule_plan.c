@@ -1,8 +1,8 @@
-#include "schedule.h"
+#include "tasks/deploy/stages/schedule_plan.h"
 
 #include <zlib.h>
 
-#include "apply.h"
+#include "tasks/deploy/run/apply.h"
 #include "tasks/backup/storage/claim.h"
 #include "tasks/backup/schedule/hand_edits.h"
 #include "tasks/deploy/read/last_run.h"
@@ -23,37 +23,36 @@ static bool is_absent(const cJSON *key)
 
 static void list_changes(const struct deploy_run *run, const cJSON *present, struct deploy_wanted *wanted)
 {
-	const struct schedule_options *options = &run->options->schedule;
+	const struct schedule_request *request = &run->schedule;
 	const cJSON *item;
 
-	if (options->remove && present) {
+	if (run->removes_schedule && present) {
 		strv_add(&wanted->changes, SCHEDULE_KEY ": removed, with its token; the saved snapshots are kept");
 		strv_add(&wanted->losses, SCHEDULE_KEY ": scheduled snapshots will no longer be saved");
 	}
-	if (options->remove || !present)
+	if (run->removes_schedule || !present)
 		return;
-	if (options->request.keep > 0 && options->request.keep < json_int_at(present, "keep", 0))
+	if (request->keep > 0 && request->keep < json_int_at(present, "keep", 0))
 		strv_addf(&wanted->losses,
 		          SCHEDULE_KEY ".keep: the next job deletes all snapshots except the newest %lld",
-		          (long long)options->request.keep);
+		          (long long)request->keep);
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
-		if (options->request.says_period[period] &&
-		    options->request.periods[period] < json_int_at(present, keep_period_names[period].key, 0))
+		if (request->says_period[period] &&
+		    request->periods[period] < json_int_at(present, keep_period_names[period].key, 0))
 			strv_addf(&wanted->losses,
 			          SCHEDULE_KEY
 			          ".%s: the next job deletes the oldest %s snapshots that exceed the new limit",
 			          keep_period_names[period].key, keep_period_names[period].word);
-	if (options->request.says_max_holds &&
-	    options->request.max_holds < json_int_at(present, "maxHolds", SCHEDULE_MAX_HOLDS))
+	if (request->says_max_holds && request->max_holds < json_int_at(present, "maxHolds", SCHEDULE_MAX_HOLDS))
 		strv_add(
 		    &wanted->losses, SCHEDULE_KEY
 		    ".maxHolds: the next job may delete snapshots that are now held because of a suspected data loss");
-	if (options->request.prunes_remote && json_get(present, "pruneRemote"))
+	if (request->prunes_remote && json_get(present, "pruneRemote"))
 		strv_add(&wanted->losses,
 		         SCHEDULE_KEY ".pruneRemote: the next job deletes old snapshots from the remote storage");
-	if (options->request.to.path && !*options->request.to.path && json_get(present, "to"))
+	if (request->to.path && !*request->to.path && json_get(present, "to"))
 		strv_add(&wanted->losses, SCHEDULE_KEY ".to: snapshots will no longer be copied to remote storage");
-	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
+	cJSON_ArrayForEach (item, json_get(run->request.keys, SCHEDULE_KEY)) {
 		const cJSON *live = json_get(present, item->string);
 		_cleanup_free_ char *text = !live                  ? NULL
 		                            : cJSON_IsString(live) ? xstrdup(live->valuestring)
@@ -84,12 +83,12 @@ static void compare(struct deploy_run *run, const struct apply_object *object, s
 	cJSON_Delete(merge_user_fields(&additions, object->resource, object->json, object->live));
 	cJSON_Delete(merge_user_fields(&edits, object->resource, object->json, object->live));
 	wanted->objects.takes_over |= edits.takes_over;
-	run->overwrites_schedule |= edits.takes_over || run->options->force_conflicts;
+	run->overwrites_schedule |= edits.takes_over || run->request.overwrites;
 }
 
 static void list_unsaid(const struct deploy_run *run, const cJSON *present, struct deploy_wanted *wanted)
 {
-	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
+	const cJSON *said = json_get(run->request.keys, SCHEDULE_KEY);
 	/*
 	 * wanted->unsaid lists the current settings that the values file omits, unless they have their default value.
 	 * `usual` holds those defaults. The current StorageClass counts as a default, because Kubernetes fills it in
@@ -139,18 +138,17 @@ struct schedule_settings deploy_wanted_servers(const struct deploy_round *round)
 
 int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	const struct schedule_options *options = &run->options->schedule;
 	struct deploy_wanted *wanted = &round->wanted;
 	struct schedule_settings servers = deploy_wanted_servers(round);
 	const struct consul_cluster unread = { .namespace_name = run->cluster->namespace_name,
 		                               .name = run->cluster->name };
-	_cleanup_free_ char *series = run->options->secrets != DEPLOY_SECRETS_ALL ? steady_series(wanted) : NULL;
+	_cleanup_free_ char *series = run->secrets != DEPLOY_SECRETS_ALL ? steady_series(wanted) : NULL;
 
-	if (!options->request.is_of_file || options->remove)
+	if (!run->request.has_schedule || run->removes_schedule)
 		return 0;
 	servers.series = series;
 	servers.shares_series = series != NULL;
-	return schedule_plan(round->observed.existing.is_blind ? &unread : run->cluster, &options->request, servers,
+	return schedule_plan(round->observed.existing.is_blind ? &unread : run->cluster, &run->schedule, servers,
 	                     deploy_deadline_ms(run), &wanted->schedule, err);
 }
 
@@ -198,12 +196,11 @@ int deploy_test_implied_schedule(struct deploy_run *run, const struct deploy_exi
 			return -1;
 		if (is_hidden_secret(object, existing) || (object->create_only && object->live))
 			object->change = APPLY_UNCHANGED;
-		else if (run->options->dry_run != CMD_DRY_RUN_CLIENT &&
-		         deploy_test_object(run, &forced, object, err) < 0)
+		else if (run->apply_mode != APPLY_ON_CLIENT && deploy_test_object(run, &forced, object, err) < 0)
 			return -1;
 	}
 	/* A dry run has not created the servers' ServiceAccount, without which admission rejects every pod. */
-	if (existing->schedule.is_ours || deploy_only_shows(run->options))
+	if (existing->schedule.is_ours || deploy_only_shows(run))
 		return 0;
 	return preflight_pods(run->cluster->client, run->request.namespace_name, objects, deploy_deadline_ms(run), err);
 }
@@ -214,18 +211,19 @@ void deploy_warn_of_schedule(struct deploy_run *run, enum schedule_action action
 
 	if (!deploy_is_news(run, "schedule"))
 		return;
-	fflush(run->context->output);
 	if (action == SCHEDULE_UPDATE) {
-		cmd_notify(run->context, "Warning: cannot update the snapshot schedule, so its jobs may fail: %s",
-		           reason->message);
-		cmd_notify(run->context, "To update it when the cause is fixed:");
-		cmd_notify(run->context, "  %s", command);
+		progress_notify(&run->user.progress,
+		                "Warning: cannot update the snapshot schedule, so its jobs may fail: %s",
+		                reason->message);
+		progress_notify(&run->user.progress, "To update it when the cause is fixed:");
+		progress_notify(&run->user.progress, "  %s", command);
 		return;
 	}
-	cmd_notify(run->context, "Warning: cannot create the snapshot schedule, so no backups are taken: %s",
-	           reason->message);
-	cmd_notify(run->context, "The next deploy tries again, unless you add --no-backups. To use other storage, see: "
-	                         "kubectl consul explain backup");
+	progress_notify(&run->user.progress,
+	                "Warning: cannot create the snapshot schedule, so no backups are taken: %s", reason->message);
+	progress_notify(&run->user.progress,
+	                "The next deploy tries again, unless you add --no-backups. To use other storage, see: "
+	                "kubectl consul explain backup");
 }
 
 /* Returns whether the deploy changes something that the jobs may depend on. */
@@ -264,7 +262,7 @@ static int plan_implied(struct deploy_run *run, struct deploy_round *round, stru
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	/* A new schedule is tested by its stage, when the servers have taken their share of any quota. */
-	if (!updates && (!deploy_only_shows(run->options) || run->options->mode == DEPLOY_PREFLIGHT))
+	if (!updates && (!deploy_only_shows(run) || run->mode == DEPLOY_PREFLIGHT))
 		return 0;
 	if (deploy_render_implied_schedule(run, deploy_wanted_servers(round), &wanted->schedule, &failure) == 0 &&
 	    !may_stay(round) &&
@@ -292,10 +290,10 @@ static int plan_without_values(struct deploy_run *run, struct deploy_round *roun
 	if (existing->schedule.unread && wanted->schedule_action == SCHEDULE_LEAVE && may_affect_jobs(round))
 		strv_addf(&wanted->warnings, "not checked: whether a snapshot schedule must follow this change: %s",
 		          existing->schedule.unread);
-	if ((existing->schedule.is_ours || existing->schedule.has_copy) && run->options->no_backups)
+	if ((existing->schedule.is_ours || existing->schedule.has_copy) && run->request.backups == TRISTATE_NO)
 		strv_addf(&wanted->warnings, "--no-backups keeps the existing snapshot schedule; to remove it: %s",
 		          removal);
-	if (run->options->mode == DEPLOY_DIFF && run->request.values &&
+	if (run->mode == DEPLOY_DIFF && run->request.values &&
 	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &unread) == 0)
 		list_unsaid(run, present, wanted);
 	return wanted->schedule_action == SCHEDULE_LEAVE ? 0 : plan_implied(run, round, err);
@@ -333,7 +331,7 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_round *round, boo
 {
 	const struct deploy_existing *existing = &round->observed.existing;
 	struct deploy_wanted *wanted = &round->wanted;
-	const bool removes = run->options->schedule.remove;
+	const bool removes = run->removes_schedule;
 	_cleanup_json_ cJSON *present = NULL;
 
 	if (!run->request.has_schedule)

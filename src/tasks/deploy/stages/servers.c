@@ -1,58 +1,55 @@
-#include "servers.h"
+#include "tasks/deploy/stages/servers.h"
 
-#include "cmd/common/live_progress.h"
-#include "tasks/rotate/token_ops_kube.h"
+#include "tasks/deploy/run/apply.h"
 #include "tasks/deploy/want/open_access.h"
-#include "consul/run/poller.h"
-#include "consul/security/acl.h"
 
 /* This is the timeout for waiting for the servers, unless --timeout is set. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 
-/*
- * SETUP_TIMEOUT_MS limits one attempt to create the servers' ACL tokens, and SETUP_GRACE_MS limits the total time for
- * retries. Retries are needed because the servers may briefly have no leader.
- */
-#define SETUP_TIMEOUT_MS  ((int64_t)30 * 1000)
-#define SETUP_GRACE_MS    ((int64_t)60 * 1000)
-#define SETUP_ATTEMPT_MS  ((int64_t)5 * 1000) /* The time for retries if the run can continue without tokens. */
-#define SETUP_INTERVAL_MS ((int64_t)1000)
+/* These limit the retries for creating the servers' ACL tokens. The second applies if the run can continue without
+ * them. */
+#define SETUP_GRACE_MS   ((int64_t)60 * 1000)
+#define SETUP_ATTEMPT_MS ((int64_t)5 * 1000)
 
-/* The Lease keeps a concurrent rotation from losing a management token that it has not stored yet. */
-static int revoke_replaced_token(struct deploy_run *run, int64_t deadline_ms, struct err *err)
+int deploy_pursue(struct deploy_run *run, const struct goal *goal, struct err *err)
 {
-	const bool was_locked = run->cluster->lease != NULL;
-	_cleanup_(token_rotation_kube_release) struct token_rotation_kube kube = { .cluster = run->cluster,
-		                                                                   .deadline_ms = deadline_ms };
-	struct token_rotation_ops ops;
-	int status;
+	struct goal checked = *goal;
 
-	if (!was_locked && deploy_lock(run, run->cluster, false, err) < 0)
-		return -1;
-	kube.progress = plain_progress(run->context, run->cluster);
-	ops = token_rotation_ops_kube(&kube);
-	status = token_round_revoke_replaced(&ops, err);
-	if (!was_locked)
-		cluster_unlock(run->cluster);
-	return status < 0 ? err_wrap(err, "the earlier management token may still be valid") : 0;
+	/*
+	 * A dry run does not check whether new pods can start, because it has not applied the new pod template. That
+	 * template was already checked when the deploy was planned.
+	 */
+	checked.unchecked = run->apply_mode != APPLY_FOR_REAL || run->request.unchecked;
+	run->cluster->has_failing_store |= goal->sealed_only;
+	if (goal->kind == GOAL_SCALE)
+		run->sent_replicas = goal->replicas;
+	return run->effects->pursue(run, &checked, err);
 }
+
+int deploy_scale(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+{
+	const struct goal goal = { .kind = GOAL_SCALE, .replicas = round->wanted.definition.replicas };
+
+	if (deploy_pursue(run, &goal, err) < 0)
+		return -1;
+	return deploy_record_stage(run, false, err);
+}
+
+/* ------------------------------------------------------------------------------------------------------- waiting */
 
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 {
-	options.deadline_ms = cmd_deadline_ms(run->context, WAIT_TIMEOUT_MS);
-	run->exit_code = CMD_EXIT_FINE;
-	for (size_t i = 0; i < run->sets.count; i++) {
-		int exit_code = CMD_EXIT_FINE;
+	options.deadline_ms = cluster_timeout_end(run->cluster, WAIT_TIMEOUT_MS);
+	run->verdict = VERDICT_HEALTHY;
+	ARRAY_FOR_EACH (name, run->sets.items, run->sets.count) {
+		enum verdict verdict = VERDICT_HEALTHY;
 
-		if (await_servers(run->context, deploy_cluster(run, run->sets.items[i]), &options, &exit_code, err) < 0)
+		if (run->effects->wait(run, deploy_cluster(run, *name), &options, &verdict, err) < 0)
 			return -1;
-		if (run->exit_code == CMD_EXIT_FINE || exit_code == CMD_EXIT_CRITICAL)
-			run->exit_code = exit_code;
+		if (verdict > run->verdict)
+			run->verdict = verdict;
 	}
-	if (options.reset_acls && options.acls && !run->cluster->access.given &&
-	    revoke_replaced_token(run, options.deadline_ms, err) < 0)
-		return -1;
-	if (has_next && run->exit_code == CMD_EXIT_CRITICAL)
+	if (has_next && run->verdict >= VERDICT_CRITICAL)
 		return err_set(err, ERR_REFUSED,
 		               "the next step was not started, because the cluster's health is CRITICAL or UNKNOWN");
 	return 0;
@@ -83,45 +80,33 @@ struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *ro
 		                             .omitted = omitted_finding(round, acls) };
 }
 
-void deploy_print_wait_commands(const struct deploy_run *run)
+int deploy_await_stage(struct deploy_run *run, const struct deploy_round *round, const struct deploy_stage *stage,
+                       struct err *err)
 {
-	for (size_t i = 0; i < run->sets.count; i++) {
-		_cleanup_free_ char *command =
-		    printed_command(cluster_target(deploy_cluster(run, run->sets.items[i])), "health --wait");
+	const struct deploy_wait_options options = deploy_wait_options_for(round, stage->step.acls);
 
-		cmd_notify(run->context, "To wait for the servers: %s", command);
-	}
+	if (!stage->is_final)
+		return deploy_await_servers(run, options, true, err);
+	deploy_unlock(run);
+	if (deploy_await_servers(run, options, false, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0)
+		return -1;
+	return run->effects->rejoin_agents(run, err);
 }
 
-static int set_up(struct deploy_run *run, struct term_live *live, int64_t grace_ms, struct err *err)
+/* -------------------------------------------------------------------------------------------------------- tokens */
+
+int deploy_add_token_file(const struct deploy_run *run, struct err *err)
 {
-	struct consul_cluster *cluster = run->cluster;
-	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + grace_ms);
-	const struct progress progress = live_progress(live, cluster);
-	bool reset = run->request.reset_acls;
-
-	while (poller_next(&poller, err)) {
-		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-
-		if (deploy_observe(run, cluster->name, &state, err) == 0 &&
-		    acl_setup(cluster->client, &state, &cluster->access, &reset, &progress,
-		              clock_monotonic_ms() + SETUP_TIMEOUT_MS, err) == 0)
-			return 0;
-		if (!poller_retries(&poller, err))
-			break;
-	}
-	return -1;
+	if (deploy_check_lease(run, err) < 0)
+		return -1;
+	return run->effects->add_token_file(run, err);
 }
 
-static int create_tokens(struct deploy_run *run, int64_t grace_ms, struct err *err)
+static int create_tokens(const struct deploy_run *run, int64_t retry_ms, struct err *err)
 {
-	struct term_live live;
-	int status;
-
-	live_begin(&live, run->cluster, run->context->messages, &run->context->messages_term);
-	status = set_up(run, &live, grace_ms, err);
-	live_end(&live, run->cluster);
-	return status < 0 ? err_wrap(err, "cannot create the servers' ACL tokens") : 0;
+	if (run->effects->create_tokens(run, retry_ms, err) < 0)
+		return err_wrap(err, "cannot create the servers' ACL tokens");
+	return 0;
 }
 
 int deploy_create_tokens(struct deploy_run *run, struct err *err)
@@ -137,8 +122,8 @@ int deploy_create_missing_tokens(struct deploy_run *run, struct err *err)
 		return -1;
 	/* While the first rollout of ACLs is unfinished, Consul cannot create tokens yet. */
 	if (!err_is_transient(err))
-		cmd_notify(run->context, "Warning: %s%s%s", err->message, err->hint ? "; " : "",
-		           err->hint ? err->hint : "");
+		progress_notify(&run->user.progress, "Warning: %s%s%s", err->message, err->hint ? "; " : "",
+		                err->hint ? err->hint : "");
 	err_release(err);
 	return 0;
 }

@@ -4,7 +4,8 @@
 #ifndef TEST_KEEPING_SERVER_H
 #define TEST_KEEPING_SERVER_H
 
-#include "tasks/deploy/execute.h"
+#include "tasks/deploy/read/cluster.h"
+#include "tasks/deploy/run/run.h"
 #include "tasks/deploy/files.h"
 #include "support/apiserver.h"
 

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "support/cluster.h"
-#include "cmd/deploy/migration.h"
+#include "tasks/deploy/effects_kube.h"
+#include "tasks/deploy/stages/migration.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/loop.h"
@@ -18,8 +19,6 @@ struct scene {
 	struct cluster *cluster;
 	struct loop *loop;
 	struct kube_client_options client_options;
-	struct global_options global;
-	struct cmd_context context;
 	struct kube_config config;
 	struct consul_cluster handle;
 	struct deploy_run deploying;
@@ -42,9 +41,7 @@ static void begin(struct scene *scene, const char *version)
 	config->namespace_name = xstrdup("consul");
 	cr_assert_eq(kube_client_new(scene->loop, config, &scene->client_options, &client, &scene->err), 0);
 	scene->handle = cluster_make(client, "consul", "consul", NULL);
-	scene->context.global = &scene->global;
-	scene->context.messages = stderr;
-	scene->deploying.context = &scene->context;
+	deploy_use_kube(&scene->deploying);
 	scene->set.path = xstrdup(SET_PATH);
 	scene->set.json = json_object(
 	    "metadata", json_object("name", json_string("consul"), "annotations", cJSON_CreateObject(), NULL), NULL);
@@ -63,6 +60,15 @@ static void end(struct scene *scene)
 	cJSON_Delete(scene->set.json);
 	cJSON_Delete(scene->set.live);
 	err_release(&scene->err);
+}
+
+static int mark(struct scene *scene)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+
+	if (deploy_observe(&scene->deploying, "consul", &state, &scene->err) < 0)
+		return -1;
+	return deploy_mark_migration(&scene->deploying, &state, &scene->set, &scene->err);
 }
 
 static bool is_marked(const struct scene *scene)
@@ -98,7 +104,7 @@ Test(deploy_migration, it_is_off_while_servers_are_replaced_and_on_again)
 	struct scene scene;
 
 	begin(&scene, "1.18.3+ent");
-	cr_assert_eq(deploy_mark_migration(&scene.deploying, &scene.set, &scene.err), 0, "%s", scene.err.message);
+	cr_assert_eq(mark(&scene), 0, "%s", scene.err.message);
 	cr_expect(is_marked(&scene));
 	expect_switched(&scene, false, "\"DisableUpgradeMigration\":true");
 	apiserver_add(cluster_api(scene.cluster), is_off, NULL, NULL);
@@ -106,7 +112,7 @@ Test(deploy_migration, it_is_off_while_servers_are_replaced_and_on_again)
 	scene.set.live = TAKE(scene.set.json);
 	scene.set.json = json_object(
 	    "metadata", json_object("name", json_string("consul"), "annotations", cJSON_CreateObject(), NULL), NULL);
-	cr_assert_eq(deploy_mark_migration(&scene.deploying, &scene.set, &scene.err), 0);
+	cr_assert_eq(mark(&scene), 0);
 	cr_expect(is_marked(&scene));
 	expect_switched(&scene, true, "\"DisableUpgradeMigration\":false");
 	removal = apiserver_find(cluster_api(scene.cluster), "PATCH", SET_PATH, 0);
@@ -120,7 +126,7 @@ Test(deploy_migration, the_community_edition_is_left_alone)
 	struct scene scene;
 
 	begin(&scene, "1.18.3");
-	cr_assert_eq(deploy_mark_migration(&scene.deploying, &scene.set, &scene.err), 0, "%s", scene.err.message);
+	cr_assert_eq(mark(&scene), 0, "%s", scene.err.message);
 	cr_expect_not(is_marked(&scene));
 	expect_switched(&scene, false, NULL);
 	cr_expect_eq(apiserver_count(cluster_api(scene.cluster), NULL, AUTOPILOT), 0);

@@ -3,7 +3,7 @@
 
 #include "keeping_server.h"
 #include "unit/consul/sample.h"
-#include "tasks/deploy/progress.h"
+#include "tasks/deploy/run/progress.h"
 #include "consul/health/conditions.h"
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"

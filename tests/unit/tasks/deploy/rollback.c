@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "keeping_server.h"
-#include "tasks/deploy/restore_template.h"
+#include "tasks/deploy/stages/restore_template.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
