@@ -85,8 +85,8 @@ static void overlap(struct access_run *outer)
 	struct year_access *access = outer->access;
 	const bool is_same = outer->client >= 0 && !outer->is_removal && chance(access, 600);
 	const int other = (outer->client + any(access, 1, ACCESS_CLIENTS - 1)) % ACCESS_CLIENTS;
-	_cleanup_(access_run_release) struct access_run run = { .access = access,
-		                                                .client = is_same ? outer->client : other };
+	_cleanup_(year_access_run_release) struct access_run run = { .access = access,
+		                                                     .client = is_same ? outer->client : other };
 
 	trace(access->model, "access: another run overlaps");
 	if (chance(access, 300)) {
@@ -108,7 +108,7 @@ static struct access_run begin_client_run(struct year_access *access)
 
 static void grant(struct year_access *access)
 {
-	_cleanup_(access_run_release) struct access_run run = begin_client_run(access);
+	_cleanup_(year_access_run_release) struct access_run run = begin_client_run(access);
 
 	run.given = choose_options(access);
 	run_grant(&run);
@@ -116,14 +116,14 @@ static void grant(struct year_access *access)
 
 static void remove_client(struct year_access *access)
 {
-	_cleanup_(access_run_release) struct access_run run = begin_client_run(access);
+	_cleanup_(year_access_run_release) struct access_run run = begin_client_run(access);
 
 	run_removal(&run, false);
 }
 
 static void deploy(struct year_access *access)
 {
-	_cleanup_(access_run_release) struct access_run run = begin_run(access, -1);
+	_cleanup_(year_access_run_release) struct access_run run = begin_run(access, -1);
 
 	run.killed_at *= any(access, 1, 2);
 	access_deploy(&run);
@@ -183,11 +183,11 @@ struct acl_data year_access_of_other_cluster(struct year_access *access)
 static void grant_again(struct year_access *access, int client)
 {
 	const unsigned granted = access->truth[access->printed[client]].granted;
-	_cleanup_(access_run_release) struct access_run run = { .access = access,
-		                                                .client = client,
-		                                                .is_repair = true,
-		                                                .given =
-		                                                    granted & ~(unsigned)(READS_ALL | READS_SERVERS) };
+	_cleanup_(year_access_run_release) struct access_run run = { .access = access,
+		                                                     .client = client,
+		                                                     .is_repair = true,
+		                                                     .given = granted &
+		                                                              ~(unsigned)(READS_ALL | READS_SERVERS) };
 
 	if (!run_grant(&run))
 		rules_violation(access->rules, "access", "the command that repairs a restored token fails");

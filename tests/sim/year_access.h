@@ -184,7 +184,7 @@ struct access_run {
 extern const char *const access_clients[ACCESS_CLIENTS];
 
 struct token_ops access_ops(struct access_run *run);
-void access_run_release(struct access_run *run);
+void year_access_run_release(struct access_run *run);
 
 /* -------------------------------------------------------------------------------- year_access_declared.c */
 

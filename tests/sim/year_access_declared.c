@@ -185,7 +185,7 @@ bool access_deploy(struct access_run *run)
 bool year_access_declare(struct year_access *access, int killed_at)
 {
 	_cleanup_(
-	    access_run_release) struct access_run run = { .access = access, .client = -1, .killed_at = killed_at };
+	    year_access_run_release) struct access_run run = { .access = access, .client = -1, .killed_at = killed_at };
 
 	year_access_set_up(access);
 	return access_deploy(&run);

@@ -1,7 +1,7 @@
 /* See year_access.h: Consul's ACL API, the ConfigMap and the Secret, as the plugin's loops see them. */
 #include "year_access.h"
 
-void access_run_release(struct access_run *run)
+void year_access_run_release(struct access_run *run)
 {
 	token_record_release(&run->record);
 }

@@ -86,7 +86,7 @@ static struct access_run begin_run(const struct access_restore *restore)
 
 int access_restore_prepare(struct access_restore *restore, const struct acl_choice *choice, struct err *err)
 {
-	_cleanup_(access_run_release) struct access_run run = begin_run(restore);
+	_cleanup_(year_access_run_release) struct access_run run = begin_run(restore);
 	const struct token_ops ops = access_ops(&run);
 	const struct token_snapshot snapshot = { &restore->saved, &restore->held, choice->is_of_other_installation };
 
@@ -159,7 +159,7 @@ void access_restore_upload(struct access_restore *restore, enum acl_way way)
 int access_restore_repair(struct access_restore *restore, enum acl_way way, bool was_entitled, struct err *err)
 {
 	struct year_access *access = restore->access;
-	_cleanup_(access_run_release) struct access_run run = begin_run(restore);
+	_cleanup_(year_access_run_release) struct access_run run = begin_run(restore);
 	const struct token_ops ops = access_ops(&run);
 	const struct acl_data before = access->consul;
 	const int status = token_changes_repair(&ops, way == ACLS_RESTORED, err);
