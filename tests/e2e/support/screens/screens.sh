@@ -47,6 +47,7 @@ first_deployment() {
 	screen clients 'client app web -n consul --to-namespace shop'
 	screen tokens 'client list -n consul'
 	screen clients 'client dns -n consul'
+	screen scale 'scale 5 -n consul --dry-run'
 	screen upgrade 'upgrade -n consul'
 	screen upgrade 'upgrade 1.16.6 -n consul --dry-run'
 }
