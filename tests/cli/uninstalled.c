@@ -192,6 +192,7 @@ static void add_rejoining(cJSON *template, const cJSON *live)
 
 	json_set(before, "retry_join", json_array(json_string("consul")));
 	json_set(before, "rejoin_after_leave", json_bool(true));
+	json_set(json_member(before, "performance"), "leave_drain_time", json_string("1s"));
 	cr_expect(cJSON_Compare(before, now, true), "%s", text);
 	json_set(annotations, MANIFEST_ANNOTATION_SERVER, json_string(text));
 	volume_guard_add(json_at(template, "spec.containers")->child, "consul");

@@ -22,6 +22,7 @@ enum migration {
 	MIGRATION_MEMORY,         /* StatefulSet, 8: the memory request MANIFEST_MEMORY */
 	MIGRATION_SHORT_JOIN,     /* StatefulSet, 9: a retry_join without the namespace */
 	MIGRATION_REJOIN,         /* StatefulSet, 10: rejoin_after_leave, and consul/manifest/volume_guard.h */
+	MIGRATION_DRAIN,          /* StatefulSet, 10: performance.leave_drain_time */
 	MIGRATION_TOKEN_FILE,     /* Secret NAME-acl, 2: the key MANIFEST_AGENT_FILE_1_11 */
 	MIGRATION_CLIENT_RULES,   /* ACL policy of the client agents, 3: operator = "read" */
 	MIGRATION_SNAPSHOT_RULES, /* ACL policy of the snapshot jobs, 4: operator = "read" */

@@ -106,7 +106,10 @@ cJSON *manifest_server_config(const struct manifest_settings *settings)
 		"retry_interval", json_string("3s"),
 		"leave_on_terminate", json_bool(true),
 		"skip_leave_on_interrupt", json_bool(true),
-		"performance", json_object("raft_multiplier", json_int(1), NULL),
+		"performance", json_object("raft_multiplier", json_int(1),
+					   /* A server that has left fails every request until it exits. */
+					   "leave_drain_time", json_string("1s"),
+					   NULL),
 		"autopilot", json_object("cleanup_dead_servers", json_bool(true),
 					 "last_contact_threshold", json_string("200ms"),
 					 "max_trailing_logs", json_int(250),

@@ -24,6 +24,14 @@ static cJSON *parse_config(const cJSON *set)
 	return cJSON_Parse(json_string_at(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SERVER));
 }
 
+static void store_config(cJSON *rendered, const cJSON *config)
+{
+	cJSON *annotations = json_member(json_member(template_of(rendered), "metadata"), "annotations");
+	_cleanup_free_ char *text = json_text(config);
+
+	cJSON_ReplaceItemInObjectCaseSensitive(annotations, MANIFEST_ANNOTATION_SERVER, json_string(text));
+}
+
 static bool has_host_ports(const cJSON *rendered)
 {
 	return str_starts_with(manifest_probe_of(rendered), MANIFEST_PROBE_BEGINNING_NODE);
@@ -167,9 +175,7 @@ static bool can_add_guard(const cJSON *set, bool is_rendered)
 static void remove_rejoining(const struct migrations *migrations, cJSON *rendered)
 {
 	cJSON *container = container_of(rendered), *variables = json_member(container, "env");
-	cJSON *annotations = json_member(json_member(template_of(rendered), "metadata"), "annotations");
 	_cleanup_json_ cJSON *config = parse_config(rendered);
-	_cleanup_free_ char *text = NULL;
 
 	(void)migrations;
 	cJSON_ReplaceItemInObjectCaseSensitive(container, "command", unguarded_command());
@@ -177,8 +183,31 @@ static void remove_rejoining(const struct migrations *migrations, cJSON *rendere
 	cJSON_DeleteItemFromArray(variables, cJSON_GetArraySize(variables) - 1);
 	if (!has_host_ports(rendered))
 		json_set(config, "rejoin_after_leave", NULL);
-	text = json_text(config);
-	cJSON_ReplaceItemInObjectCaseSensitive(annotations, MANIFEST_ANNOTATION_SERVER, json_string(text));
+	store_config(rendered, config);
+}
+
+/* ----------------------------------------------------------------------------------------- drain time */
+
+static bool pod_has_no_drain_time(const cJSON *pod)
+{
+	_cleanup_json_ cJSON *config =
+	    cJSON_Parse(json_string_at(pod, "metadata.annotations|" MANIFEST_ANNOTATION_SERVER));
+
+	return !json_at(config, "performance.leave_drain_time");
+}
+
+static bool has_no_drain_time(const cJSON *set)
+{
+	return pod_has_no_drain_time(json_at(set, "spec.template"));
+}
+
+static void remove_drain_time(const struct migrations *migrations, cJSON *rendered)
+{
+	_cleanup_json_ cJSON *config = parse_config(rendered);
+
+	(void)migrations;
+	json_set(json_member(config, "performance"), "leave_drain_time", NULL);
+	store_config(rendered, config);
 }
 
 /* -------------------------------------------------------------------------------------- other objects */
@@ -223,6 +252,7 @@ static const struct {
 	/* manifest_join_host holds this one back, because the ConfigMap and the client agents also have the address. */
 	[MIGRATION_SHORT_JOIN] = { has_long_join, true, can_shorten_join, NULL },
 	[MIGRATION_REJOIN] = { has_no_guard, true, can_add_guard, remove_rejoining },
+	[MIGRATION_DRAIN] = { has_no_drain_time, true, always, remove_drain_time },
 	[MIGRATION_TOKEN_FILE] = { .is_pending = has_no_token_file },
 	[MIGRATION_CLIENT_RULES] = { .is_pending = has_former_client_rules },
 	[MIGRATION_SNAPSHOT_RULES] = { .is_pending = has_former_snapshot_rules },
@@ -252,6 +282,7 @@ struct migrations migrations_of_pod(const cJSON *pod)
 	migrations.is_pending[MIGRATION_SPREADING] = true;
 	migrations.is_pending[MIGRATION_MEMORY] = !str_equal(memory, MANIFEST_MEMORY);
 	migrations.is_pending[MIGRATION_REJOIN] = !is_guarded(container);
+	migrations.is_pending[MIGRATION_DRAIN] = pod_has_no_drain_time(pod);
 	return migrations;
 }
 

@@ -136,12 +136,13 @@ release_creates() { # NAME OPTION...: a cluster with keys, in a new namespace
 release_schedules() { check "$form: has a schedule" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi "$@"; }
 
 # Users who sync a render of $file get a rolling update if its pod template changes. The changelog names what differs since
-# format 9: the memory request, the join address, and the settings for rejoining.
+# format 9: the memory request, the join address, the probe, and the settings for leaving and rejoining.
 rendered_template() { # PROGRAM
 	"$1" deploy -n "$namespace" --values "$file" --secrets=none -o json |
 		jq -eS '.items[] | select(.kind == "StatefulSet") | .spec.template |
-			.metadata.annotations["kubectl-consul/server"] |= (fromjson | del(.rejoin_after_leave) | .retry_join[] |= split(".")[0]) |
-			.spec.containers[0] |= (del(.resources.requests.memory) | .command |= .[-2:] |
+			.metadata.annotations["kubectl-consul/server"] |= (fromjson | del(.rejoin_after_leave, .performance.leave_drain_time) |
+				.retry_join[] |= split(".")[0]) |
+			.spec.containers[0] |= (del(.resources.requests.memory, .readinessProbe.exec) | .command |= .[-2:] |
 				.env |= map(select(.name != "KUBECTL_CONSUL_NAMESPACE")))'
 }
 renders_same_template() {

@@ -58,11 +58,10 @@ Test(migrations, each_format_needs_the_migrations_of_the_later_ones)
 		_cleanup_json_ cJSON *set = recorded_set(format);
 		const struct migrations migrations = migrations_of(set);
 		/* The recordings of formats 8 and 9 are renders, which kept the former memory request and address. */
-		const bool expected[MIGRATIONS] = { [MIGRATION_SPREADING] = format < 2,
-			                            [MIGRATION_PROBE] = true,
-			                            [MIGRATION_MEMORY] = true,
-			                            [MIGRATION_SHORT_JOIN] = true,
-			                            [MIGRATION_REJOIN] = true };
+		const bool expected[MIGRATIONS] = {
+			[MIGRATION_SPREADING] = format < 2, [MIGRATION_PROBE] = true,  [MIGRATION_MEMORY] = true,
+			[MIGRATION_SHORT_JOIN] = true,      [MIGRATION_REJOIN] = true, [MIGRATION_DRAIN] = true
+		};
 
 		cr_expect_eq(stored_format_of(set), STORED_FORMAT_NONE);
 		expect_pending(&migrations, expected, format);
