@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.."
 build=$1
 shift
 seeds=${MUTANT_SEEDS:-6000}
-objects=$(find "$build/tests/sim" -name '*.o' | sort | tr '\n' ' ')
+objects=$(for source in tests/sim/*.c; do printf '%s ' "$build/${source%.c}.o"; done)
 archives="$build/libtasks.a $build/libconsul.a $build/libkube.a $build/libutil.a"
 
 # A mutant usually runs one seed, so optimization and debug information would take longer than the run.
