@@ -9,10 +9,11 @@
 #include "cmd/cli/interrupt.h"
 #include "cmd/cmd.h"
 #include "cmd/common/address_format.h"
-#include "cmd/common/app_token.h"
 #include "cmd/common/connect.h"
-#include "cmd/common/forward.h"
+#include "cmd/common/live_progress.h"
 #include "consul/agent/cli.h"
+#include "consul/run/forward.h"
+#include "tasks/clients/app_token.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/format.h"
@@ -210,9 +211,9 @@ static void on_end(void *context, const struct process_end *end)
  * Adds Consul's environment variables, which override any values that the user has set for other clusters. To unset a
  * variable, it is set to an empty string, which Consul treats as unset.
  */
-static void add_variables(const struct forward *forward, const char *token, struct strv *variables)
+static void add_variables(const struct exec_options *options, const struct forward *forward, const char *token,
+                          struct strv *variables)
 {
-	const struct exec_options *options = forward->context->options;
 	_cleanup_free_ char *address = forward_address(forward);
 
 	strv_addf(variables, "CONSUL_HTTP_ADDR=%s",
@@ -248,10 +249,11 @@ static void serve_until_end(struct forward *forward, const struct local *local)
 	loop_set_interrupt(loop, -1);
 }
 
-static int run_program(struct forward *forward, const char *token, int *ret_exit_code, struct err *err)
+static int run_program(const struct cmd_context *context, struct forward *forward, const char *token,
+                       int *ret_exit_code, struct err *err)
 {
 	_cleanup_(strv_release_secret) struct strv variables = STRV_INIT;
-	struct process_options options = { .argv = (const char *const *)forward->context->words->operands.items,
+	struct process_options options = { .argv = (const char *const *)context->words->operands.items,
 		                           .takes_input = true,
 		                           .shares_output = true };
 	struct loop *loop = kube_client_loop(forward->cluster->client);
@@ -259,7 +261,7 @@ static int run_program(struct forward *forward, const char *token, int *ret_exit
 	struct local local = { 0 };
 	int status;
 
-	add_variables(forward, token, &variables);
+	add_variables(context->options, forward, token, &variables);
 	options.environment = (const char *const *)variables.items;
 	if (system_pipe(local.ended) < 0)
 		return err_set(err, ERR_FAILED, "cannot create a pipe: %s", strerror(errno));
@@ -279,19 +281,23 @@ static int run_program(struct forward *forward, const char *token, int *ret_exit
 static int run_local(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct exec_options *options = context->options;
-	_cleanup_(forward_release) struct forward forward = { .context = context, .pod = options->pod };
+	_cleanup_(forward_release) struct forward forward = { .pod = options->pod };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_agent_call_ struct agent_call call = { .path = AGENT_ANY_PATH };
 	_cleanup_secret_ char *token = NULL;
 	const struct server *server;
 
+	if (connect_open(context, &forward.cluster, err) < 0)
+		return -1;
+	forward.progress = plain_progress(context, forward.cluster);
 	if (forward_choose(&forward, &call, &state, &server, err) < 0)
 		return -1;
 	if (options->application && app_token_read(forward.cluster, server, options->application, &token, err) < 0)
 		return -1;
 	if (forward_open(&forward, 0, err) < 0)
 		return -1;
-	return run_program(&forward, token ? token : access_token(&forward.cluster->access), ret_exit_code, err);
+	return run_program(context, &forward, token ? token : access_token(&forward.cluster->access), ret_exit_code,
+	                   err);
 }
 
 static int run_exec(const struct cmd_context *context, int *ret_exit_code, struct err *err)

@@ -2,8 +2,10 @@
 
 #include "client/ui_token.h"
 #include "cmd/cmd.h"
-#include "cmd/common/forward.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "consul/model/errors/permission_error.h"
+#include "consul/run/forward.h"
 #include "util/mem.h"
 #include "util/process.h"
 #include "util/str.h"
@@ -136,6 +138,9 @@ static int run(struct ui *ui, struct err *err)
 	_cleanup_agent_call_ struct agent_call call = { .path = "/ui/" };
 	const struct server *server;
 
+	if (connect_open(ui->context, &ui->forward.cluster, err) < 0)
+		return -1;
+	ui->forward.progress = plain_progress(ui->context, ui->forward.cluster);
 	if (forward_choose(&ui->forward, &call, &state, &server, err) < 0)
 		return -1;
 	if (call.http_status == 404)
@@ -150,9 +155,7 @@ static int run(struct ui *ui, struct err *err)
 static int serve(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct ui_options *options = context->options;
-	struct ui ui = { .context = context,
-		         .options = options,
-		         .forward = { .context = context, .pod = options->pod } };
+	struct ui ui = { .context = context, .options = options, .forward = { .pod = options->pod } };
 	int status = run(&ui, err);
 
 	/* Ctrl-C is the normal way to stop the command, so no error is printed. */

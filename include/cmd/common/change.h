@@ -1,9 +1,9 @@
 /*
  * cmd/common/change.h - the options and the output of a command that changes a cluster.
  *
- * A command with a goal, such as `scale`, calls change_run, which displays consul/run/goal_run.h. The plan and the result
- * go to context->output. If that output is redirected and a prompt follows, the plan goes to context->messages instead,
- * as the progress always does. A command with its own planner calls change_approve.
+ * A command with a goal, such as `scale`, calls change_run, which displays consul/run/goal_run.h. The plan and the
+ * result go to context->output. If that output is redirected and a prompt follows, the plan goes to context->messages
+ * instead, as the progress always does. A command with its own planner calls change_approve.
  */
 #ifndef CMD_COMMON_CHANGE_H
 #define CMD_COMMON_CHANGE_H
@@ -43,7 +43,8 @@ struct change {
 	 */
 	bool continues;
 	bool follows_step;              /* See struct reconcile_options. */
-	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
+	/* Omit step numbers in progress lines: they would differ from the plan shown. */
+	bool omits_step_numbers;
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 
@@ -51,7 +52,7 @@ struct change {
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* ---------------------------------------------------------------------------------------------- parts, for `recover` */
+/* ------------------------------------------------------------------------------- commands with their own planner */
 
 /* This struct holds the state of a command with its own planner, such as `recover`, `failover` or `uninstall`. */
 struct change_run {
@@ -109,10 +110,6 @@ int change_approve(struct change_run *run, const struct change_planner *planner,
 /* Releases the Lease, unless the run's caller already had it. */
 void change_give_lease_back(struct change_run *run);
 
-/* Calls history_save, and warns if the history was not saved. Call it before the first server is stopped. */
-int change_save_history(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
-	__attribute__((warn_unused_result));
-
 /* Adds a hint to run `health` if `err` is a timeout. Use it for failures before the first change. Always returns -1. */
 int change_hint_health(const struct change_run *run, struct err *err);
 
@@ -163,7 +160,7 @@ struct goal_user change_user(struct change_display *display, struct consul_clust
  */
 void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state);
 
-/* ------------------------------------------------------------------------------------------------------------ options */
+/* ---------------------------------------------------------------------------------------------------------- options */
 
 /*
  * Parses the value of --older-than, which is a timestamp or an age, into a cutoff time in Unix seconds. If `text` is

@@ -10,6 +10,7 @@
  * This takes several seconds. Returns false and prints nothing if `failure` is neither ERR_TIMEOUT nor ERR_FAILED, or
  * if the cluster cannot be read.
  */
-bool examine_after_failure(const struct cmd_context *context, struct consul_cluster *cluster, const struct err *failure);
+bool examine_after_failure(const struct cmd_context *context, struct consul_cluster *cluster,
+			   const struct err *failure);
 
 #endif

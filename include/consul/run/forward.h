@@ -1,24 +1,25 @@
 /*
- * cmd/common/forward.h - forwards a port on 127.0.0.1 to a server's HTTP API, and switches to another server if that
+ * consul/run/forward.h - forwards a port on 127.0.0.1 to a server's HTTP API, and switches to another server if that
  * server stops.
  *
  * The required RBAC permissions are listed in kube/stream/local_port.h. With the optional permission to get pods, the
  * port switches away from a terminating server before the server stops.
  */
-#ifndef CMD_COMMON_FORWARD_H
-#define CMD_COMMON_FORWARD_H
+#ifndef CONSUL_RUN_FORWARD_H
+#define CONSUL_RUN_FORWARD_H
 
-#include "cmd/common/connect.h"
 #include "consul/agent/http.h"
+#include "consul/run/progress.h"
 #include "kube/stream/local_port.h"
 
 /* This struct holds the state of one forwarded port. It must not be moved or copied after forward_open. */
 struct forward {
-	const struct cmd_context *context;
+	/* The caller sets these fields. */
+	struct consul_cluster *cluster;
+	struct progress progress;
 	const char *pod; /* The only server to use, or NULL to use any server. */
 
 	/* forward_choose sets these fields. */
-	struct consul_cluster *cluster;
 	struct agent_endpoint endpoint;
 	char *server;
 
@@ -43,7 +44,7 @@ char *forward_address(const struct forward *forward) __attribute__((warn_unused_
 
 /*
  * Forwards connections until the event loop, or a login to the API server, is interrupted. Then returns with the reason
- * in `err`. The function can be called again afterward. Each switch to another server is reported on context->messages.
+ * in `err`. The function can be called again afterward. Each switch to another server is reported to `progress`.
  */
 void forward_serve(struct forward *forward, struct err *err);
 

@@ -52,7 +52,8 @@ struct goal_user {
 	struct progress progress;
 	void *context;
 	/* Calls cluster_lock in the user's name, and shows who holds the Lease in the meantime. */
-	int (*lock)(void *context, struct consul_cluster *cluster, const char *label, int64_t deadline_ms, struct err *err);
+	int (*lock)(void *context, struct consul_cluster *cluster, const char *label, int64_t deadline_ms,
+		    struct err *err);
 	void (*show)(void *context, const struct goal_run *run, const struct goal_event *event);
 };
 
@@ -95,8 +96,8 @@ struct goal_run {
 int goal_run(struct goal_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Only runs the loop of step 5, for a caller that has its own approval and holds the Lease. That caller also sets `ops`,
- * `started_ms` and `deadline_ms`.
+ * Only runs the loop of step 5, for a caller that has its own approval and holds the Lease. That caller also sets
+ * `ops`, `started_ms` and `deadline_ms`.
  */
 int goal_run_reconcile(struct goal_run *run, struct err *err) __attribute__((warn_unused_result));
 

@@ -14,9 +14,9 @@
 #include "tasks/deploy/run/run.h"
 
 /*
- * Runs all stages. No stage starts until the whole plan has passed its checks and is approved. ret_last receives the last
- * round. If the first stage of that round has `pauses` set, the function has succeeded without running it. The caller
- * releases ret_last even after a failure.
+ * Runs all stages. No stage starts until the whole plan has passed its checks and is approved. ret_last receives the
+ * last round. If the first stage of that round has `pauses` set, the function has succeeded without running it. The
+ * caller releases ret_last even after a failure.
  */
 int deploy_execute(struct deploy_run *run, struct deploy_round *ret_last, struct err *err)
 	__attribute__((warn_unused_result));

@@ -16,8 +16,8 @@
  * standard input. Fields that Kubernetes adds to an object are removed. Error messages include the file and the
  * document number.
  */
-int deploy_files_read(const struct strv *paths, bool recursive, const char *namespace_name, struct apply_list *ret_objects,
-		      struct err *err) __attribute__((warn_unused_result));
+int deploy_files_read(const struct strv *paths, bool recursive, const char *namespace_name,
+		      struct apply_list *ret_objects, struct err *err) __attribute__((warn_unused_result));
 
 /* This struct holds the objects from the files, together with their live versions. It must be zero-initialized. */
 struct deploy_files {
@@ -31,7 +31,8 @@ struct deploy_files {
  * file would change the number of servers.
  */
 int deploy_files_locate(struct kube_client *client, const char *namespace_name, const struct apply_list *objects,
-			int64_t deadline_ms, struct deploy_files *ret, struct err *err) __attribute__((warn_unused_result));
+			int64_t deadline_ms, struct deploy_files *ret, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * If a file contains a key, certificate or token that the plugin has since replaced, keeps the live value and adds a

@@ -17,8 +17,8 @@
  * run, the function only warns. Nothing is checked with --skip-preflight or --rollback, or if the run has already
  * validated the same image and settings. A dry run starts no pod.
  */
-int deploy_validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set, const cJSON *live,
-		    bool in_pod, struct err *err) __attribute__((warn_unused_result));
+int deploy_validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+		    const cJSON *live, bool in_pod, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Validates the objects as they will be after the last stage, and every intermediate image that an earlier stage

@@ -11,8 +11,8 @@
  * If `deploy` created the cluster and the cluster now has an owner, fills *ret_owner, which must be zero-initialized.
  *
  * If `deploy` is about to create a cluster that the user has not named, and the namespace already has servers with an
- * owner, the user probably meant those servers. In that case, prints a warning, and sets run->request.is_second_cluster.
- * Blocks for one request.
+ * owner, the user probably meant those servers. In that case, prints a warning, and sets
+ * run->request.is_second_cluster. Blocks for one request.
  */
 int deploy_find_owner(struct deploy_run *run, bool is_named, struct owner *ret_owner, struct err *err)
 	__attribute__((warn_unused_result));
@@ -27,8 +27,8 @@ void deploy_warn_of_upgrade(const struct progress *progress, const struct upgrad
 void deploy_list_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines);
 
 /*
- * Refuses to upgrade or roll back servers that `deploy` did not create, with the instructions for their owner as the hint.
- * Only the members given.image, rollback and forces_image of the request are used. Always returns -1.
+ * Refuses to upgrade or roll back servers that `deploy` did not create, with the instructions for their owner as the
+ * hint. Only the members given.image, rollback and forces_image of the request are used. Always returns -1.
  */
 int deploy_refuse_owned(struct consul_cluster *cluster, const struct cluster_state *state,
 			const struct deploy_request *request, const struct progress *progress, struct err *err);

@@ -9,7 +9,8 @@
  * Reports the warnings, and runs the checks for all stages. The function can succeed even if the plan contains a
  * refusal, so the caller must report that refusal.
  */
-int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Runs the checks in tasks/deploy/preflight/preflight.h, unless --skip-preflight is set. Before that, adds the run's
@@ -19,8 +20,8 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
  * There is one exception without --preflight: if the only problem is that the upgrade is refused, the function
  * succeeds. The caller must then report that refusal.
  */
-int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade, struct err *err)
-	__attribute__((warn_unused_result));
+int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade,
+		     struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Adds details to an error from planning or running a deploy, and returns -1. For a refused upgrade, adds a hint with

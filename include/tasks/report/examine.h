@@ -13,7 +13,8 @@
  * the cluster and assesses the state again. `state` must have been observed with OBSERVE_FOR_HEALTH. Fails only if
  * interrupted. The caller releases *ret_assessment even after a failure.
  */
-int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment, struct err *err)
+int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
+	    struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

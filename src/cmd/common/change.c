@@ -163,13 +163,6 @@ int change_approve(struct change_run *run, const struct change_planner *planner,
 
 /* ----------------------------------------------------------------------------------------------- parts */
 
-int change_save_history(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
-{
-	const struct progress progress = plain_progress(context, cluster);
-
-	return goal_save_history(cluster, &progress, err);
-}
-
 int change_hint_health(const struct change_run *run, struct err *err)
 {
 	return goal_hint_health(run->cluster, err);

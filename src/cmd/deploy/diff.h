@@ -12,9 +12,10 @@ int deploy_add_differences(struct deploy_screen *screen, const struct deploy_obj
 			   struct buf *out, bool *ret_differs, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Prints `text`, and sets screen->exit_code. If the differences were predicted locally (screen->run->is_predicted), also prints a
- * warning that lists what was not checked. The string `unchecked` is appended to that list.
+ * Prints `text`, and sets screen->exit_code. If the differences were predicted locally (screen->run->is_predicted),
+ * also prints a warning that lists what was not checked. The string `unchecked` is appended to that list.
  */
-void deploy_print_differences(struct deploy_screen *screen, const struct buf *text, bool differs, const char *unchecked);
+void deploy_print_differences(struct deploy_screen *screen, const struct buf *text, bool differs,
+			      const char *unchecked);
 
 #endif

@@ -1,8 +1,6 @@
 /* This file starts a run. It reads the files that the options refer to, builds the request, and chooses the mode. */
 #include <assert.h>
 
-#include <assert.h>
-
 #include "cmd/screen/health.h"
 #include "consul/manifest/managed_config.h"
 #include "consul/manifest/user_config.h"

@@ -1,7 +1,7 @@
-#include "cmd/common/forward.h"
+#include "consul/run/forward.h"
 
-#include "cmd/common/connect.h"
 #include "consul/model/ports.h"
+#include "consul/run/server_choice.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -26,8 +26,8 @@ int forward_choose(struct forward *forward, struct agent_call *call, struct clus
 	_cleanup_err_ struct err no_plain = ERR_INIT;
 	struct agent_settings plain;
 
-	if (connect_open(forward->context, &forward->cluster, err) < 0 ||
-	    connect_server(forward->context, SERVER_FOR_USER(forward->pod), ret_state, ret_server, err) < 0)
+	if (server_choose(forward->cluster, SERVER_FOR_USER(forward->pod), &forward->progress, ret_state, ret_server,
+	                  err) < 0)
 		return -1;
 	forward->server = xstrdup((*ret_server)->name);
 	plain = (*ret_server)->agent;
@@ -43,10 +43,9 @@ int forward_choose(struct forward *forward, struct agent_call *call, struct clus
 static void on_failure(void *context, const struct err *err)
 {
 	struct forward *forward = context;
-	_cleanup_free_ char *text = term_text(&forward->context->messages_term, err->message);
 
 	if (!forward->has_failed)
-		fprintf(forward->context->messages, "%s\n", text);
+		progress_notify(&forward->progress, "%s", err->message);
 	forward->has_failed = true;
 }
 
@@ -89,10 +88,11 @@ static void find_another(struct forward *forward)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	const struct server *server;
 
-	if (connect_server(forward->context, SERVER_FOR_USER(forward->pod), &state, &server, &ignored) < 0)
+	if (server_choose(forward->cluster, SERVER_FOR_USER(forward->pod), &forward->progress, &state, &server,
+	                  &ignored) < 0)
 		return;
 	if (forward->has_failed || !str_equal(server->name, forward->server))
-		fprintf(forward->context->messages, "Connected to %s.\n", server->name);
+		progress_notify(&forward->progress, "Connected to %s.", server->name);
 	replace_string(&forward->server, xstrdup(server->name));
 	kube_local_port_aim(forward->port, server->name);
 	forward->has_failed = false;

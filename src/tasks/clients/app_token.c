@@ -1,4 +1,4 @@
-#include "cmd/common/app_token.h"
+#include "tasks/clients/app_token.h"
 
 #include "consul/model/inventory/client_secrets.h"
 #include "kube/objects/secret.h"

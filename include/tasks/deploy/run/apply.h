@@ -4,7 +4,8 @@
 
 #include "tasks/deploy/run/run.h"
 
-struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects, enum apply_mode mode);
+struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects,
+					  enum apply_mode mode);
 
 /*
  * Sets object->result and object->change using a server-side dry run. If the run only shows a diff and the user is not
@@ -17,7 +18,8 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
  * Deletes objects->removed and applies objects->applied. With --dry-run, nothing is changed. Reports the result for
  * each object. After a real apply, the caller must call deploy_record.
  */
-int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
+int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Writes the record ConfigMap (consul/definition/record_configmap.h) for each StatefulSet in run->sets. A failure only
@@ -38,7 +40,8 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *ob
  * Fails with ERR_CAUSE_REVERTED if the live StatefulSet no longer matches run->sent_set. Otherwise, returns the live
  * StatefulSet in *ret_live, which the caller owns. ret_live may be NULL. Does nothing if run->sent_set is NULL.
  */
-int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err) __attribute__((warn_unused_result));
+int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Sends DEPLOY_EVENT_OBJECT. */
 void deploy_show_object(const struct deploy_run *run, const char *resource, enum apply_change change);

@@ -80,7 +80,8 @@ struct deploy_run {
 	bool has_irreversible_step; /* The run has saved a copy, and a change of the minor version has yet to start. */
 	bool has_tried_lock;        /* The run has tried to take the Lease. An optional Lease is tried only once. */
 	bool has_renewed;           /* The run has renewed the server certificate, or made the servers load it. */
-	bool has_new_ca;            /* The CA in the ConfigMap NAME-ca had expired, or did not have the servers' CA key. */
+	/* The CA in the ConfigMap NAME-ca had expired, or did not have the servers' CA key. */
+	bool has_new_ca;
 	bool overwrites_schedule;   /* Applying the snapshot schedule overwrites changes by other users or tools. */
 	char *asked_secret;         /* If this run created a cert-manager Certificate, the name of its Secret. */
 
@@ -114,8 +115,8 @@ void deploy_warn(struct deploy_run *run, const struct strv *lines);
 void deploy_warn_of_losses(struct deploy_run *run, const struct strv *losses);
 
 /*
- * Returns the arguments of the command that resumes the run, as a new string, without the option `omitted`, which may be
- * NULL. If the run has saved a file and a step that cannot be reversed remains, the command names a new file.
+ * Returns the arguments of the command that resumes the run, as a new string, without the option `omitted`, which may
+ * be NULL. If the run has saved a file and a step that cannot be reversed remains, the command names a new file.
  */
 char *deploy_resume_arguments(const struct deploy_run *run, const char *omitted) __attribute__((warn_unused_result));
 

@@ -9,7 +9,8 @@
  * steps. If there is no upgrade path, returns upgrade->advice and the command with --force instead. The caller frees
  * the result.
  */
-char *deploy_next_versions(const struct deploy_run *run, const struct upgrade *upgrade) __attribute__((warn_unused_result));
+char *deploy_next_versions(const struct deploy_run *run, const struct upgrade *upgrade)
+	__attribute__((warn_unused_result));
 
 /* Adds a hint to err with the commands that the user can run after the upgrade was refused. Returns -1. */
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err);

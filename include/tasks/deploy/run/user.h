@@ -15,7 +15,8 @@ struct preflight;
 
 enum deploy_event_kind {
 	DEPLOY_EVENT_REVIEW,  /* `round` is about to be checked, so its warnings are due. */
-	DEPLOY_EVENT_CHECKS,  /* `checks` is the result of the preflight checks. `refuses` says whether it stops the run. */
+	/* `checks` is the result of the preflight checks. `refuses` says whether it stops the run. */
+	DEPLOY_EVENT_CHECKS,
 	DEPLOY_EVENT_PLAN,    /* `round` has a plan that the user has not seen. */
 	DEPLOY_EVENT_ACCESS,  /* `lines` is the plan for the declared clients. */
 	DEPLOY_EVENT_TESTED,  /* The API server has tested the objects, and may have sent warnings. */

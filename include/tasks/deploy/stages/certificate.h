@@ -15,7 +15,8 @@ int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_want
 	__attribute__((warn_unused_result));
 
 /* Applies only the cert-manager Certificate, and waits until the issuer has written the certificate to its Secret. */
-int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Deletes the Certificate that this run created, and its Secret, after the deploy was refused. Does nothing if the run
@@ -28,7 +29,8 @@ void deploy_withdraw_certificate(const struct deploy_run *run);
  * With --wait=false, it also changes the lifetime.
  * deploy_change_names only changes the names. With is_test, it runs the checks, but stops before the first write.
  */
-int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -40,6 +42,7 @@ int deploy_change_names(struct deploy_run *run, const struct deploy_wanted *want
  * the function fails if the renewal has failed or if the certificate's CA also expires. A failure to change the DNS
  * names in the certificate is always an error.
  */
-int deploy_finish_certificates(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_finish_certificates(struct deploy_run *run, struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -5,8 +5,8 @@
 #include "kube/apply/apply.h"
 
 /*
- * After a rollback has applied the StatefulSet, removes the fields that other tools have added to its template, and updates
- * set->result. Fails with ERR_CONFLICT if the StatefulSet has changed since the apply. Blocks.
+ * After a rollback has applied the StatefulSet, removes the fields that other tools have added to its template, and
+ * updates set->result. Fails with ERR_CONFLICT if the StatefulSet has changed since the apply. Blocks.
  */
 int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));

@@ -8,7 +8,8 @@
  * Performs STAGE_SCHEDULE. Afterward, round->wanted.schedule has the schedule's objects, or is empty if there is no
  * schedule. A schedule that could not be created or recreated causes only a warning, unless the values file defines it.
  */
-int deploy_apply_schedule(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_apply_schedule(struct deploy_run *run, struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Adapts an existing schedule to the servers as the round has observed them. This is for a run that ends without

@@ -37,7 +37,9 @@ int deploy_add_token_file(const struct deploy_run *run, struct err *err) __attri
 /* Creates the servers' ACL tokens if they do not exist in Consul. Retries for up to a minute. */
 int deploy_create_tokens(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
-/* Works like deploy_create_tokens, but fails only if it is interrupted, because the deploy may be repairing a server. */
+/*
+ * Works like deploy_create_tokens, but fails only if it is interrupted, because the deploy may be repairing a server.
+ */
 int deploy_create_missing_tokens(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif
