@@ -34,7 +34,7 @@ static void release_report(struct top_report *report)
 	cluster_state_release(&report->state);
 	space_release(&report->space);
 	writes_release(&report->writes);
-	strv_release(&report->gaps);
+	gaps_release(&report->gaps);
 	free(report->cpu);
 	free(report->source_name);
 	free(report->old_name);
@@ -109,10 +109,10 @@ static int read_files(const struct cmd_context *context, struct top_report *repo
 		cmd_notify(context, "Warning: %s was saved after %s. To see the growth, specify the older file first.",
 		           report->old_name, report->source_name);
 	if (!report->info.counted || (report->old_name && !report->old_info.counted))
-		strv_add(&report->gaps, TOP_GAP_UNPARSED);
+		gaps_skip(&report->gaps, GAP_USAGE, NULL, TOP_GAP_UNPARSED);
 	if (report->info.is_bare || report->old_info.is_bare)
-		strv_add(
-		    &report->gaps,
+		gaps_skip(
+		    &report->gaps, GAP_USAGE, NULL,
 		    "the integrity of state.bin, because its checksum is stored only in the full snapshot archive");
 	return 0;
 }
@@ -172,8 +172,9 @@ static int run_top(const struct cmd_context *context, int *ret_exit_code, struct
 		return -1;
 	space_rank(&report.space);
 	if (!prefix_tree_is_exact(report.space.keys))
-		strv_add(&report.gaps, "the exact size of each key prefix (the keys in the snapshot are not sorted, so "
-		                       "a prefix may be larger than shown)");
+		gaps_skip(&report.gaps, GAP_USAGE, NULL,
+		          "the exact size of each key prefix (the keys in the snapshot are not sorted, so "
+		          "a prefix may be larger than shown)");
 	print_report(context, &report);
 	return 0;
 }

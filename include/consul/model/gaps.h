@@ -4,6 +4,7 @@
 
 #include "util/err.h"
 #include "util/json.h"
+#include "util/str.h"
 
 enum gap_source {
 	GAP_SERVER, /* A part of the response of a server that has otherwise responded. */
@@ -18,9 +19,11 @@ enum gap_source {
 	GAP_NETWORK,
 	GAP_CATALOG,
 	GAP_BUDGETS,
-	GAP_SCHEDULE,
+	GAP_SCHEDULE,      /* Whether the snapshot CronJob exists. */
+	GAP_SCHEDULE_JOBS, /* Its jobs, the objects that they need, and the copy that `uninstall` leaves. */
 	GAP_POD_START, /* The subject is the request, such as "list nodes". */
 	GAP_CAUSES,
+	GAP_USAGE, /* What `top` measures. */
 };
 
 /* The worst problem that the data of a source can reveal. `health --fail-on` uses the same levels. */
@@ -50,6 +53,17 @@ struct gaps {
 struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause,
 		     const char *denial);
 
+/* Works like gaps_add, with a format for the subject. */
+void gaps_addf(struct gaps *gaps, enum gap_source source, const struct err *cause, const char *denial, const char *format,
+	       ...) __attribute__((format(printf, 5, 6)));
+
+/*
+ * Records a subject that was left out although no request has failed, for example because of a limit. `reason` may be
+ * NULL if the subject explains itself.
+ */
+void gaps_skip(struct gaps *gaps, enum gap_source source, const char *reason, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
+
 /* Works like gaps_add, but ignores errors that are normal for the source, such as a denial or a missing object. */
 void gaps_add_failure(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause);
 
@@ -67,9 +81,19 @@ bool gaps_have_denial(const struct gaps *gaps);
 /* Returns the effect of the source if the request has failed. Any other gap is expected, and has no effect. */
 enum gap_effect gap_effect(const struct gap *gap);
 
+/* Adds "SUBJECT: REASON" for each gap. A subject may contain untrusted text. */
+void gaps_list(const struct gaps *gaps, struct strv *texts);
+
+/* Adds "not checked: SUBJECT (REASON)" for each gap, followed by the gap's command if it has one. */
+void gaps_describe(const struct gaps *gaps, struct strv *sentences);
+
+/* Works like gaps_describe, and starts each sentence with "Warning: ". */
+void gaps_warn(const struct gaps *gaps, struct strv *lines);
+
 /* Returns a new JSON array, as described for notRead in the schema of `health`. */
 cJSON *gaps_json(const struct gaps *gaps) __attribute__((warn_unused_result));
 
 void gaps_release(struct gaps *gaps);
+#define _cleanup_gaps_ _cleanup_(gaps_release)
 
 #endif

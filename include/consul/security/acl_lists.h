@@ -21,9 +21,9 @@ void acl_lists_release(struct acl_lists *lists);
 
 /*
  * Adds the tokens in the Secrets of the servers, the agents, the snapshot jobs and the inventory's clients to
- * ret_secrets, and sorts them. Adds a sentence to ret_unread for each Secret that the user may not read.
+ * ret_secrets, and sorts them. Adds a gap for each Secret that the user may not read.
  */
 int acl_lists_read_held(const struct acl_caller *caller, const struct cluster_state *state, struct strv *ret_secrets,
-			struct strv *ret_unread, struct err *err) __attribute__((warn_unused_result));
+			struct gaps *gaps, struct err *err) __attribute__((warn_unused_result));
 
 #endif

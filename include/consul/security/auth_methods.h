@@ -10,9 +10,9 @@
 #include "consul/model/tokens/acl_set.h"
 #include "consul/security/acl_token.h"
 
-/* Has one message for each auth method that does not work, and for each one whose test was inconclusive. */
 struct auth_methods {
-	struct strv failures, unchecked;
+	struct strv failures; /* One message for each auth method that does not work. */
+	struct gaps gaps;     /* The auth methods whose test was inconclusive. */
 };
 
 /*

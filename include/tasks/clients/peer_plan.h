@@ -34,7 +34,7 @@ struct peer_side {
 	struct strv managed; /* The names of the PeeringAcceptors and PeeringDialers of HashiCorp's chart. */
 	cJSON *template, *services, *policies, *namespace_labels;
 	struct err services_err;
-	struct strv unchecked; /* What could not be read. */
+	struct gaps gaps;
 };
 
 struct peer_request {

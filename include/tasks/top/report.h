@@ -37,7 +37,7 @@ struct top_report {
 	bool has_writes;
 	struct writes writes;
 
-	struct strv gaps; /* what was not checked, and why; untrusted text */
+	struct gaps gaps;
 };
 
 struct top_request {

@@ -20,9 +20,9 @@ struct sample_request {
 
 /*
  * Samples the writes into *ret_writes. `state` must include the inventory. Blocks for request->duration_ms and a few
- * round trips, and fails only when interrupted. Adds a line to `gaps` for each part that could not be read.
+ * round trips, and fails only when interrupted. Adds a gap for each part that could not be read.
  */
 int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, const struct sample_request *request,
-		  struct writes *ret_writes, struct strv *gaps, struct err *err) __attribute__((warn_unused_result));
+		  struct writes *ret_writes, struct gaps *gaps, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -11,6 +11,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/model/gaps.h"
 #include "tasks/top/prefixes.h"
 #include "tasks/top/reads.h"
 #include "util/str.h"
@@ -61,8 +62,8 @@ void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64
  */
 void writes_rank(struct writes *writes);
 
-/* Adds a line to `gaps` for each list that reached its size limit. */
-void writes_add_gaps(const struct writes *writes, struct strv *gaps);
+/* Adds a gap for each list that reached its size limit. */
+void writes_add_gaps(const struct writes *writes, struct gaps *gaps);
 
 /* Summarizes the written keys that start with prefix, as prefix_tree_rows does. Call this after writes_rank. */
 void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows);

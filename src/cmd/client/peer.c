@@ -94,8 +94,8 @@ static int show_plan(void *context, const struct cmd_context *screen, bool asks,
 		if (promise->kind >= RISK_CHANGES_MEMBERS)
 			cmd_print(screen, "Warning: %s.", promise->text);
 	ARRAY_FOR_EACH (side, run->sites.sides, PEER_SIDES)
-		ARRAY_FOR_EACH (note, side->unchecked.items, side->unchecked.count)
-			cmd_print(screen, "Not checked in %s: %s", side->title, *note);
+		ARRAY_FOR_EACH (gap, side->gaps.items, side->gaps.count)
+			cmd_print(screen, "Not checked in %s: %s: %s", side->title, gap->subject, gap->err.message);
 	return 0;
 }
 

@@ -70,6 +70,26 @@ static struct catalog_entry *find(const struct entry_list *list, const struct ca
 	return found ? *found : NULL;
 }
 
+static int refuse_gaps(const struct gaps *gaps, struct err *err)
+{
+	_cleanup_strv_ struct strv texts = STRV_INIT;
+	_cleanup_free_ char *unchecked = NULL;
+
+	gaps_list(gaps, &texts);
+	unchecked = strv_join(&texts, "; ", "; ");
+	err_set(err, ERR_REFUSED, "cannot determine which entries are dead; not checked: %s", unchecked);
+	return err_label(err, "refused");
+}
+
+static void note_gaps(const struct gaps *gaps, struct strv *notes)
+{
+	_cleanup_strv_ struct strv texts = STRV_INIT;
+
+	gaps_list(gaps, &texts);
+	ARRAY_FOR_EACH (text, texts.items, texts.count)
+		strv_addf(notes, "not checked: %s", *text);
+}
+
 static int read_survey(struct reap_run *run, struct survey *survey, struct err *err)
 {
 	const struct reap_options *options = run->options;
@@ -104,12 +124,8 @@ static int read_survey(struct reap_run *run, struct survey *survey, struct err *
 		return err->kind == ERR_UNAVAILABLE
 		           ? printed_hint_command(err, cluster_target(run->base.cluster), "to see why", "health")
 		           : -1;
-	if (survey->catalog.unchecked.count > 0 && kube_client_lasting_failure(request.client)) {
-		_cleanup_free_ char *unchecked = strv_join(&survey->catalog.unchecked, "; ", "; ");
-
-		err_set(err, ERR_REFUSED, "cannot determine which entries are dead; not checked: %s", unchecked);
-		return err_label(err, "refused");
-	}
+	if (survey->catalog.gaps.count > 0 && kube_client_lasting_failure(request.client))
+		return refuse_gaps(&survey->catalog.gaps, err);
 	survey->wanted.items = xcalloc(survey->catalog.count + 1, sizeof(struct catalog_entry *));
 	ARRAY_FOR_EACH (entry, survey->catalog.entries, survey->catalog.count)
 		if (wants[entry->kind])
@@ -184,8 +200,7 @@ static void choose_entries(struct reap_run *run)
 		          "output of -o wide. The option never applies to an entry that is alive, or to a service "
 		          "instance that does not belong to a pod. An auth method must have a MaxTokenTTL",
 		          unused);
-	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
-		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
+	note_gaps(&plan->catalog.gaps, notes);
 }
 
 static void note_lasting_tokens(struct reap_run *run)
@@ -223,7 +238,7 @@ static int make_plan(void *context, struct promises *ret, struct err *err)
 		return -1;
 	choose_entries(run);
 	note_lasting_tokens(run);
-	if (run->plan.wanted.count == 0 && run->plan.catalog.unchecked.count == 0)
+	if (run->plan.wanted.count == 0 && run->plan.catalog.gaps.count == 0)
 		note_nothing_found(run);
 	if (run->planned == 0)
 		reap_note_verdict(&run->plan.state, &run->notes);

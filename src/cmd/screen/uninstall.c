@@ -58,7 +58,7 @@ static void add_agents(const struct uninstall_request *request, const struct inv
 		buf_adds(out, "To delete the agents created by `client agent`:\n");
 		cmd_add_linef(out, term, "    ", "  %s", command);
 	}
-	inventory_describe_gaps(inventory, &gaps);
+	gaps_describe(&inventory->gaps, &gaps);
 	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
 		cmd_add_line(out, term, *gap, "  ");
 }

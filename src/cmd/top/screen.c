@@ -132,6 +132,18 @@ static void add_health_advice(const struct top_screen *screen, struct buf *notes
 	add_command(screen, "health", notes);
 }
 
+static void add_gaps(const struct top_screen *screen, struct buf *notes)
+{
+	_cleanup_strv_ struct strv texts = STRV_INIT;
+
+	gaps_list(&screen->report->gaps, &texts);
+	ARRAY_FOR_EACH (text, texts.items, texts.count) {
+		_cleanup_free_ char *visible = term_visible(screen->term, *text);
+
+		cmd_add_linef(notes, screen->term, "  ", "not checked: %s", visible);
+	}
+}
+
 static void add_notes(const struct top_screen *screen)
 {
 	const struct top_report *report = screen->report;
@@ -141,11 +153,7 @@ static void add_notes(const struct top_screen *screen)
 		add_remedies(screen, &notes);
 	add_fresh_advice(screen, &notes);
 	add_health_advice(screen, &notes);
-	for (size_t i = 0; i < report->gaps.count; i++) {
-		_cleanup_free_ char *gap = term_visible(screen->term, report->gaps.items[i]);
-
-		cmd_add_linef(&notes, screen->term, "  ", "not checked: %s", gap);
-	}
+	add_gaps(screen, &notes);
 	if (notes.len > 0)
 		buf_addf(screen->out, "\n%s", buf_text(&notes));
 }

@@ -20,8 +20,10 @@ static const struct {
 	[GAP_CATALOG] = { "catalog", GAP_HIDES_CLIENTS },
 	[GAP_BUDGETS] = { "budgets", GAP_HIDES_NOTHING },
 	[GAP_SCHEDULE] = { "schedule", GAP_HIDES_NOTHING },
+	[GAP_SCHEDULE_JOBS] = { "schedule", GAP_HIDES_NOTHING },
 	[GAP_POD_START] = { "pod-start", GAP_HIDES_NOTHING },
 	[GAP_CAUSES] = { "causes", GAP_HIDES_NOTHING },
+	[GAP_USAGE] = { "usage", GAP_HIDES_NOTHING },
 };
 
 static enum gap_reason reason_of(const struct err *cause)
@@ -56,6 +58,23 @@ struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subj
 	if (denial && cause->kind == ERR_FORBIDDEN)
 		replace_string(&added->err.message, xstrdup(denial));
 	return added;
+}
+
+void gaps_addf(struct gaps *gaps, enum gap_source source, const struct err *cause, const char *denial,
+               const char *format, ...)
+{
+	_cleanup_free_ char *subject = FORMAT_ARGUMENTS(format);
+
+	gaps_add(gaps, source, subject, cause, denial);
+}
+
+void gaps_skip(struct gaps *gaps, enum gap_source source, const char *reason, const char *format, ...)
+{
+	_cleanup_free_ char *subject = FORMAT_ARGUMENTS(format);
+	_cleanup_err_ struct err cause = ERR_INIT;
+
+	err_set(&cause, ERR_REFUSED, "%s", reason ? reason : "");
+	gaps_add(gaps, source, subject, &cause, NULL);
 }
 
 void gaps_add_failure(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause)
@@ -94,6 +113,36 @@ bool gaps_have_denial(const struct gaps *gaps)
 enum gap_effect gap_effect(const struct gap *gap)
 {
 	return gap->reason <= GAP_FAILED ? sources[gap->source].effect : GAP_HIDES_NOTHING;
+}
+
+void gaps_list(const struct gaps *gaps, struct strv *texts)
+{
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count) {
+		if (str_is_empty(gap->err.message))
+			strv_add(texts, gap->subject);
+		else
+			strv_addf(texts, "%s: %s", gap->subject, gap->err.message);
+	}
+}
+
+void gaps_describe(const struct gaps *gaps, struct strv *sentences)
+{
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count) {
+		if (gap->command)
+			strv_addf(sentences, "not checked: %s (%s); to list them: %s", gap->subject, gap->err.message,
+			          gap->command);
+		else
+			strv_addf(sentences, "not checked: %s (%s)", gap->subject, gap->err.message);
+	}
+}
+
+void gaps_warn(const struct gaps *gaps, struct strv *lines)
+{
+	_cleanup_strv_ struct strv sentences = STRV_INIT;
+
+	gaps_describe(gaps, &sentences);
+	ARRAY_FOR_EACH (sentence, sentences.items, sentences.count)
+		strv_addf(lines, "Warning: %s", *sentence);
 }
 
 cJSON *gaps_json(const struct gaps *gaps)

@@ -170,7 +170,7 @@ static int check_agents_exist(const struct cluster_state *state, struct err *err
 		text = inventory_workload_text(other, state->namespace_name);
 		return err_hint(err, "%s runs client agents, but --agents restarts only DaemonSets", text);
 	}
-	inventory_describe_gaps(inventory, &gaps);
+	gaps_describe(&inventory->gaps, &gaps);
 	text = strv_join(&gaps, "\n", "\n");
 	return err_hint(err, "%s", gaps.count > 0 ? text : "to restart the servers, omit --agents");
 }
@@ -280,7 +280,7 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 	list = list_names(&others);
 	if (others.count > 0)
 		strv_addf(&ret_plan->notes, "agents that do not run in a DaemonSet are not restarted: %s", list);
-	inventory_describe_gaps(&state->inventory, &ret_plan->notes);
+	gaps_describe(&state->inventory.gaps, &ret_plan->notes);
 	return 0;
 }
 

@@ -102,7 +102,7 @@ static void add_tokens(const cJSON *secret, struct strv *secrets)
 		strv_take(secrets, probe);
 }
 
-static int take_secret(struct kube_call *call, struct strv *secrets, struct strv *unread, struct err *err)
+static int take_secret(struct kube_call *call, struct strv *secrets, struct gaps *gaps, struct err *err)
 {
 	const char *name = strrchr(call->path, '/') + 1;
 
@@ -110,8 +110,8 @@ static int take_secret(struct kube_call *call, struct strv *secrets, struct strv
 		add_tokens(call->json, secrets);
 		json_free_secret(TAKE(call->json));
 	} else if (call->err.kind == ERR_FORBIDDEN) {
-		strv_addf(unread, "not checked: whether the token in secret/%s keeps working (permission denied)",
-		          name);
+		gaps_addf(gaps, GAP_CLIENTS, &call->err, "permission denied",
+		          "whether the token in secret/%s keeps working", name);
 	} else if (call->err.kind != ERR_NOT_FOUND) {
 		(void)err_move(err, &call->err);
 		return err_wrap(err, "cannot read secret/%s", name);
@@ -120,7 +120,7 @@ static int take_secret(struct kube_call *call, struct strv *secrets, struct strv
 }
 
 int acl_lists_read_held(const struct acl_caller *caller, const struct cluster_state *state, struct strv *ret_secrets,
-                        struct strv *ret_unread, struct err *err)
+                        struct gaps *gaps, struct err *err)
 {
 	static const char *const suffixes[] = { "acl", "agent", "dataplane", "snapshot" };
 	_cleanup_batch_ struct kube_batch batch =
@@ -135,7 +135,7 @@ int acl_lists_read_held(const struct acl_caller *caller, const struct cluster_st
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
 	for (size_t i = 0; i < batch.count; i++)
-		if (take_secret(batch.calls[i], ret_secrets, ret_unread, err) < 0)
+		if (take_secret(batch.calls[i], ret_secrets, gaps, err) < 0)
 			return -1;
 	JSON_FOR_EACH (secret, state->inventory.secrets)
 		add_tokens(secret, ret_secrets);

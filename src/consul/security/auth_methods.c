@@ -6,10 +6,12 @@
 /* Consul can parse this JWT. It has the header {"alg":"RS256"}, no claims, and no valid signature. */
 #define INVALID_JWT "eyJhbGciOiJSUzI1NiJ9.e30.AAAA"
 
+#define LOGIN_SUBJECT "whether pods can log in through auth method %s"
+
 void auth_methods_release(struct auth_methods *methods)
 {
 	strv_release(&methods->failures);
-	strv_release(&methods->unchecked);
+	gaps_release(&methods->gaps);
 }
 
 /*
@@ -31,9 +33,10 @@ static void judge_response(const struct agent_call *call, const char *name, cons
 	else if (str_has_any(answer, failures))
 		strv_addf(&methods->failures, "Pods cannot log in through auth method %s. Consul responds: %s", name,
 		          answer);
+	else if (err_is_set(&call->err))
+		gaps_addf(&methods->gaps, GAP_CLIENTS, &call->err, NULL, LOGIN_SUBJECT, name);
 	else
-		strv_addf(&methods->unchecked, "whether pods can log in through auth method %s (%s)", name,
-		          err_is_set(&call->err) ? call->err.message : answer);
+		gaps_skip(&methods->gaps, GAP_CLIENTS, answer, LOGIN_SUBJECT, name);
 }
 
 int auth_methods_test(const struct acl_caller *caller, const struct acl_set *acls, const struct progress *progress,

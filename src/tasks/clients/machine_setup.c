@@ -54,7 +54,7 @@ static int check_member_has_no_pod(const struct machine_setup *setup, const stru
 	}
 	if (member->status == MEMBER_LEFT || (inventory_knows_agent_pods(inventory) && inventory->gaps.count == 0))
 		return 0;
-	inventory_describe_gaps(inventory, &gaps);
+	gaps_describe(&inventory->gaps, &gaps);
 	reasons = strv_join(&gaps, "\n", "\n");
 	err_set(err, ERR_REFUSED, "the cluster already has a member named \"%s\", which may run in a pod", setup->name);
 	return err_hint(err, "choose another name for the machine%s%s", gaps.count > 0 ? "\n" : "", reasons);

@@ -416,7 +416,7 @@ void peer_sites_release(struct peer_sites *sites)
 		cJSON_Delete(side->policies);
 		cJSON_Delete(side->namespace_labels);
 		err_release(&side->services_err);
-		strv_release(&side->unchecked);
+		gaps_release(&side->gaps);
 	}
 	*sites = (struct peer_sites){ 0 };
 }

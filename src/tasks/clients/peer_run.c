@@ -98,7 +98,7 @@ static int check_rights(struct peer_run *run, size_t i, struct err *err)
 	                   cluster->deadline_ms, err) < 0) {
 		if (err->kind == ERR_INTERRUPTED)
 			return -1;
-		strv_addf(&side->unchecked, "the permissions of the ACL token: %s", err->message);
+		gaps_add(&side->gaps, GAP_FEDERATION, "the permissions of the ACL token", err, NULL);
 		err_release(err);
 		return 0;
 	}
@@ -129,8 +129,8 @@ static int read_consul(struct peer_run *run, size_t i, struct err *err)
 
 static void note_unread(struct peer_side *side, const char *subject, const struct kube_call *call)
 {
-	if (err_is_set(&call->err) && call->err.kind != ERR_NOT_FOUND)
-		strv_addf(&side->unchecked, "%s: %s", subject, call->err.message);
+	if (call->err.kind != ERR_NOT_FOUND)
+		gaps_add(&side->gaps, GAP_FEDERATION, subject, &call->err, NULL);
 }
 
 static char *workload_path(const struct peer_side *side)

@@ -177,7 +177,7 @@ static void list_clients(const struct ca_holders *holders, struct rotation_plan 
 	const struct inventory *inventory = &holders->state->inventory;
 
 	ca_steps_lines(holders, true, &plan->steps);
-	inventory_describe_gaps(inventory, &plan->warnings);
+	gaps_describe(&inventory->gaps, &plan->warnings);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
 		plan->has_own_agents |= workload->is_ours;
 	JSON_FOR_EACH (secret, inventory->secrets)

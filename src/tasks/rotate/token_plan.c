@@ -449,7 +449,7 @@ static int plan_clients(struct planner *planner, struct err *err)
 	restart_steps_lines(&steps, &plan->steps);
 	if (planner->awaited_secrets.count == 0)
 		return 0;
-	inventory_describe_gaps(inventory, &plan->warnings);
+	gaps_describe(&inventory->gaps, &plan->warnings);
 	if (!plan->follows_pause || planner->request->pause != TRISTATE_UNSET)
 		return 0;
 	if (gaps_refuse_failed(&inventory->gaps, "which clients would be cut off", err) < 0)

@@ -89,12 +89,16 @@ static void add_volume_gaps(struct top_report *report)
 	for (size_t i = 0; i < reasons.count; i++) {
 		_cleanup_strv_ struct strv names = STRV_INIT;
 		_cleanup_free_ char *list = NULL;
+		const struct err *cause = NULL;
 
-		ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
-			if (str_equal(files->err.message, reasons.items[i]))
-				strv_add(&names, files->name);
+		ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count) {
+			if (!str_equal(files->err.message, reasons.items[i]))
+				continue;
+			strv_add(&names, files->name);
+			cause = &files->err;
+		}
 		list = list_names(&names);
-		strv_addf(&report->gaps, "the volume%s of %s: %s", PLURAL(names.count), list, reasons.items[i]);
+		gaps_addf(&report->gaps, GAP_VOLUMES, cause, NULL, "the volume%s of %s", PLURAL(names.count), list);
 	}
 }
 
@@ -134,7 +138,7 @@ static void finish_reading(struct top_report *report, enum top_source source, co
 {
 	space_end_snapshot(&report->space, &report->info);
 	if (!report->info.counted)
-		strv_add(&report->gaps, TOP_GAP_UNPARSED);
+		gaps_skip(&report->gaps, GAP_USAGE, NULL, TOP_GAP_UNPARSED);
 	report->is_outdated &= source != TOP_NEW_SNAPSHOT;
 	report->source = source;
 	report->source_name = xstrdup(server_name);
@@ -175,7 +179,7 @@ static int read_from_volume(struct collection *run, struct err *err)
 		}
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		strv_add(&report->gaps, failure.message);
+		gaps_skip(&report->gaps, GAP_VOLUMES, NULL, "%s", failure.message);
 		replace_string(&files->newest.id, NULL);
 	}
 	return 0;
@@ -222,14 +226,14 @@ static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 	if (taker && report->risk && check_permission(run, taker->server, err) < 0)
 		return -1;
 	if (report->permission == TOP_DENIED)
-		strv_add(&report->gaps, "the current data: a snapshot needs a token with acl:write");
+		gaps_skip(&report->gaps, GAP_USAGE, "a snapshot needs a token with acl:write", "the current data");
 	if (!taker || report->risk)
 		return read_from_volume(run, err);
 	if (read_new_snapshot(run, taker, VIA_TUNNEL, &failure) == 0)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	strv_addf(&report->gaps, "the current data: %s", failure.message);
+	gaps_add(&report->gaps, GAP_USAGE, "the current data", &failure, NULL);
 	return read_from_volume(run, err);
 }
 
@@ -255,6 +259,18 @@ static bool may_list_checks(const struct top_report *report, const struct server
 	       (memory->size == 0 || usage_percent(memory) < USAGE_WARN_PERCENT);
 }
 
+/* `files` belongs to the server that would be sampled, and is NULL if no server has responded. */
+static const char *why_not_sampled(const struct cluster_state *state, const struct raft_files *files)
+{
+	const struct err *reason = state->server_count > 0 ? agent_view_first_err(&state->servers[0].view) : NULL;
+
+	if (files)
+		return "watching for writes requires port forwarding";
+	if (reason && err_with_cause(reason, ERR_CAUSE_ACL))
+		return "Consul denied access; specify an ACL token with --token-file";
+	return "no server responded";
+}
+
 static int read_writes(struct collection *run, int64_t duration_ms, struct err *err)
 {
 	struct top_report *report = run->report;
@@ -262,15 +278,7 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 	struct sample_request request = { .duration_ms = duration_ms };
 
 	if (!files || files->server->view.via != VIA_TUNNEL) {
-		const struct err *reason =
-		    report->state.server_count > 0 ? agent_view_first_err(&report->state.servers[0].view) : NULL;
-
-		if (files)
-			strv_add(&report->gaps, "writes: watching for writes requires port forwarding");
-		else if (reason && err_with_cause(reason, ERR_CAUSE_ACL))
-			strv_add(&report->gaps, "writes: Consul denied access; specify an ACL token with --token-file");
-		else
-			strv_add(&report->gaps, "writes: no server responded");
+		gaps_skip(&report->gaps, GAP_USAGE, why_not_sampled(&report->state, files), "writes");
 		return 0;
 	}
 	if (run->cluster->deadline_ms > 0) {
@@ -279,7 +287,8 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 		request.duration_ms = left_ms < duration_ms ? left_ms : duration_ms;
 	}
 	if (request.duration_ms < SAMPLE_SHORTEST_MS) {
-		strv_add(&report->gaps, "writes, because --timeout left too little time to watch for them");
+		gaps_skip(&report->gaps, GAP_USAGE, NULL,
+		          "writes, because --timeout left too little time to watch for them");
 		return 0;
 	}
 	request.server = files->server;

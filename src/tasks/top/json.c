@@ -204,6 +204,14 @@ static cJSON *writes_json(const struct top_report *report)
 	return json;
 }
 
+static cJSON *not_checked_json(const struct gaps *gaps)
+{
+	_cleanup_strv_ struct strv texts = STRV_INIT;
+
+	gaps_list(gaps, &texts);
+	return json_strings(&texts);
+}
+
 cJSON *top_json(const struct top_report *report)
 {
 	cJSON *json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("Top"), NULL);
@@ -216,6 +224,6 @@ cJSON *top_json(const struct top_report *report)
 	json_set(json, "newSnapshotRisk", json_string(report->risk));
 	json_set(json, "writes", report->has_writes ? writes_json(report) : NULL);
 	json_set(json, "reads", report->writes.reads.is_known ? reads_json(&report->writes) : NULL);
-	json_set(json, "notChecked", json_strings(&report->gaps));
+	json_set(json, "notChecked", not_checked_json(&report->gaps));
 	return json;
 }

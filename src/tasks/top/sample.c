@@ -12,11 +12,13 @@
 
 #define CHECKS_PATH "/v1/agent/checks"
 
+#define CATALOG_CHECKS "health checks that are written directly to the catalog"
+
 struct sample {
 	struct consul_cluster *cluster;
 	const struct sample_request *request;
 	struct writes *writes;
-	struct strv *gaps;
+	struct gaps *gaps;
 	struct sampler logs;
 	cJSON *checks; /* each agent's checks at the start of the sample, by the agent's name */
 	bool is_counting;
@@ -57,14 +59,16 @@ static void add_agents(struct sample *sample, const struct inventory *inventory)
 	}
 	list = list_names(&machines);
 	if (machines.count > 0)
-		strv_addf(sample->gaps, "requests through the machine%s %s, outside Kubernetes", PLURAL(machines.count),
-		          list);
+		gaps_skip(sample->gaps, GAP_USAGE, NULL, "requests through the machine%s %s, outside Kubernetes",
+		          PLURAL(machines.count), list);
 	if (without_pod > 0)
-		strv_addf(sample->gaps, "requests sent through %zu client agent%s for which no pod was found",
-		          without_pod, PLURAL(without_pod));
+		gaps_skip(sample->gaps, GAP_USAGE, NULL,
+		          "requests sent through %zu client agent%s for which no pod was found", without_pod,
+		          PLURAL(without_pod));
 	if (omitted > 0)
-		strv_addf(sample->gaps, "requests through %zu more client agent%s: only %zu are sampled", omitted,
-		          PLURAL(omitted), SAMPLER_AGENTS_MAX);
+		gaps_skip(sample->gaps, GAP_USAGE, NULL,
+		          "requests through %zu more client agent%s: only %zu are sampled", omitted, PLURAL(omitted),
+		          SAMPLER_AGENTS_MAX);
 }
 
 static int choose_watched(struct sample *sample, struct cluster_state *state, struct err *err)
@@ -113,7 +117,7 @@ static void take_line(void *context, const struct sampled *agent, const char *li
 
 /* ------------------------------------------------------------------------------------------ one server */
 
-/* Reads the server's applied Raft index. If that fails, leaves *ret_index at 0 and adds a line to sample->gaps. */
+/* Reads the server's applied Raft index. If that fails, leaves *ret_index at 0 and adds a gap. */
 static int read_index(const struct sample *sample, uint64_t *ret_index, struct err *err)
 {
 	struct consul_cluster *cluster = sample->cluster;
@@ -126,7 +130,7 @@ static int read_index(const struct sample *sample, uint64_t *ret_index, struct e
 	                   err) < 0)
 		return -1;
 	if (agent_json(&call, "report it", "agent:read", &self, &failure) < 0)
-		strv_addf(sample->gaps, "the total rate of writes: %s", failure.message);
+		gaps_add(sample->gaps, GAP_USAGE, "the total rate of writes", &failure, NULL);
 	if (str_to_uint64(json_string_at(self, "Stats.raft.applied_index"), ret_index) < 0)
 		*ret_index = 0;
 	return 0;
@@ -157,7 +161,7 @@ static int read_metrics(const struct sample *sample, const struct cluster_state 
 	if (call.http_status == 200)
 		err_release(&failure);
 	if (err_is_set(&failure) || agent_json(&call, "report it", "agent:read", &metrics, &failure) < 0)
-		strv_addf(sample->gaps, "writes by kind: %s", failure.message);
+		gaps_add(sample->gaps, GAP_USAGE, "writes by kind", &failure, NULL);
 	writes_take_metrics(sample->writes, metrics);
 	return 0;
 }
@@ -204,11 +208,9 @@ static int read_catalog_checks(struct sample *sample, struct err *err)
 	                                                    cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
 		return -1;
 	if (!sample->request->lists_checks)
-		strv_add(sample->gaps, "health checks that are written directly to the catalog: listing all checks "
-		                       "could overload the server");
+		gaps_skip(sample->gaps, GAP_USAGE, "listing all checks could overload the server", CATALOG_CHECKS);
 	else if (call.http_status != 200 || call.is_filtered)
-		strv_add(sample->gaps, "health checks that are written directly to the catalog: Consul did not return "
-		                       "the complete list of checks");
+		gaps_skip(sample->gaps, GAP_USAGE, "Consul did not return the complete list of checks", CATALOG_CHECKS);
 	return 0;
 }
 
@@ -230,7 +232,7 @@ static int watch_logs(struct sample *sample, struct err *err)
 }
 
 int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, const struct sample_request *request,
-                  struct writes *ret_writes, struct strv *gaps, struct err *err)
+                  struct writes *ret_writes, struct gaps *gaps, struct err *err)
 {
 	_cleanup_(release_sample) struct sample sample = { .cluster = cluster,
 		                                           .request = request,
@@ -250,7 +252,7 @@ int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, c
 		return -1;
 	failures = sampler_failures(&sample.logs);
 	if (failures)
-		strv_addf(gaps, "requests through %s", failures);
+		gaps_skip(gaps, GAP_USAGE, NULL, "requests through %s", failures);
 	writes_add_gaps(ret_writes, gaps);
 	writes_rank(ret_writes);
 	return senders_identify(cluster, ret_writes, gaps, err);

@@ -77,16 +77,14 @@ static int identify(const struct consul_cluster *cluster, struct sender_list *se
 	return 0;
 }
 
-int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
+int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct gaps *gaps, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (identify(cluster, &writes->senders, &failure, err) < 0 ||
 	    identify(cluster, &writes->reads.senders, &failure, err) < 0)
 		return -1;
-	if (err_is_set(&failure))
-		strv_addf(gaps, "which pods in other namespaces sent the requests: %s",
-		          failure.kind == ERR_FORBIDDEN ? "permission denied (list pods in all namespaces)"
-		                                        : failure.message);
+	gaps_add(gaps, GAP_USAGE, "which pods in other namespaces sent the requests", &failure,
+	         "permission denied (list pods in all namespaces)");
 	return 0;
 }

@@ -10,7 +10,7 @@
  * listed in all namespaces, searches only the servers' namespace, and reports that in `gaps`.
  * Fails only when interrupted.
  */
-int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
+int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct gaps *gaps, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

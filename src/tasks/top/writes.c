@@ -177,16 +177,16 @@ void writes_rank(struct writes *writes)
 	keep_unlisted(&writes->changing_checks, &listed);
 }
 
-void writes_add_gaps(const struct writes *writes, struct strv *gaps)
+void writes_add_gaps(const struct writes *writes, struct gaps *gaps)
 {
+	_cleanup_free_ char *limit = xasprintf("only the first %d senders in the sample are counted", SENDERS_MAX);
+
 	if (writes->senders.has_more)
-		strv_addf(gaps, "the remaining senders of writes: only the first %d senders in the sample are counted",
-		          SENDERS_MAX);
+		gaps_skip(gaps, GAP_USAGE, limit, "the remaining senders of writes");
 	if (writes->reads.senders.has_more)
-		strv_addf(gaps, "the remaining senders of reads: only the first %d senders in the sample are counted",
-		          SENDERS_MAX);
+		gaps_skip(gaps, GAP_USAGE, limit, "the remaining senders of reads");
 	if (writes->has_more_checks)
-		strv_addf(gaps,
+		gaps_skip(gaps, GAP_USAGE, NULL,
 		          "additional health checks that changed during the sample (only the first %d are listed)",
 		          CHECKS_MAX);
 }

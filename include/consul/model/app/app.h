@@ -145,7 +145,8 @@ struct app {
 	struct app_lists lists;
 	struct app_response auth_method, binding_rules;
 	struct fact has_permission; /* Whether the token now has the permission that the log reports as missing. */
-	struct strv denied_upstreams, unchecked_upstreams;
+	struct strv denied_upstreams;
+	struct gaps upstream_gaps; /* The subjects are the upstreams whose intentions were not checked. */
 
 	struct strv service_names; /* The names under which the pod might be registered, most likely first. */
 	cJSON *instances;          /* An array of the entries for these names in /v1/health/service. */

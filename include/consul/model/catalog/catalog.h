@@ -14,6 +14,7 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/agent_view.h"
+#include "consul/model/gaps.h"
 
 /* This is the maximum number of entries of one kind, and also the maximum number of pods. */
 #define CATALOG_MAX 100000
@@ -153,7 +154,7 @@ struct catalog {
 	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
 	/* Set if the catalog response may omit some instances, for example because ACLs hide them. Holds the reason. */
 	struct err hidden;
-	struct strv unchecked;   /* A description of each thing that was not checked, with the reason. */
+	struct gaps gaps;
 
 	/* The following fields hold temporary data about the node that is being decoded. */
 	/*

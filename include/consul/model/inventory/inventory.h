@@ -262,9 +262,6 @@ bool inventory_peering_may_use_pods(const struct inventory *inventory, const str
 /* Calls gaps_add for `subject`, a part of the installation. */
 struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);
 
-/* Adds one sentence for each gap to sentences. Each sentence begins with "not checked: ". */
-void inventory_describe_gaps(const struct inventory *inventory, struct strv *sentences);
-
 void inventory_event_release(struct inventory_event *event);
 void inventory_release(struct inventory *inventory);
 

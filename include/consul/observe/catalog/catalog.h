@@ -36,7 +36,7 @@ struct catalog_request {
 /*
  * Reads the catalog. Fails if there is no leader, if the leader responded only through exec, or if Consul's lists
  * cannot be read. Fails with ERR_TOO_LARGE if the lists are too large. Anything that could not be listed in Kubernetes
- * is recorded in ret_catalog->unchecked. The caller releases ret_catalog, even after a failure. If a starting pod
+ * is recorded in ret_catalog->gaps. The caller releases ret_catalog, even after a failure. If a starting pod
  * prevents a verdict, the function waits for POD_REPORT_MS and lists the pods again.
  */
 int catalog_read(const struct catalog_request *request, struct catalog *ret_catalog, struct err *err)

@@ -5,7 +5,7 @@
  *
  * The functions block, send at most KUBE_BATCH_AT_ONCE requests at a time, and fail only when interrupted. All
  * functions except catalog_count_pods also record two results. They add anything that they could not confirm to
- * catalog->unchecked. They set index->is_filtered if they find evidence that a list was filtered.
+ * catalog->gaps. They set index->is_filtered if they find evidence that a list was filtered.
  *
  * Optional RBAC: get on the pods that the entries refer to, get on nodes, and get and list on namespaces.
  */

@@ -15,7 +15,7 @@ struct restore_access {
 	struct acl_lists lists;
 	struct strv held;           /* See acl_lists_read_held. */
 	struct token_record record; /* Without Consul's tokens. */
-	struct strv unchecked;      /* Sentences about the Secrets and the record that the user may not read. */
+	struct gaps gaps;           /* The Secrets and the record that the user may not read. */
 
 	/* restore_access_merge sets these members. */
 	struct acl_set merged;

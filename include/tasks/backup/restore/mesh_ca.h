@@ -27,7 +27,7 @@ struct mesh_ca {
 	struct strv stale_servers; /* The servers that still use the previous CA. */
 	struct err failure;        /* The reason why the leader issues no certificates. */
 
-	struct err unchecked; /* The reason why the CA could not be compared or tested. */
+	struct gaps gaps; /* Has an entry if the CA could not be compared or tested. */
 };
 
 /* Compares the cluster's mesh CA with the snapshot's. Fails only when it is interrupted. */

@@ -216,9 +216,12 @@ static void judge_strays(const struct judge *judge)
 static void judge_upstreams(const struct judge *judge)
 {
 	_cleanup_free_ char *denied = list_names(&judge->app->denied_upstreams);
-	_cleanup_free_ char *unchecked = list_names(&judge->app->unchecked_upstreams);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *unchecked = NULL;
 
-	if (judge->app->unchecked_upstreams.count > 0)
+	gaps_list(&judge->app->upstream_gaps, &names);
+	unchecked = list_names(&names);
+	if (names.count > 0)
 		step_cause(judge, "The intentions for these upstreams were not checked: %s.", unchecked);
 	if (judge->app->denied_upstreams.count == 0)
 		return;

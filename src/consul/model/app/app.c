@@ -194,7 +194,7 @@ static void pod_release(struct app *app)
 	app_log_release(&app->log);
 	err_release(&app->agent_log_err);
 	strv_release(&app->denied_upstreams);
-	strv_release(&app->unchecked_upstreams);
+	gaps_release(&app->upstream_gaps);
 	err_release(&app->log_err);
 	container_quote_release(&app->last_words);
 	free_secret(app->token_text);

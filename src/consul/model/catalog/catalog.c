@@ -180,7 +180,7 @@ void catalog_release(struct catalog *catalog)
 	err_release(&catalog->hidden);
 	strv_release(&catalog->own_methods);
 	strv_release(&catalog->limited_methods);
-	strv_release(&catalog->unchecked);
+	gaps_release(&catalog->gaps);
 	for (size_t sign = 0; sign < SIGNS; sign++)
 		strv_release(&catalog->signs[sign]);
 	*catalog = (struct catalog){ 0 };

@@ -190,13 +190,6 @@ struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, 
 	return gaps_add(&inventory->gaps, GAP_CLIENTS, subject, reason, "permission denied");
 }
 
-void inventory_describe_gaps(const struct inventory *inventory, struct strv *sentences)
-{
-	ARRAY_FOR_EACH (gap, inventory->gaps.items, inventory->gaps.count)
-		strv_addf(sentences, "not checked: %s (%s)%s%s", gap->subject, gap->err.message,
-		          gap->command ? "; to list them: " : "", gap->command ? gap->command : "");
-}
-
 /* --------------------------------------------------------------------------------------------- release */
 
 void inventory_event_release(struct inventory_event *event)

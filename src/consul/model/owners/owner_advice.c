@@ -447,7 +447,7 @@ void owner_advice_expose(const struct cluster_state *state, bool are_servers_exp
 		          rival->name, rival->node);
 		return;
 	}
-	inventory_describe_gaps(&state->inventory, lines);
+	gaps_describe(&state->inventory.gaps, lines);
 	if (!are_servers_exposed) {
 		strv_add(lines, "Each server needs its own node, without a client agent, because of its host ports.");
 		add_way(lines, "1.", state, values, "host ports");

@@ -368,8 +368,10 @@ int app_read_upstreams(const struct app_observer *observer, struct err *err)
 
 		if (source && is_plain && check_upstream(observer, source, name, &is_allowed, err) < 0)
 			return -1;
-		if (!fact_is_yes(is_allowed))
-			strv_add(fact_is_no(is_allowed) ? &app->denied_upstreams : &app->unchecked_upstreams, name);
+		if (fact_is_no(is_allowed))
+			strv_add(&app->denied_upstreams, name);
+		else if (fact_is_unknown(is_allowed))
+			gaps_skip(&app->upstream_gaps, GAP_CATALOG, NULL, "%s", name);
 	}
 	return 0;
 }

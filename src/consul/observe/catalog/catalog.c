@@ -9,6 +9,8 @@
 #include "util/format.h"
 #include "util/json_stream.h"
 
+#define NO_LIST "you are not allowed to list them"
+
 /* ---------------------------------------------------------------------------------------------- Consul */
 
 static int read_list(const struct catalog_request *request, struct agent_call *call, struct json_stream *stream,
@@ -48,8 +50,7 @@ static int read_nodes(const struct catalog_request *request, const struct server
 	else if (applications_check_rights(request->client, request->access, leader, WORDS("service", "node"),
 	                                   request->deadline_ms, &catalog->hidden, err) < 0)
 		return -1;
-	if (err_is_set(&catalog->hidden))
-		strv_addf(&catalog->unchecked, "other instances: %s", catalog->hidden.message);
+	gaps_add(&catalog->gaps, GAP_CATALOG, "other instances", &catalog->hidden, NULL);
 	catalog_take_members(catalog, &leader->view);
 	return 0;
 }
@@ -81,8 +82,8 @@ static int read_methods(const struct catalog_request *request, const struct serv
 	if (kube_get_visible(request->client, root_path, request->deadline_ms, &root, err) < 0)
 		return -1;
 	if (!root)
-		strv_add(&catalog->unchecked,
-		         "which auth methods belong to this cluster: cannot read configmap/kube-root-ca.crt");
+		gaps_skip(&catalog->gaps, GAP_CATALOG, "cannot read configmap/kube-root-ca.crt",
+		          "which auth methods belong to this cluster");
 	for (size_t i = 0; i < names->count; i++) {
 		_cleanup_free_ char *path = format_url("/v1/acl/auth-method/", names->items[i], "");
 		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
@@ -108,7 +109,7 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	_cleanup_strv_ struct strv methods = STRV_INIT;
 
 	if (leader->view.self.acls_enabled == 0) {
-		strv_add(&catalog->unchecked, "tokens: ACLs are disabled");
+		gaps_skip(&catalog->gaps, GAP_CATALOG, "ACLs are disabled", "tokens");
 		return 0;
 	}
 	if (read_list(request, &call, &stream, "acl = \"write\"", err) < 0)
@@ -121,7 +122,8 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	}
 	for (size_t i = 0; i < request->word->methods.count; i++)
 		if (!strv_contains(&methods, request->word->methods.items[i]))
-			strv_addf(&catalog->unchecked, "the auth method %s, because it has no login tokens to check",
+			gaps_skip(&catalog->gaps, GAP_CATALOG, NULL,
+			          "the auth method %s, because it has no login tokens to check",
 			          request->word->methods.items[i]);
 	return methods.count > 0 ? read_methods(request, leader, &methods, catalog, err) : 0;
 }
@@ -172,13 +174,9 @@ static int read_pages(const struct catalog_request *request, enum kube_resource 
  */
 static int go_without(struct catalog *catalog, const char *what, struct err *err)
 {
-	_cleanup_free_ char *text = NULL;
-
 	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_TOO_LARGE)
 		return -1;
-	text =
-	    xasprintf("%s: %s", what, err->kind == ERR_FORBIDDEN ? "you are not allowed to list them" : err->message);
-	strv_add_once(&catalog->unchecked, text);
+	gaps_add(&catalog->gaps, GAP_CATALOG, what, err, NO_LIST);
 	err_release(err);
 	return 0;
 }
@@ -194,9 +192,9 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 		return 0;
 	if (err->kind != ERR_FORBIDDEN)
 		return go_without(catalog, "pods", err);
+	gaps_add(&catalog->gaps, GAP_CATALOG, "pods in all namespaces", err, NO_LIST);
 	err_release(err);
 	pod_index_release(index);
-	strv_add(&catalog->unchecked, "pods in all namespaces: you are not allowed to list them");
 	strv_add(&namespaces, request->state->namespace_name);
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->namespace_name)
@@ -291,10 +289,9 @@ static void complete(const struct cluster_state *state, const struct pod_index *
 		last = entry->node;
 	}
 	if (waits_for_pod(catalog))
-		strv_addf(&catalog->unchecked,
-		          "the address of pod %s: its status has no IP address yet, but one of its containers may "
-		          "already be running",
-		          index->starting);
+		gaps_skip(&catalog->gaps, GAP_CATALOG,
+		          "its status has no IP address yet, but one of its containers may already be running",
+		          "the address of pod %s", index->starting);
 }
 
 /*
@@ -376,6 +373,7 @@ int catalog_count_instances(struct kube_client *client, const struct access *acc
 		                                 .deadline_ms = deadline_ms };
 	struct instance_counts *counts = &state->diagnostics.instances;
 	_cleanup_(catalog_release) struct catalog catalog = { 0 };
+	_cleanup_strv_ struct strv unchecked = STRV_INIT;
 
 	/* A missing leader is reported by another finding. */
 	if (!cluster_state_claimed_leader(state))
@@ -383,7 +381,8 @@ int catalog_count_instances(struct kube_client *client, const struct access *acc
 	if (catalog_read(&request, &catalog, &counts->err) < 0)
 		return counts->err.kind == ERR_INTERRUPTED ? err_move(err, &counts->err) : 0;
 	catalog_count(&catalog, counts);
-	if (catalog.unchecked.count > 0 && (err_is_set(&catalog.hidden) || counts->of[ENTRY_UNKNOWN] > 0))
-		err_set(&counts->err, ERR_FAILED, "%s", catalog.unchecked.items[0]);
+	gaps_list(&catalog.gaps, &unchecked);
+	if (unchecked.count > 0 && (err_is_set(&catalog.hidden) || counts->of[ENTRY_UNKNOWN] > 0))
+		err_set(&counts->err, ERR_FAILED, "%s", unchecked.items[0]);
 	return 0;
 }

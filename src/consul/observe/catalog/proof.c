@@ -25,11 +25,11 @@ struct lookup {
  */
 static void mark_filtered(struct catalog *catalog, struct pod_index *index, char *evidence)
 {
+	_cleanup_free_ char *reason =
+	    xasprintf("the lists from the Kubernetes API appear to be filtered, because %s", evidence);
+
 	if (!index->is_filtered)
-		strv_addf(&catalog->unchecked,
-		          "addresses of pods that are hidden from you: the lists from the Kubernetes API appear to be "
-		          "filtered, because %s",
-		          evidence);
+		gaps_skip(&catalog->gaps, GAP_CATALOG, reason, "addresses of pods that are hidden from you");
 	index->is_filtered = true;
 	free(evidence);
 }
@@ -133,8 +133,8 @@ static void take_results(const struct lookup *lookup, const struct strv *keys, c
 	}
 	if (!first_failure)
 		return;
-	strv_addf(&lookup->catalog->unchecked, "%zu unlisted %s%s: cannot get %s %s: %s", failed, noun, PLURAL(failed),
-	          noun, first_key, first_failure->message);
+	gaps_addf(&lookup->catalog->gaps, GAP_CATALOG, first_failure, NULL, "%zu unlisted %s%s: cannot get %s %s",
+	          failed, noun, PLURAL(failed), noun, first_key);
 	if (is_pod && is_refusal(first_failure))
 		mark_filtered(lookup->catalog, index, xasprintf("the request for pod %s was refused", first_key));
 }
@@ -305,9 +305,8 @@ static int search_namespaces(const struct catalog_request *request, const struct
 			              xasprintf("namespace %s has a pod that is missing from the list of all pods",
 			                        names->items[i]));
 		else if (err_is_set(&call->err))
-			strv_add_once(
-			    &catalog->unchecked,
-			    "whether the list of pods is complete: a request for the pods of a namespace failed");
+			gaps_skip(&catalog->gaps, GAP_CATALOG, "a request for the pods of a namespace failed",
+			          "whether the list of pods is complete");
 	}
 	return 0;
 }

@@ -11,7 +11,7 @@ void restore_access_release(struct restore_access *access)
 	acl_lists_release(&access->lists);
 	strv_release_secret(&access->held);
 	token_record_release(&access->record);
-	strv_release(&access->unchecked);
+	gaps_release(&access->gaps);
 	acl_set_release(&access->merged);
 	acl_changes_release(&access->changes);
 }
@@ -29,14 +29,12 @@ int restore_access_read_record(const struct acl_caller *caller, const struct clu
 	_cleanup_(client_list_release) struct client_list list = { .client = &cluster };
 
 	strv_release_secret(&access->held);
-	strv_release(&access->unchecked);
-	if (acl_lists_read_held(caller, state, &access->held, &access->unchecked, err) < 0)
+	gaps_release(&access->gaps);
+	if (acl_lists_read_held(caller, state, &access->held, &access->gaps, err) < 0)
 		return -1;
 	if (client_list_read_record(&list, err) < 0)
 		return -1;
-	if (err_is_set(&list.unread_record))
-		strv_addf(&access->unchecked, "not checked: which tokens were revoked (%s)",
-		          list.unread_record.message);
+	gaps_add(&access->gaps, GAP_CLIENTS, "which tokens were revoked", &list.unread_record, NULL);
 	token_record_release(&access->record);
 	access->record = list.record;
 	list.record = (struct token_record){ 0 };
@@ -200,8 +198,7 @@ static void describe_restored(const struct restore_access *access, const struct 
 	name_objects(changes, ACL_CHANGE_ADDS_OBJECT, "These objects are added", lines);
 	name_objects(changes, ACL_CHANGE_REMOVES_OBJECT, "These objects are removed", lines);
 	name_kept_methods(&access->lists.set, &access->merged, lines);
-	ARRAY_FOR_EACH (sentence, access->unchecked.items, access->unchecked.count)
-		strv_addf(lines, "Warning: %s", *sentence);
+	gaps_warn(&access->gaps, lines);
 }
 
 void restore_access_describe(const struct restore_access *access, const struct acl_facts *facts,

@@ -145,20 +145,15 @@ static void add_restarts(const struct restore_clients *clients, restart_test *te
 
 static void add_unchecked(const struct restore_clients *clients, struct strv *lines)
 {
-	const struct err *tokens = &clients->state->diagnostics.tokens.err;
 	const struct server *leader = cluster_state_claimed_leader(clients->state);
-	_cleanup_strv_ struct strv gaps = STRV_INIT;
+	_cleanup_gaps_ struct gaps tokens = { 0 };
 
 	if (clients->mesh.is_replaced || (leader && leader->view.self.acls_enabled > 0))
-		inventory_describe_gaps(&clients->state->inventory, &gaps);
-	ARRAY_FOR_EACH (sentence, gaps.items, gaps.count)
-		strv_addf(lines, "Warning: %s", *sentence);
-	if (err_is_set(tokens))
-		strv_addf(lines, "Warning: not checked: the clients' tokens (%s)", tokens->message);
-	ARRAY_FOR_EACH (subject, clients->methods.unchecked.items, clients->methods.unchecked.count)
-		strv_addf(lines, "Warning: not checked: %s", *subject);
-	if (err_is_set(&clients->mesh.unchecked))
-		strv_addf(lines, "Warning: not checked: the mesh CA (%s)", clients->mesh.unchecked.message);
+		gaps_warn(&clients->state->inventory.gaps, lines);
+	gaps_add(&tokens, GAP_CLIENTS, "the clients' tokens", &clients->state->diagnostics.tokens.err, NULL);
+	gaps_warn(&tokens, lines);
+	gaps_warn(&clients->methods.gaps, lines);
+	gaps_warn(&clients->mesh.gaps, lines);
 }
 
 /* -------------------------------------------------------------------------------------------- the plan */

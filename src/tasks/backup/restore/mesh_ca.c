@@ -22,17 +22,27 @@ static int read_roots(const struct acl_caller *caller, cJSON **ret_json, struct 
 	return agent_json(&call, "list the roots of the mesh CA", NULL, ret_json, err);
 }
 
+static void add_gap(struct mesh_ca *mesh, const struct err *cause)
+{
+	gaps_add(&mesh->gaps, GAP_CERTIFICATES, "the mesh CA", cause, NULL);
+}
+
 int mesh_ca_read(const struct acl_caller *caller, const struct snapshot_credentials *saved, struct mesh_ca *ret_mesh,
                  struct err *err)
 {
 	_cleanup_json_ cJSON *roots = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
 	const char *active;
 
 	*ret_mesh = (struct mesh_ca){ .is_enabled = caller->server->view.self.has_mesh };
 	if (!ret_mesh->is_enabled)
 		return 0;
-	if (read_roots(caller, &roots, &ret_mesh->unchecked) < 0)
-		return ret_mesh->unchecked.kind == ERR_INTERRUPTED ? err_move(err, &ret_mesh->unchecked) : 0;
+	if (read_roots(caller, &roots, &failure) < 0) {
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		add_gap(ret_mesh, &failure);
+		return 0;
+	}
 	active = json_string_at(roots, "ActiveRootID");
 	ret_mesh->trust_domain = xstrdup_null(json_string_at(roots, "TrustDomain"));
 	ret_mesh->is_replaced = !str_is_empty(active) && !strv_contains(&saved->root_ids, active);
@@ -44,7 +54,7 @@ void mesh_ca_release(struct mesh_ca *mesh)
 	free(mesh->trust_domain);
 	strv_release(&mesh->stale_servers);
 	err_release(&mesh->failure);
-	err_release(&mesh->unchecked);
+	gaps_release(&mesh->gaps);
 	*mesh = (struct mesh_ca){ 0 };
 }
 
@@ -122,7 +132,7 @@ int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *s
 
 	if (!mesh->is_enabled)
 		return 0;
-	err_release(&mesh->unchecked);
+	gaps_release(&mesh->gaps);
 	poller.lease = progress->lease;
 	while (poller_next(&poller, err)) {
 		_cleanup_err_ struct err failure = ERR_INIT;
@@ -134,7 +144,10 @@ int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *s
 			return 0;
 		if (failure.kind != ERR_FORBIDDEN && !poller_is_last(&poller))
 			continue;
-		err_copy(failure.kind == ERR_FAILED ? &mesh->failure : &mesh->unchecked, &failure);
+		if (failure.kind == ERR_FAILED)
+			err_copy(&mesh->failure, &failure);
+		else
+			add_gap(mesh, &failure);
 		return 0;
 	}
 	return -1;

@@ -178,7 +178,7 @@ int plan_clients(struct stage_planner *planner, const struct client_modes *clien
 	if (!plan->knows_clients)
 		strv_add(&plan->risks,
 		         "not checked: which clients are cut off, because the StatefulSet does not exist");
-	inventory_describe_gaps(inventory, &plan->risks);
+	gaps_describe(&inventory->gaps, &plan->risks);
 	list_steps(planner, clients, all);
 	return 0;
 }

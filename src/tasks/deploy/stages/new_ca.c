@@ -71,7 +71,7 @@ int deploy_find_ca_steps(const struct deploy_run *run, struct strv *steps, struc
 	}
 	holders = ca_holders_find(&state, CA_GOAL_CURRENT);
 	ca_steps_lines(&holders, false, steps);
-	inventory_describe_gaps(&state.inventory, &gaps);
+	gaps_describe(&state.inventory.gaps, &gaps);
 	ARRAY_FOR_EACH (gap, gaps.items, gaps.count)
 		progress_notify(&run->user.progress, "Warning: %s", *gap);
 	return 0;

@@ -106,7 +106,8 @@ Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
 {
 	_cleanup_(writes_release) struct writes writes = { 0 };
 	_cleanup_json_ cJSON *check = parse("{\"Node\":\"n\",\"CheckID\":\"c\",\"ModifyIndex\":9}");
-	_cleanup_strv_ struct strv gaps = STRV_INIT;
+	_cleanup_gaps_ struct gaps gaps = { 0 };
+	_cleanup_strv_ struct strv texts = STRV_INIT;
 
 	for (int i = 0; i < 2000; i++) {
 		_cleanup_free_ char *from = xasprintf("10.0.%d.%d:1", i / 256, i % 256);
@@ -121,10 +122,11 @@ Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
 	request(&writes, "PUT", "/v1/kv/a", "10.1.0.0:1");
 	writes_take_catalog_check(&writes, check, 1);
 	writes_add_gaps(&writes, &gaps);
-	cr_assert_eq(gaps.count, 2);
-	cr_expect_str_eq(gaps.items[0],
+	gaps_list(&gaps, &texts);
+	cr_assert_eq(texts.count, 2);
+	cr_expect_str_eq(texts.items[0],
 	                 "the remaining senders of writes: only the first 2000 senders in the sample are counted");
-	cr_expect_str_eq(gaps.items[1],
+	cr_expect_str_eq(texts.items[1],
 	                 "additional health checks that changed during the sample (only the first 1000 are listed)");
 }
 
