@@ -68,7 +68,6 @@ struct pdb_state {
 	bool is_unmanaged;     /* No tool such as Helm manages `budget`. */
 	struct other_budget *other_budgets;
 	size_t other_budget_count;
-	struct err err;        /* Why the budgets could not be listed. */
 };
 
 /* The server_stabilization_time that `deploy` configures, and its value during a run (consul/plan/promotion.h). */
@@ -231,7 +230,7 @@ struct cluster_state {
 	int64_t recorded_outage_at; /* See journal_last_outage. */
 	int64_t recorded_term, recorded_term_at; /* The Raft term that a run last saw, or 0. */
 	bool is_journal_unread; /* The Lease was requested, and could not be read. */
-	struct gaps gaps;       /* The failed requests whose error no other member holds. */
+	struct gaps gaps;       /* What could not be read, unless a decision needs the error in another member. */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */

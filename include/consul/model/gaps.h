@@ -45,6 +45,9 @@ struct gaps {
 	size_t count;
 };
 
+/* This is the usual `denial` for a list. */
+#define GAP_NO_LIST "no permission to list them"
+
 /*
  * Records that `subject` could not be read. If Kubernetes denied the request, `denial` replaces the error's message,
  * unless it is NULL. Returns the new gap. Returns NULL if `cause` is not set, or if the subject is already listed. In the

@@ -79,12 +79,10 @@ struct investigation {
 	size_t event_count;
 	struct server_event *former_events; /* The events about the servers' previous pods. */
 	size_t former_event_count;
-	struct err events_err;
 
 	struct template_change template_change;
 	struct object_change *changes; /* The pod template's ConfigMaps and Secrets. Read with OBSERVE_NEEDS. */
 	size_t change_count;
-	struct err changes_err;
 
 	struct connection_test *tests; /* Only the tests that produced a result. */
 	size_t test_count;

@@ -36,6 +36,7 @@ struct consul_cluster {
 	enum kube_workload workload; /* The kind of workload that `name` referred to in the last observation. */
 	struct access access;       /* Shared by the whole command, so that the token is read only once. */
 	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
+	struct store *store;        /* See cluster_store. */
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
 	/* How long a transfer or a wait in deploy may go without progress. 0 for no limit. */
 	int64_t idle_ms;
@@ -125,6 +126,12 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
  */
 int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t timeout_ms, struct cluster_state *ret_state,
 		    struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Returns the store for investigating the state that was observed last, and sets its deadline. The store is borrowed
+ * until the next observation. After OBSERVE_FOR_HEALTH, it has what that observation has read, and otherwise it is new.
+ */
+struct store *cluster_store(struct consul_cluster *cluster, int64_t deadline_ms) __attribute__((returns_nonnull));
 
 /*
  * Investigates a state that was read with OBSERVE_DIAGNOSTICS and shows a problem. Adds the data described in

@@ -44,7 +44,7 @@ int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *
 
 /*
  * Looks for the copy of the CronJob that `uninstall` saves in a ConfigMap, and sets was_removed and is_absent in
- * state->schedule. Call this after cronjob_read, and only if the CronJobs could be listed.
+ * state->schedule. Call this only if the CronJobs could be listed, and the cluster has none.
  */
 void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state);
 

@@ -13,7 +13,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 
 /* This StatefulSet name is used if the user does not specify one. */
 #define OBSERVE_DEFAULT_NAME PRINTED_DEFAULT_SET
@@ -107,6 +107,7 @@ struct observed {
 	struct observe_options options;
 	struct cluster_state *state; /* Like ret_state of observe(). */
 	struct err err;              /* Why the observation failed, or empty on success. The caller owns the error. */
+	struct store *store;         /* What the observation has read. The caller frees it, even after a failure. */
 };
 
 /*
@@ -114,6 +115,8 @@ struct observed {
  * each unfinished cluster gets that error.
  */
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count);
+
+enum kube_resource observe_workload_resource(enum kube_workload workload);
 
 /* Returns the API path of a StatefulSet, Deployment or DaemonSet. The caller frees the string. */
 char *observe_workload_path(enum kube_workload workload, const char *namespace_name, const char *name)

@@ -3,8 +3,8 @@
 #include "consul/history/objects.h"
 #include "consul/history/scan.h"
 #include "consul/model/tokens/record.h"
+#include "consul/observe/events.h"
 #include "kube/objects/exits.h"
-#include "kube/rest/batch.h"
 #include "util/clock.h"
 
 #define SERVERS_MAX 15
@@ -16,21 +16,21 @@
 struct log_request {
 	const char *name;
 	struct log_scan *scan;
-	struct kube_call *call;
-	struct kube_call *head; /* Reads the log's first line, if `call` skips its beginning. */
+	const struct store_entry *entry;
+	const struct store_entry *head; /* Reads the log's first line, if `entry` skips its beginning. */
 	struct span complete;
 };
 
 struct object_request {
 	const char *source;
 	history_reader *read;
-	struct kube_call *call;
+	const struct store_entry *entry;
 };
 
 struct collection {
 	const struct cluster_state *state;
 	struct history *history;
-	struct kube_batch batch;
+	struct store *store;
 	int64_t tail_lines;
 	struct log_request *logs;
 	size_t log_count;
@@ -39,19 +39,20 @@ struct collection {
 	struct strv forbidden; /* The sources that the user has no permission to read. */
 };
 
-/* Returns true if the call has failed, and records why. */
-static bool has_failed(struct collection *run, const struct kube_call *call, const char *source, const char *name)
+/* Returns true if the request has failed, and records why. */
+static bool has_failed(struct collection *run, const struct store_entry *entry, const char *source, const char *name)
 {
+	const struct err *failure = store_error(entry);
 	_cleanup_free_ char *note = NULL;
 
-	if (!err_is_set(&call->err))
+	if (!err_is_set(failure))
 		return false;
-	if (call->err.kind == ERR_FORBIDDEN) {
+	if (failure->kind == ERR_FORBIDDEN) {
 		strv_add_once(&run->forbidden, source);
 		return true;
 	}
 	note = xasprintf("cannot read the %s%s%s: %s", source, name ? " of " : "", name ? name : "",
-	                 call->err.kind == ERR_TIMEOUT ? "timed out" : call->err.message);
+	                 failure->kind == ERR_TIMEOUT ? "timed out" : failure->message);
 	replace_string(&note, str_visible(note, 240));
 	strv_add_once(&run->history->notes, note);
 	return true;
@@ -74,12 +75,10 @@ static void request_log(struct collection *run, const struct server *server, boo
 
 		head.timestamps = true;
 		head.limit_bytes = 64;
-		log->head = kube_batch_add(&run->batch, kube_log_path(namespace_name, server->name, &head),
-		                           (struct kube_call){ .wants_text = true });
+		log->head = store_log(run->store, namespace_name, server->name, &head);
 		query.since_time = from / 1000;
 	}
-	log->call = kube_batch_add(&run->batch, kube_log_path(namespace_name, server->name, &query),
-	                           (struct kube_call){ .sink = log_scan_feed, .sink_context = log->scan });
+	log->entry = store_stream_log(run->store, namespace_name, server->name, &query, log_scan_feed, log->scan);
 }
 
 static void request_logs(struct collection *run, const struct server *server)
@@ -106,14 +105,15 @@ static void request_logs(struct collection *run, const struct server *server)
 /* A quiet server logs nothing for hours, so only the first line tells whether the kubelet has rotated the log. */
 static void finish_log(struct collection *run, struct log_request *log)
 {
-	const char *head = log->head ? cJSON_GetStringValue(log->head->json) : NULL;
+	const char *head = store_peek_text(log->head);
+	const struct err *failure = store_error(log->entry);
 	int64_t first_at;
 
-	if (err_is_set(&log->call->err) && !err_is_set(&run->history->unread_log))
-		err_set(&run->history->unread_log, log->call->err.kind, "cannot read the log of %s: %s", log->name,
-		        log->call->err.message);
+	if (err_is_set(failure) && !err_is_set(&run->history->unread_log))
+		err_set(&run->history->unread_log, failure->kind, "cannot read the log of %s: %s", log->name,
+		        failure->message);
 	log->complete.to = earlier(log->complete.to, run->history->to);
-	if (has_failed(run, log->call, "logs", log->name))
+	if (has_failed(run, log->entry, "logs", log->name))
 		log->complete.to = 0;
 	else if (head && clock_scan_ms(head, &first_at))
 		log->complete.from = later(first_at, run->history->from - MARGIN_MS);
@@ -137,39 +137,37 @@ static void check_log_level(struct history *history, const struct server *server
 
 /* -------------------------------------------------------------------------------------------- objects */
 
-static void request(struct collection *run, const char *source, history_reader *read, char *path)
+/* Several workloads can share a response, which must be read only once. */
+static void request(struct collection *run, const char *source, history_reader *read, const struct store_entry *entry)
 {
-	/* Helm's Secrets contain the user's values. Their labels and times are enough. */
-	const struct kube_call call = { .wants_metadata = read == history_read_release };
+	ARRAY_FOR_EACH (known, run->objects, run->object_count)
+		if (known->entry == entry)
+			return;
+	*ARRAY_PUSH(run->objects, run->object_count) = (struct object_request){ source, read, entry };
+}
 
-	if (kube_batch_find(&run->batch, path)) {
-		free(path);
-		return;
-	}
-	*ARRAY_PUSH(run->objects, run->object_count) =
-	    (struct object_request){ source, read, kube_batch_add(&run->batch, path, call) };
+/* Helm's Secrets contain the user's values. Their labels and times are enough. */
+static void request_releases(struct collection *run, const char *namespace_name, const char *release)
+{
+	_cleanup_free_ char *selector = xasprintf("owner=helm,name=%s", release);
+
+	request(run, "Helm releases", history_read_release,
+	        store_select_metadata(run->store, KUBE_SECRETS, namespace_name, selector));
 }
 
 static void request_workload(struct collection *run, const char *namespace_name, const char *selector,
                              const char *release)
 {
-	/* In a busy namespace, these reasons make up most of the events. */
-	static const char events[] =
-	    "fieldSelector=involvedObject.kind=Pod,reason!=Scheduled,reason!=Pulling,reason!=Pulled,"
-	    "reason!=Created,reason!=Unhealthy&limit=2000";
 	const char *flux_namespace = run->state->owner.flux_namespace;
-	_cleanup_free_ char *releases = release ? xasprintf("owner=helm,name=%s", release) : NULL;
 
-	request(run, "events", history_read_pod_event, kube_list_path(KUBE_EVENTS, namespace_name, events));
+	request(run, "events", history_read_pod_event, events_request(run->store, namespace_name, EVENTS_POD_HISTORY));
 	if (selector)
 		request(run, "rollouts", history_read_revision,
-		        kube_selector_path(KUBE_REVISIONS, namespace_name, selector));
-	if (releases)
-		request(run, "Helm releases", history_read_release,
-		        kube_selector_path(KUBE_SECRETS, namespace_name, releases));
-	if (releases && flux_namespace)
-		request(run, "Helm releases", history_read_release,
-		        kube_selector_path(KUBE_SECRETS, flux_namespace, releases));
+		        store_select(run->store, KUBE_REVISIONS, namespace_name, selector));
+	if (release)
+		request_releases(run, namespace_name, release);
+	if (release && flux_namespace)
+		request_releases(run, flux_namespace, release);
 }
 
 static void request_objects(struct collection *run)
@@ -184,15 +182,15 @@ static void request_objects(struct collection *run)
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		if (workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/"))
 			request_workload(run, workload->namespace_name, workload->selector, workload->release);
-	request(run, "journal", history_read_lease, kube_object_path(KUBE_LEASES, state->namespace_name, lease));
+	request(run, "journal", history_read_lease, store_get(run->store, KUBE_LEASES, state->namespace_name, lease));
 	request(run, "record of access", history_read_access,
-	        kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, clients));
+	        store_get(run->store, KUBE_CONFIGMAPS, state->namespace_name, clients));
 	request(run, "node events", history_read_node_event,
-	        kube_list_path(KUBE_EVENTS, "default", "fieldSelector=involvedObject.kind=Node&limit=2000"));
+	        events_request(run->store, "default", EVENTS_NODE_HISTORY));
 	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)
 		if (state->servers[i].pod.node)
 			request(run, "nodes", history_read_node,
-			        kube_object_path(KUBE_NODES, NULL, state->servers[i].pod.node));
+			        store_get(run->store, KUBE_NODES, NULL, state->servers[i].pod.node));
 }
 
 static void read_object(struct collection *run, const struct object_request *request, const cJSON *object)
@@ -216,9 +214,9 @@ static void read_object(struct collection *run, const struct object_request *req
 
 static void read_response(struct collection *run, const struct object_request *request)
 {
-	const cJSON *json = request->call->json, *items = json_get(json, "items");
+	const cJSON *json = store_peek(request->entry), *items = json_get(json, "items");
 
-	if (request->call->err.kind == ERR_NOT_FOUND || has_failed(run, request->call, request->source, NULL))
+	if (store_is_absent(request->entry) || has_failed(run, request->entry, request->source, NULL))
 		return;
 	read_object(run, request, items ? NULL : json);
 	run->history->listed = items;
@@ -236,21 +234,22 @@ static int await_responses(struct collection *run, struct err *err)
 {
 	int64_t lines = 0, until_ms = clock_monotonic_ms() + SECONDS(10);
 
-	while (run->batch.left > 0 && clock_monotonic_ms() < until_ms) {
-		if (loop_sleep(kube_client_loop(run->batch.client), 5, err) < 0)
+	while (!store_is_idle(run->store) && clock_monotonic_ms() < until_ms) {
+		if (loop_sleep(kube_client_loop(store_client(run->store)), 5, err) < 0)
 			return -1;
 		if (run->history->lines > lines)
 			until_ms = clock_later(until_ms, SECONDS(10));
 		lines = run->history->lines;
 	}
-	return kube_batch_wait_until(&run->batch, until_ms, err);
+	return store_wait_until(run->store, until_ms, err);
 }
 
 /* If tail_lines is not 0, reads only that many lines from the end of each log. */
-static int collect(struct kube_batch batch, const struct cluster_state *state, int64_t since_ms, int64_t tail_lines,
-                   struct history *ret, struct err *err)
+static int collect(struct kube_client *client, int64_t deadline_ms, const struct cluster_state *state, int64_t since_ms,
+                   int64_t tail_lines, struct history *ret, struct err *err)
 {
-	struct collection run = { .state = state, .history = ret, .batch = batch, .tail_lines = tail_lines };
+	_cleanup_store_ struct store *store = store_new(client, deadline_ms);
+	struct collection run = { .state = state, .history = ret, .store = store, .tail_lines = tail_lines };
 	_cleanup_free_ char *forbidden = NULL;
 	int status;
 
@@ -264,7 +263,7 @@ static int collect(struct kube_batch batch, const struct cluster_state *state, i
 	request_objects(&run);
 	status = await_responses(&run, err);
 	/* A server that does not respond delays the logs by several seconds. */
-	ret->to = later(ret->to, SECONDS(run.objects[0].call->answered_at) + 999);
+	ret->to = later(ret->to, SECONDS(store_answered_at(run.objects[0].entry)) + 999);
 	ARRAY_FOR_EACH (log, run.logs, run.log_count)
 		finish_log(&run, log);
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -275,7 +274,6 @@ static int collect(struct kube_batch batch, const struct cluster_state *state, i
 	forbidden = strv_join(&run.forbidden, ", ", " and ");
 	if (run.forbidden.count > 0)
 		strv_addf(&ret->notes, "no permission to read the %s", forbidden);
-	kube_batch_release(&run.batch);
 	strv_release(&run.forbidden);
 	free(run.logs);
 	free(run.objects);
@@ -287,7 +285,7 @@ static int collect(struct kube_batch batch, const struct cluster_state *state, i
 int history_collect(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t since_ms,
                     int64_t deadline_ms, struct history *ret, struct err *err)
 {
-	return collect(KUBE_BATCH(cluster->client, deadline_ms), state, since_ms, 0, ret, err);
+	return collect(cluster->client, deadline_ms, state, since_ms, 0, ret, err);
 }
 
 static int keep_failure(struct err *failure, struct err *ret_unsaved, struct err *err)
@@ -315,8 +313,8 @@ int history_save(struct consul_cluster *cluster, struct err *ret_unsaved, struct
 		return keep_failure(&failure, ret_unsaved, err);
 	/* The earlier summary must survive even if the request for the Lease times out. */
 	history.saved = journal_read_past(kube_lease_object(cluster->lease));
-	if (collect(KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_OPTIONAL)), &state, SAVED_MS,
-	            SAVED_LINES, &history, err) < 0)
+	if (collect(cluster->client, cluster_deadline(cluster, REQUEST_OPTIONAL), &state, SAVED_MS, SAVED_LINES,
+	            &history, err) < 0)
 		return -1;
 	err_move(ret_unsaved, &history.unread_log);
 	if (history.incidents.count == 0 && history.reign_count == 0)

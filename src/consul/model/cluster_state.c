@@ -323,7 +323,6 @@ static void release_budgets(struct pdb_state *pdb)
 		owner_release(&other->owner);
 	}
 	free(pdb->other_budgets);
-	err_release(&pdb->err);
 }
 
 void producers_release(struct producers *producers)

@@ -261,14 +261,12 @@ void investigation_release(struct investigation *investigation)
 {
 	events_free(investigation->events, investigation->event_count);
 	events_free(investigation->former_events, investigation->former_event_count);
-	err_release(&investigation->events_err);
 	free(investigation->template_change.from_image);
 	object_change_release(&investigation->template_change.made);
 	strv_release(&investigation->template_change.differences);
 	for (size_t i = 0; i < investigation->change_count; i++)
 		object_change_release(&investigation->changes[i]);
 	free(investigation->changes);
-	err_release(&investigation->changes_err);
 	for (size_t i = 0; i < investigation->test_count; i++)
 		connection_test_release(&investigation->tests[i]);
 	free(investigation->tests);

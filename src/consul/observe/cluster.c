@@ -53,6 +53,7 @@ struct consul_cluster cluster_make_like(const struct consul_cluster *like, const
 void cluster_release(struct consul_cluster *cluster)
 {
 	cluster_unlock(cluster);
+	store_free(cluster->store);
 	access_release(&cluster->access);
 	json_free_secret(cluster->registrations);
 	journal_run_release(&cluster->journal.run);
@@ -114,6 +115,14 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
 }
 
 /* ------------------------------------------------------------------------------------------- observing */
+
+struct store *cluster_store(struct consul_cluster *cluster, int64_t deadline_ms)
+{
+	if (!cluster->store)
+		cluster->store = store_new(cluster->client, deadline_ms);
+	store_set_deadline(cluster->store, deadline_ms);
+	return cluster->store;
+}
 
 static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state,
                             struct err *err)
@@ -217,7 +226,7 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 	if ((wants & OBSERVE_HOLDERS) &&
 	    (inventory_read_holders(cluster->client, state, wants & OBSERVE_PLAIN_CLIENTS,
 	                            holders_deadline(cluster, wants), err) < 0 ||
-	     ca_copies_read(cluster->client, state, holders_deadline(cluster, wants), err) < 0))
+	     ca_copies_read(cluster_store(cluster, holders_deadline(cluster, wants)), state, err) < 0))
 		return -1;
 	if (!(wants & OBSERVE_DEEP))
 		return 0;
@@ -270,7 +279,9 @@ int cluster_check_format(const struct consul_cluster *cluster, struct err *err)
 
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
+	struct store *store = cluster_store(cluster, cluster_deadline(cluster, REQUEST_VERDICT));
+
+	if (investigate(store, &cluster->access, state, err) < 0)
 		return -1;
 	return read_usage(cluster, state, err);
 }
@@ -278,10 +289,12 @@ int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *st
 int cluster_investigate_clients(struct consul_cluster *cluster, const struct client_questions *questions,
                                 struct cluster_state *state, struct err *err)
 {
-	if (questions->workloads &&
-	    inventory_investigate(cluster->client, state, cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
+	struct store *store = cluster_store(cluster, cluster_deadline(cluster, REQUEST_VERDICT));
+
+	if (questions->workloads && inventory_investigate(store, state, err) < 0)
 		return -1;
-	if (inventory_search(cluster->client, &questions->addresses, state, clients_deadline(cluster), err) < 0)
+	store_set_deadline(store, clients_deadline(cluster));
+	if (inventory_search(store, &questions->addresses, state, err) < 0)
 		return -1;
 	if (connection_tests_run_machines(cluster->client, &cluster->access, &questions->machines, state,
 	                                  cluster_deadline(cluster, REQUEST_VERDICT), err) < 0)
@@ -362,6 +375,25 @@ static unsigned wants_with_journal(const struct consul_cluster *cluster, unsigne
 	return wants & ~(unsigned)OBSERVE_JOURNAL;
 }
 
+/* Adds what needs the responses of the servers, or the handle. */
+static int complete(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t timeout_ms,
+                    struct cluster_state *state, struct err *err)
+{
+	if (cluster->will_change && cluster_state_check_format(state, err) < 0)
+		return -1;
+	if (add_diagnostics(cluster, wants, begun_ms, timeout_ms, state, err) < 0)
+		return -1;
+	if (find_causes(cluster, wants, state, err) < 0)
+		return -1;
+	follow_lineage(cluster, wants, state);
+	unfinished_observe_tokens(state);
+	unfinished_observe_restore(state);
+	cluster->workload = state->set.workload;
+	if (!cluster->name)
+		cluster->name = xstrdup(state->set.name);
+	return 0;
+}
+
 void cluster_observe_all(struct cluster_observation *observations, size_t count, unsigned wants, int64_t timeout_ms)
 {
 	_cleanup_free_ struct observed *clusters = xcalloc(count + 1, sizeof(*clusters));
@@ -371,6 +403,7 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 		struct consul_cluster *cluster = observations[i].cluster;
 		const int64_t allowed_ms = extended_timeout(cluster, timeout_ms);
 
+		store_free(TAKE(cluster->store));
 		clusters[i].state = observations[i].state;
 		clusters[i].options = (struct observe_options){ .namespace_name = cluster->namespace_name,
 			                                        .name = cluster->name,
@@ -385,19 +418,13 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 	for (size_t i = 0; i < count; i++) {
 		struct consul_cluster *cluster = observations[i].cluster;
 
-		if (err_move(&observations[i].err, &clusters[i].err) < 0 ||
-		    (cluster->will_change &&
-		     cluster_state_check_format(observations[i].state, &observations[i].err) < 0) ||
-		    add_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state, &observations[i].err) <
-		        0 ||
-		    find_causes(cluster, wants, observations[i].state, &observations[i].err) < 0)
-			continue;
-		follow_lineage(cluster, wants, observations[i].state);
-		unfinished_observe_tokens(observations[i].state);
-		unfinished_observe_restore(observations[i].state);
-		cluster->workload = observations[i].state->set.workload;
-		if (!cluster->name)
-			cluster->name = xstrdup(observations[i].state->set.name);
+		cluster->store = clusters[i].store;
+		if (err_move(&observations[i].err, &clusters[i].err) == 0)
+			(void)complete(cluster, wants, begun_ms, timeout_ms, observations[i].state,
+			               &observations[i].err);
+		/* Other commands do not investigate the state, and need not keep its objects and Secrets in memory. */
+		if ((wants & OBSERVE_FOR_HEALTH) != OBSERVE_FOR_HEALTH)
+			store_free(TAKE(cluster->store));
 	}
 }
 

@@ -336,7 +336,6 @@ void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state)
 {
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 
-	state->schedule.is_absent = !state->schedule.exists;
-	if (manifest_is_ours(kube_find_named(json_get(config_maps, "items"), name)))
-		state->schedule.was_removed = !state->schedule.exists;
+	state->schedule.is_absent = true;
+	state->schedule.was_removed = manifest_is_ours(kube_find_named(json_get(config_maps, "items"), name));
 }

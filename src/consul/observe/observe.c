@@ -31,15 +31,14 @@
 #include "consul/observe/inventory/client_access.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "consul/observe/template/pod_references.h"
-#include "consul/observe/cronjob.h"
 #include "consul/observe/inventory/datacenters.h"
 #include "inventory/inventory_run.h"
 #include "kube/objects/scheduling.h"
-#include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
 #include "diagnostics/logs.h"
 #include "pdb.h"
+#include "schedule.h"
 #include "template/pending_config.h"
 #include "diagnostics/pv_node.h"
 #include "util/clock.h"
@@ -68,73 +67,40 @@
 /* When several clusters are observed, this time is reserved for the requests that follow the queries to the servers. */
 #define REST_MS ((int64_t)1000)
 
-/* This query selects the snapshot CronJobs of all clusters in the namespace, and their jobs and pods. */
-#define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
-
-/*
- * This selector returns, in one request, the ConfigMaps with copies of removed snapshot CronJobs, and the ConfigMaps
- * that list the machines (clients outside Kubernetes).
- */
-#define RECORDS "app.kubernetes.io/component in (snapshot," MACHINES_COMPONENT ")"
-
 struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
 	enum kube_workload workload; /* The kind of the workload that `name` refers to. */
-	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets;                              /* Calls in the batch. */
-	struct kube_call *config, *schedules, *records, *services, *policies, *lease; /* NULL if not requested. */
-	/* NULL unless the number of nodes affects a finding. */
-	struct kube_call *nodes;
-	/* NULL if the namespace has no snapshot CronJob. */
-	struct kube_call *jobs, *job_pods;
-	struct kube_call *job_events; /* NULL unless a snapshot job is waiting to start. */
-	/* Whether the budgets use policy/v1beta1. */
-	bool old_policy;
-	struct kube_batch diagnostics; /* The requests for the servers' logs, and for certificates. */
-	struct kube_batch client_logs;
+	struct store *store;
+	struct store_entry *set, *pods, *claims, *budgets;
+	struct store_entry *config, *services, *policies, *lease; /* NULL if not requested. */
+	struct store_entry *nodes;        /* NULL unless the number of nodes affects a finding. */
+	const cJSON *set_json, *pod_list; /* The responses for `set` and `pods`, without which an observation fails. */
+	bool old_policy;                  /* Whether the budgets use policy/v1beta1. */
+	struct schedule_run schedule;
 	struct inventory_run inventory;
 	struct config_maps maps;
-	struct pod_references needs, job_needs;
 	struct workload other; /* The servers' workload, if no StatefulSet has the requested name. */
 	struct cluster_state *state;
 	struct err *err; /* Set if the cluster cannot be observed. */
 };
 
-static struct kube_call *start_list(struct observe_run *run, enum kube_resource resource, const char *query)
+static bool wants(const struct observe_run *run, unsigned any_of)
 {
-	return kube_batch_get(&run->batch, kube_list_path(resource, run->options->namespace_name, query));
+	return (run->options->wants & any_of) != 0;
 }
 
-/* Requests the objects that the snapshot jobs need, as soon as both the CronJobs and the cluster's name are known. */
-static void start_job_needs(struct observe_run *run)
+static struct store_entry *start_list(struct observe_run *run, enum kube_resource resource, const char *query)
 {
-	const char *name = run->state->set.name;
-	const cJSON *cron_job = name && run->schedules ? cronjob_find(run->schedules->json, name) : NULL;
-
-	if (!cron_job || !(run->options->wants & OBSERVE_NEEDS) || run->job_needs.client)
-		return;
-	run->job_needs = (struct pod_references){ .client = run->client, .missing = &run->state->schedule.missing };
-	pod_references_start(&run->job_needs, run->options->namespace_name, json_at(cron_job, SCHEDULE_TEMPLATE),
-	                     run->options->deadline_ms);
+	return store_list(run->store, resource, run->options->namespace_name, query);
 }
 
-static void on_call_done(void *context, struct kube_call *call)
+static void fall_back_to_old_budgets(void *context)
 {
 	struct observe_run *run = context;
 
-	if (call == run->schedules && cJSON_GetArraySize(json_get(call->json, "items")) > 0) {
-		run->jobs = start_list(run, KUBE_JOBS, SCHEDULES);
-		run->job_pods = start_list(run, KUBE_PODS, SCHEDULES);
-		start_job_needs(run);
-	}
-	if (call == run->jobs || call == run->job_pods)
-		JSON_FOR_EACH (job, json_get(run->jobs->json, "items"))
-			if (!run->job_events && cronjob_job_waiting(job, run->job_pods->json))
-				run->job_events =
-				    start_list(run, KUBE_EVENTS, "fieldSelector=type%3DWarning&limit=500");
-	if (call != run->budgets || call->err.kind != ERR_NOT_FOUND || run->old_policy)
+	if (!store_is_absent(run->budgets))
 		return;
 	run->old_policy = true;
 	run->budgets = start_list(run, KUBE_BUDGETS_BETA, NULL);
@@ -142,11 +108,12 @@ static void on_call_done(void *context, struct kube_call *call)
 
 static int wait_for_set_and_pods(struct observe_run *run, struct err *err)
 {
-	return kube_batch_wait_for(&run->batch, run->set, err) < 0 ? -1
-	                                                           : kube_batch_wait_for(&run->batch, run->pods, err);
+	if (store_wait_for(run->set, err) < 0)
+		return -1;
+	return store_wait_for(run->pods, err);
 }
 
-char *observe_workload_path(enum kube_workload workload, const char *namespace_name, const char *name)
+enum kube_resource observe_workload_resource(enum kube_workload workload)
 {
 	static const enum kube_resource resources[] = {
 		[KUBE_STATEFULSET] = KUBE_STATEFULSETS,
@@ -154,70 +121,71 @@ char *observe_workload_path(enum kube_workload workload, const char *namespace_n
 		[KUBE_DAEMONSET] = KUBE_DAEMONSETS,
 	};
 
-	return kube_object_path(resources[workload], namespace_name, name);
+	return resources[workload];
 }
 
-static void start_set(struct observe_run *run)
+char *observe_workload_path(enum kube_workload workload, const char *namespace_name, const char *name)
 {
-	run->set =
-	    kube_batch_get(&run->batch, observe_workload_path(run->workload, run->options->namespace_name, run->name));
+	return kube_object_path(observe_workload_resource(workload), namespace_name, name);
 }
 
 /*
- * Requests the ConfigMap that `deploy` creates for the servers. The request does not wait for the StatefulSet, so it is
- * also sent for clusters that were not created by `deploy`.
+ * Requests the workload, and the objects that are named after it. The request for the ConfigMap that `deploy` creates
+ * does not wait for the StatefulSet, so it is also sent for clusters that were not created by `deploy`.
  */
-static void start_config(struct observe_run *run)
+static void start_named(struct observe_run *run)
 {
-	_cleanup_free_ char *name = xasprintf("%s-server", run->name);
+	const char *namespace_name = run->options->namespace_name;
+	_cleanup_free_ char *config_name = xasprintf("%s-server", run->name);
+	_cleanup_free_ char *lease_name = journal_lease_name(run->name);
 
-	run->config =
-	    kube_batch_get(&run->batch, kube_object_path(KUBE_CONFIGMAPS, run->options->namespace_name, name));
-}
-
-static void start_lease(struct observe_run *run)
-{
-	_cleanup_free_ char *name = journal_lease_name(run->name);
-
-	run->lease = kube_batch_get(&run->batch, kube_object_path(KUBE_LEASES, run->options->namespace_name, name));
+	run->set = store_get(run->store, observe_workload_resource(run->workload), namespace_name, run->name);
+	if (wants(run, OBSERVE_AUTOPILOT))
+		run->config = store_get(run->store, KUBE_CONFIGMAPS, namespace_name, config_name);
+	if (wants(run, OBSERVE_JOURNAL))
+		run->lease = store_get(run->store, KUBE_LEASES, namespace_name, lease_name);
 }
 
 static void start_all(struct observe_run *run)
 {
-	start_set(run);
+	start_named(run);
 	run->pods = start_list(run, KUBE_PODS, "limit=" PODS_AT_ONCE);
 	run->claims = start_list(run, KUBE_CLAIMS, "limit=" CLAIMS_AT_ONCE);
 	run->budgets = start_list(run, KUBE_BUDGETS, NULL);
-	if (run->options->wants & OBSERVE_AUTOPILOT)
-		start_config(run);
-	if (run->options->wants & OBSERVE_JOURNAL)
-		start_lease(run);
-	if (run->options->wants & OBSERVE_SCHEDULE) {
-		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
-		run->records = kube_batch_get(
-		    &run->batch, kube_selector_path(KUBE_CONFIGMAPS, run->options->namespace_name, RECORDS));
-	}
-	if (run->options->wants & OBSERVE_CLIENTS)
+	store_then(run->budgets, fall_back_to_old_budgets, run);
+	if (wants(run, OBSERVE_SCHEDULE))
+		schedule_run_request(&run->schedule);
+	if (wants(run, OBSERVE_CLIENTS))
 		run->services = start_list(run, KUBE_SERVICES, "limit=" PODS_AT_ONCE);
-	if (run->options->wants & OBSERVE_NEEDS)
+	if (wants(run, OBSERVE_NEEDS))
 		run->policies = start_list(run, KUBE_NETWORK_POLICIES, NULL);
 }
 
 /* ----------------------------------------------------------------------------------- from JSON to state */
 
+static bool chooses_stabilization(const cJSON *set)
+{
+	const char *settings =
+	    json_string_or(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SETTINGS, "");
+
+	return strcasestr(settings, "server_stabilization_time") != NULL;
+}
+
 static int take_set(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	struct kube_call *call = run->set;
+	const cJSON *set;
 
-	if (err_move(err, &call->err) < 0)
+	if (store_require(run->set, &set, err) < 0)
 		return -1;
-	owner_read(call->json, &state->owner);
-	state->unfinished = unfinished_changes_of(call->json);
-	state->format = stored_format_of(call->json);
-	state->open_access = open_access_of(call->json);
-	state->certificate_days = lifetime_stored_days(call->json);
-	state->shares_injector_label = injector_shares_label(call->json);
-	return kube_workload_decode(call->json, run->workload, &state->set, err);
+	run->set_json = set;
+	owner_read(set, &state->owner);
+	state->unfinished = unfinished_changes_of(set);
+	state->format = stored_format_of(set);
+	state->open_access = open_access_of(set);
+	state->certificate_days = lifetime_stored_days(set);
+	state->shares_injector_label = injector_shares_label(set);
+	state->autopilot.is_stabilization_chosen = chooses_stabilization(set);
+	return kube_workload_decode(set, run->workload, &state->set, err);
 }
 
 /*
@@ -357,16 +325,16 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
 	       !find_user(pods, state, claim->name);
 }
 
-/*
- * Stores the servers' PVCs in `state`. `call` contains the PVCs of the namespace, and `pods` is the list of its pods.
- */
-static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
+/* Stores the servers' PVCs in `state`. `entry` lists the PVCs of the namespace, and `pods` is the list of its pods. */
+static void take_claims(const struct store_entry *entry, const cJSON *pods, struct cluster_state *state)
 {
-	const cJSON *items;
+	const cJSON *list, *items;
 
-	if (err_move(&state->claims_err, &call->err) < 0 || kube_list_items(call->json, &items, &state->claims_err) < 0)
+	if (store_require(entry, &list, &state->claims_err) < 0)
 		return;
-	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
+	if (kube_list_items(list, &items, &state->claims_err) < 0)
+		return;
+	if (!str_is_empty(json_string_at(list, "metadata.continue"))) {
 		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " PVCs");
 		return;
 	}
@@ -394,33 +362,37 @@ static void take_claims(struct kube_call *call, const cJSON *pods, struct cluste
 
 static void take_budget(struct observe_run *run, struct cluster_state *state)
 {
-	struct kube_call *call = run->budgets;
 	const struct pdb_input input = {
-		.budgets = call->json,
+		.budgets = store_read(run->budgets, &state->gaps, GAP_BUDGETS, PDB_SUBJECT, GAP_NO_LIST),
 		.old_policy = run->old_policy,
-		.pods = run->pods->json,
-		.template_labels = json_at(run->set->json, "spec.template.metadata.labels"),
+		.pods = run->pod_list,
+		.template_labels = json_at(run->set_json, "spec.template.metadata.labels"),
 	};
 
 	state->budget.old_policy = run->old_policy;
-	if (err_move(&state->budget.err, &call->err) == 0)
+	if (!err_is_set(store_error(run->budgets)))
 		pdb_find(&input, state);
 }
 
 static void take_services(struct observe_run *run, struct cluster_state *state)
 {
-	if (err_move(&state->diagnostics.clients.services_err, &run->services->err) == 0)
-		client_access_take_services(run->services->json, state->mounts_unknown ? NULL : run->pods->json,
-		                            json_at(run->set->json, "spec.template.metadata.labels"), state);
+	const cJSON *services;
+
+	if (store_require(run->services, &services, &state->diagnostics.clients.services_err) < 0)
+		return;
+	client_access_take_services(services, state->mounts_unknown ? NULL : run->pod_list,
+	                            json_at(run->set_json, "spec.template.metadata.labels"), state);
 }
 
 static void take_policies(struct observe_run *run, struct network_policies *policies)
 {
-	if (run->policies->err.kind == ERR_NOT_FOUND || err_move(&policies->err, &run->policies->err) < 0)
+	const cJSON *list;
+
+	if (store_is_absent(run->policies) || store_require(run->policies, &list, &policies->err) < 0)
 		return;
-	policies->items = cJSON_Duplicate(json_get(run->policies->json, "items"), true);
-	policies->servers = cJSON_Duplicate(json_at(run->set->json, "spec.template"), true);
-	policies->has_own = traffic_has_own_policies(run->set->json);
+	policies->items = cJSON_Duplicate(json_get(list, "items"), true);
+	policies->servers = cJSON_Duplicate(json_at(run->set_json, "spec.template"), true);
+	policies->has_own = traffic_has_own_policies(run->set_json);
 }
 
 /* ------------------------------------------------------------------------------ the agents' settings */
@@ -455,10 +427,9 @@ static int read_agents(struct observe_run *run, struct cluster_state *state, str
 	read_settings(state, run->maps.list, &names);
 	if (names.count == 0 || str_equal(state->set.managed_by, MANIFEST_MANAGED_BY))
 		return 0;
-	if (config_maps_read(run->client, state->namespace_name, &names, run->options->deadline_ms, &run->maps, err) <
-	    0)
+	if (config_maps_read(run->store, state->namespace_name, &names, &run->maps, err) < 0)
 		return -1;
-	gaps_add_failure(&state->gaps, GAP_CONFIGURATION, "the servers' ConfigMaps", &run->maps.failure);
+	gaps_add_all(&state->gaps, &run->maps.gaps);
 	read_settings(state, run->maps.list, &rest);
 	return 0;
 }
@@ -582,7 +553,7 @@ static struct query_target *targets_of(const struct observe_run *run, size_t fir
 			                   .container = server->container,
 			                   .agent = &server->agent,
 			                   .plain_port = plain_port_of(state, server),
-			                   .is_diagnosis = run->options->wants & OBSERVE_DIAGNOSTICS,
+			                   .is_diagnosis = wants(run, OBSERVE_DIAGNOSTICS),
 			                   .expects_mesh = diagnostics_expects_mesh(state, server),
 			                   .expects_peering = datacenters_expect_peering(server),
 			                   .view = &server->view };
@@ -633,23 +604,17 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 	return 0;
 }
 
-static bool chooses_stabilization(const cJSON *set)
-{
-	const char *settings =
-	    json_string_or(set, "spec.template.metadata.annotations|" MANIFEST_ANNOTATION_SETTINGS, "");
-
-	return strcasestr(settings, "server_stabilization_time") != NULL;
-}
-
 /* ---------------------------------------------------------------------------------- finding the pods */
 
 /* Lists only the pods of the StatefulSet `set`. This is needed if the pods of the namespace do not fit in one page. */
-static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call **ret_call,
+static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, const cJSON **ret_list,
                         struct err *err)
 {
-	*ret_call =
-	    kube_batch_get(&run->batch, kube_selector_path(KUBE_PODS, run->options->namespace_name, set->selector));
-	return kube_batch_wait_for(&run->batch, *ret_call, err) < 0 ? -1 : err_move(err, &(*ret_call)->err);
+	struct store_entry *pods = store_select(run->store, KUBE_PODS, run->options->namespace_name, set->selector);
+
+	if (store_wait_for(pods, err) < 0)
+		return -1;
+	return store_require(pods, ret_list, err);
 }
 
 /*
@@ -663,25 +628,22 @@ static int find_set(struct observe_run *run, struct workload *ret_other, struct 
 		                        .wanted = run->name,
 		                        .is_explicit = options->name != NULL,
 		                        .any_workload = (options->wants & OBSERVE_ANY_WORKLOAD) != 0,
-		                        .deadline_ms = options->deadline_ms,
 		                        .maps = &run->maps };
 
 	if (wait_for_set_and_pods(run, err) < 0)
 		return -1;
-	if (run->set->err.kind != ERR_NOT_FOUND)
+	if (!store_is_absent(run->set))
 		return 0;
-	input.pods = run->pods->json;
-	if (discover_in_namespace(run->client, &input, ret_other, err) < 0)
+	input.pods = store_peek(run->pods);
+	if (discover_in_namespace(run->store, &input, ret_other, err) < 0)
 		return -1;
 	run->name = ret_other->name;
 	run->workload = ret_other->kind;
-	start_set(run);
-	if (run->lease)
-		start_lease(run);
-	if (run->config) {
-		kube_batch_give_up(&run->batch, run->config);
-		start_config(run);
-	}
+	/* The StatefulSet may have been created since the first request. */
+	store_forget(run->set);
+	if (run->config)
+		store_forget(run->config);
+	start_named(run);
 	return wait_for_set_and_pods(run, err);
 }
 
@@ -691,20 +653,20 @@ static int observe_pods(struct observe_run *run, struct cluster_state *state, st
 	 * Use the API server's time, because Kubernetes' timestamps come from that clock, and the local clock may be
 	 * wrong by hours.
 	 */
-	state->taken_at = run->set->answered_at;
+	state->taken_at = store_answered_at(run->set);
 	if (state->taken_at <= 0)
 		state->taken_at = clock_wall_s();
 	if (take_set(run, state, err) < 0)
 		return -1;
-	if (err_move(err, &run->pods->err) < 0)
+	if (store_require(run->pods, &run->pod_list, err) < 0)
 		return -1;
-	state->mounts_unknown = !str_is_empty(json_string_at(run->pods->json, "metadata.continue"));
+	state->mounts_unknown = !str_is_empty(json_string_at(run->pod_list, "metadata.continue"));
 	if (state->mounts_unknown) {
-		kube_call_release(run->pods);
-		if (list_pods_of(run, &state->set, &run->pods, err) < 0)
+		store_forget(run->pods);
+		if (list_pods_of(run, &state->set, &run->pod_list, err) < 0)
 			return -1;
 	}
-	if (take_pods(run->pods->json, state, NULL, err) < 0 || add_missing(state, NULL, err) < 0)
+	if (take_pods(run->pod_list, state, NULL, err) < 0 || add_missing(state, NULL, err) < 0)
 		return -1;
 	sort_servers(state, 0);
 	return read_agents(run, state, err);
@@ -715,11 +677,11 @@ static int observe_pods(struct observe_run *run, struct cluster_state *state, st
 static int add_servers_of(struct observe_run *run, const struct kube_statefulset *other, struct cluster_state *state,
                           struct err *err)
 {
-	struct kube_call *pods = run->pods;
+	const cJSON *pods = run->pod_list;
 	size_t first = state->server_count;
 
 	if ((state->mounts_unknown && list_pods_of(run, other, &pods, err) < 0) ||
-	    take_pods(pods->json, state, other, err) < 0 || add_missing(state, other, err) < 0)
+	    take_pods(pods, state, other, err) < 0 || add_missing(state, other, err) < 0)
 		return -1;
 	sort_servers(state, first);
 	return 0;
@@ -745,17 +707,17 @@ static int add_other_servers(struct observe_run *run, struct cluster_state *stat
  */
 static int observe_others(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const cJSON *pods = run->pods->json;
-	struct kube_call *sets;
+	const cJSON *pods = run->pod_list;
+	struct store_entry *entry;
+	const cJSON *sets;
 
 	if (!siblings_may_exist(state))
 		return 0;
-	sets = start_list(run, KUBE_STATEFULSETS, NULL);
-	if (kube_batch_wait_for(&run->batch, sets, err) < 0)
+	entry = start_list(run, KUBE_STATEFULSETS, NULL);
+	if (store_wait_for(entry, err) < 0)
 		return -1;
-	gaps_add_failure(&state->gaps, GAP_CONFIGURATION, "the cluster's other StatefulSets", &sets->err);
-	if ((sets->json && siblings_find(sets->json, pods, state, err) < 0) ||
-	    siblings_find_by_pods(pods, state, err) < 0 ||
+	sets = store_read_visible(entry, &state->gaps, GAP_CONFIGURATION, "the cluster's other StatefulSets");
+	if ((sets && siblings_find(sets, pods, state, err) < 0) || siblings_find_by_pods(pods, state, err) < 0 ||
 	    (state->other_count > 0 && add_other_servers(run, state, err) < 0))
 		return -1;
 	siblings_drop_strangers(state);
@@ -767,7 +729,7 @@ static int observe_namespace(struct observe_run *run, struct cluster_state *stat
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, own = STRV_INIT;
 
-	workload_list_servers(run->pods->json, run->maps.list, &names);
+	workload_list_servers(run->pod_list, run->maps.list, &names);
 	if (observe_others(run, state, err) < 0)
 		return -1;
 	strv_add(&own, state->set.name);
@@ -783,18 +745,16 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 {
 	const struct observe_options *options = &cluster->options;
 
+	cluster->store = store_new(client, options->deadline_ms);
 	*run = (struct observe_run){ .client = client,
 		                     .options = options,
 		                     .name = options->name ? options->name : OBSERVE_DEFAULT_NAME,
-		                     .batch = { .client = client,
-		                                .deadline_ms = options->deadline_ms,
-		                                .done = on_call_done,
-		                                .context = run },
-		                     .diagnostics = KUBE_BATCH(client, options->deadline_ms),
-		                     .client_logs = KUBE_BATCH(client, options->deadline_ms),
+		                     .store = cluster->store,
 		                     .other = WORKLOAD_INIT,
 		                     .state = cluster->state,
 		                     .err = &cluster->err };
+	run->schedule =
+	    (struct schedule_run){ .store = run->store, .state = run->state, .wants_needs = wants(run, OBSERVE_NEEDS) };
 	cluster->state->namespace_name = xstrdup(options->namespace_name);
 	cluster->state->connection = kube_client_target(client, NULL, NULL).connection;
 	cluster->state->inventory.is_judged = options->judges_clients;
@@ -803,13 +763,13 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 
 static void start_diagnostics(struct observe_run *run, struct cluster_state *state)
 {
-	if (run->options->wants & OBSERVE_CLIENTS)
-		collect_inspected(run->pods->json, run->options->wants & OBSERVE_DEEP, state);
-	recent_logs_request(&run->diagnostics, state);
-	client_logs_request(&run->client_logs, state);
-	certificates_request(&run->diagnostics, state, run->set->json);
-	if (run->options->wants & (OBSERVE_INVENTORY | OBSERVE_HOLDERS))
-		ca_copies_request(&run->diagnostics, state, run->pods->json);
+	if (wants(run, OBSERVE_CLIENTS))
+		collect_inspected(run->pod_list, wants(run, OBSERVE_DEEP), state);
+	recent_logs_request(run->store, state);
+	client_logs_request(run->store, state);
+	certificates_request(run->store, state, run->set_json);
+	if (wants(run, OBSERVE_INVENTORY | OBSERVE_HOLDERS))
+		ca_copies_request(run->store, state, run->pod_list);
 }
 
 static int64_t clients_deadline(const struct observe_run *run)
@@ -819,22 +779,14 @@ static int64_t clients_deadline(const struct observe_run *run)
 	return kube_deadline(run->client, REQUEST_OPTIONAL, run->options->deadline_ms);
 }
 
-/*
- * Waits for the logs and certificates, and stores them in `state`. First sends any requests that are still missing,
- * because the servers' responses may have revealed other StatefulSets or other certificate files.
- */
-static int finish_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
+static int take_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	start_diagnostics(run, state);
-	if (kube_batch_wait(&run->diagnostics, err) < 0 ||
-	    kube_batch_wait_until(&run->client_logs, clients_deadline(run), err) < 0)
-		return -1;
-	recent_logs_take(&run->diagnostics, run->pods->json, state);
-	client_logs_take(&run->client_logs, state);
-	certificates_take(&run->diagnostics, state, run->set->json);
+	recent_logs_take(run->store, run->pod_list, state);
+	client_logs_take(run->store, state);
+	certificates_take(run->store, state, run->set_json);
 	diagnostics_take_leaders_mesh(state);
 	state->diagnostics.is_read = true;
-	return issuer_read_schedule(run->diagnostics.client, state->namespace_name,
+	return issuer_read_schedule(run->client, state->namespace_name,
 	                            kube_deadline(run->client, REQUEST_OPTIONAL, CLOCK_NEVER),
 	                            &state->diagnostics.certs.early_expiry, err);
 }
@@ -846,25 +798,23 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {
-	const unsigned wants = run->options->wants;
-
-	if (!(wants & (OBSERVE_INVENTORY | OBSERVE_HOLDERS)))
+	if (!wants(run, OBSERVE_INVENTORY | OBSERVE_HOLDERS))
 		return;
 	run->inventory = (struct inventory_run){
-		.batch = KUBE_BATCH(run->client, run->options->deadline_ms),
+		.store = run->store,
 		.state = state,
-		.set = run->set->json,
+		.set = run->set_json,
 		.wants_policies = run->policies != NULL,
-		.is_thorough = !run->services || (wants & OBSERVE_HOLDERS),
+		.is_thorough = !run->services || wants(run, OBSERVE_HOLDERS),
 	};
-	inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
+	inventory_run_request(&run->inventory, run->pod_list, store_peek(run->services));
 }
 
 /* Starts the inventory requests if the member list or the Services have revealed a client since begin_inventory. */
 static void continue_inventory(struct observe_run *run)
 {
 	if (run->inventory.state)
-		inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
+		inventory_run_request(&run->inventory, run->pod_list, store_peek(run->services));
 }
 
 /* Requests the nodes if a finding would give advice that needs more nodes than the servers are known to have. */
@@ -873,13 +823,13 @@ static void start_nodes(struct observe_run *run, const struct cluster_state *sta
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (!server->pod.node || !str_equal(server->pod.node, state->servers[0].pod.node))
 			return;
-	if (state->server_count >= 3 || kube_capacity_for(NULL, json_at(run->set->json, "spec.template"), NULL).apart)
-		run->nodes = kube_batch_get(&run->batch, kube_list_path(KUBE_NODES, NULL, "limit=2"));
+	if (state->server_count >= 3 || kube_capacity_for(NULL, json_at(run->set_json, "spec.template"), NULL).apart)
+		run->nodes = store_list(run->store, KUBE_NODES, NULL, "limit=2");
 }
 
 static void take_nodes(const struct observe_run *run, struct cluster_state *state)
 {
-	const cJSON *nodes = run->nodes ? json_get(run->nodes->json, "items") : NULL;
+	const cJSON *nodes = json_get(store_peek(run->nodes), "items");
 
 	state->diagnostics.has_one_node = cJSON_GetArraySize(nodes) == 1;
 }
@@ -889,18 +839,17 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 {
 	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
 		return -1;
-	if (run->options->wants & OBSERVE_DIAGNOSTICS) {
+	if (wants(run, OBSERVE_DIAGNOSTICS)) {
 		start_diagnostics(run, state);
 		start_nodes(run, state);
 	}
-	if (run->options->wants & OBSERVE_OWNER)
-		owner_state_request_revisions(&run->batch, state);
+	if (wants(run, OBSERVE_OWNER))
+		owner_state_request_revisions(run->store, state);
 	begin_inventory(run, state);
-	start_job_needs(run);
-	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
-	if (run->options->wants & OBSERVE_NEEDS)
-		pod_references_start(&run->needs, state->namespace_name, json_at(run->set->json, "spec.template"),
-		                     run->options->deadline_ms);
+	if (wants(run, OBSERVE_SCHEDULE))
+		schedule_run_follow(&run->schedule);
+	if (wants(run, OBSERVE_NEEDS))
+		pod_references_request(run->store, state->namespace_name, json_at(run->set_json, "spec.template"));
 	return 0;
 }
 
@@ -931,80 +880,109 @@ static int ask_all(struct kube_client *client, struct observe_run *all, size_t c
 	return status;
 }
 
-static void take_journal(const struct kube_call *lease, struct cluster_state *state)
+static void take_journal(const struct store_entry *entry, struct cluster_state *state)
 {
-	journal_read_lineage(lease->json, &state->lineage);
-	journal_read_runs(lease->json, &state->runs);
-	state->lease_renewed_at = json_time_at(lease->json, "spec.renewTime");
-	state->recorded_outage_at = journal_last_outage(lease->json);
+	const cJSON *lease = store_read_visible(entry, &state->gaps, GAP_JOURNAL, "whether data was lost");
+
+	journal_read_lineage(lease, &state->lineage);
+	journal_read_runs(lease, &state->runs);
+	state->lease_renewed_at = json_time_at(lease, "spec.renewTime");
+	state->recorded_outage_at = journal_last_outage(lease);
 	state->recorded_term = state->lineage.term;
 	state->recorded_term_at = state->lineage.at;
-	state->is_journal_unread = !lease->json && lease->err.kind != ERR_NOT_FOUND;
-	gaps_add_failure(&state->gaps, GAP_JOURNAL, "whether data was lost", &lease->err);
+	state->is_journal_unread = !lease && !store_is_absent(entry);
 }
 
-static int complete(struct observe_run *run, struct cluster_state *state, struct err *err)
+/* Completes the list of servers, whose responses can reveal the cluster's other StatefulSets. */
+static int complete_servers(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct observe_options *options = run->options;
-
 	if (refuse_clients(state, err) < 0 || observe_namespace(run, state, err) < 0)
 		return -1;
 	if (state->other_count + 1 < run->other.sets)
 		return err_move(err, &run->other.otherwise);
-	if (((options->wants & OBSERVE_AUTOPILOT) && query_autopilot(run, state, err) < 0) ||
-	    kube_batch_wait(&run->batch, err) < 0)
-		return -1;
-	continue_inventory(run);
-	datacenters_take(state);
-	if (run->records)
-		inventory_take_machines(state, run->records);
-	if (((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
-	    pod_references_finish(&run->needs, state, err) < 0)
-		return -1;
-	if ((options->wants & OBSERVE_NEEDS) &&
-	    pending_config_read(&run->batch, run->set->json, run->maps.list, state, err) < 0)
-		return -1;
-	take_claims(run->claims, run->pods->json, state);
-	take_budget(run, state);
-	take_nodes(run, state);
-	owner_state_take_revisions(&run->batch, state);
-	if (run->lease)
-		take_journal(run->lease, state);
-	if (run->services)
-		take_services(run, state);
-	if (run->policies)
-		take_policies(run, &state->diagnostics.policies);
-	if (inventory_run_finish(&run->inventory, run->pods->json, clients_deadline(run), err) < 0)
-		return -1;
-	inventory_note_unread_machines(state);
-	ca_copies_take(&run->diagnostics, state);
-	if (run->schedules && (options->wants & OBSERVE_PLAIN_CLIENTS) && run->schedules->err.kind != ERR_NOT_FOUND)
-		inventory_add_gap(&state->inventory, "the snapshot schedule", &run->schedules->err);
-	if (run->schedules)
-		gaps_add_failure(&state->gaps, GAP_SCHEDULE, "the snapshot schedule", &run->schedules->err);
-	if (run->schedules && run->jobs)
-		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json,
-		             run->job_events ? run->job_events->json : NULL, state);
-	if (pod_references_finish(&run->job_needs, state, err) < 0)
-		return -1;
-	if (run->schedules && run->schedules->json)
-		cronjob_read_copy(run->records->json, state);
-	if (options->wants & OBSERVE_AUTOPILOT)
-		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
-	state->autopilot.is_stabilization_chosen = chooses_stabilization(run->set->json);
-	return pv_node_find(run->client, state, options->deadline_ms, err);
+	if (wants(run, OBSERVE_AUTOPILOT))
+		return query_autopilot(run, state, err);
+	return 0;
 }
 
+/*
+ * Sends the requests that depend on the servers' responses, which can reveal clients or other certificate files. Then
+ * waits for all responses. The requests about clients may get less time than the others.
+ */
+static int complete_requests(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	if (run->services && store_wait_for(run->services, err) < 0)
+		return -1;
+	continue_inventory(run);
+	if (wants(run, OBSERVE_DIAGNOSTICS))
+		start_diagnostics(run, state);
+	if (store_wait_required(run->store, err) < 0)
+		return -1;
+	return store_wait_until(run->store, clients_deadline(run), err);
+}
+
+/* The comparison of the configuration needs the times at which the template's objects were changed. */
+static int take_needs(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	pod_references_take(run->store, json_at(run->set_json, "spec.template"), state);
+	return pending_config_read(run->store, run->set_json, run->maps.list, state, err);
+}
+
+static void take_objects(struct observe_run *run, struct cluster_state *state)
+{
+	take_claims(run->claims, run->pod_list, state);
+	take_nodes(run, state);
+	if (wants(run, OBSERVE_OWNER))
+		owner_state_take_revisions(run->store, state);
+	if (wants(run, OBSERVE_JOURNAL))
+		take_journal(run->lease, state);
+	if (wants(run, OBSERVE_CLIENTS))
+		take_services(run, state);
+	if (wants(run, OBSERVE_NEEDS))
+		take_policies(run, &state->diagnostics.policies);
+	if (wants(run, OBSERVE_SCHEDULE))
+		schedule_run_take(&run->schedule);
+	take_budget(run, state);
+}
+
+/* The clients' copies of the CA are compared with the servers' certificates, which must already be in the state. */
+static void take_inventory(struct observe_run *run, struct cluster_state *state)
+{
+	const struct store_entry *cron_jobs = run->schedule.cron_jobs;
+
+	inventory_run_take(&run->inventory, run->pod_list);
+	inventory_note_unread_machines(state);
+	ca_copies_take(run->store, state);
+	if (cron_jobs && wants(run, OBSERVE_PLAIN_CLIENTS) && !store_is_absent(cron_jobs))
+		inventory_add_gap(&state->inventory, "the snapshot schedule", store_error(cron_jobs));
+}
+
+static int complete(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	if (complete_servers(run, state, err) < 0 || complete_requests(run, state, err) < 0)
+		return -1;
+	/* The logs name peerings and machines, so both come before the diagnostics. */
+	datacenters_take(state);
+	if (wants(run, OBSERVE_SCHEDULE))
+		inventory_take_machines(state, run->schedule.records);
+	if (wants(run, OBSERVE_DIAGNOSTICS) && take_diagnostics(run, state, err) < 0)
+		return -1;
+	if (wants(run, OBSERVE_NEEDS) && take_needs(run, state, err) < 0)
+		return -1;
+	take_objects(run, state);
+	take_inventory(run, state);
+	if (wants(run, OBSERVE_AUTOPILOT))
+		expect_read(state, store_peek(run->config), store_error(run->config),
+		            cluster_state_claimed_leader(state), &state->expect);
+	return pv_node_find(run->store, state, err);
+}
+
+/* After a failure, an unfinished request could still call a follower that refers to the run. */
 static void end(struct observe_run *run)
 {
-	kube_batch_release(&run->diagnostics);
-	kube_batch_release(&run->client_logs);
-	inventory_run_release(&run->inventory);
+	store_cancel_all(run->store);
 	config_maps_release(&run->maps);
-	pod_references_release(&run->needs);
-	pod_references_release(&run->job_needs);
 	workload_release(&run->other);
-	kube_batch_release(&run->batch);
 }
 
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count)
@@ -1036,5 +1014,6 @@ int observe(struct kube_client *client, const struct observe_options *options, s
 	struct observed one = { .options = *options, .state = ret_state };
 
 	observe_all(client, &one, 1);
+	store_free(one.store);
 	return err_move(err, &one.err);
 }

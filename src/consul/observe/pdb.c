@@ -152,8 +152,10 @@ void pdb_find(const struct pdb_input *input, struct cluster_state *state)
 {
 	struct pdb_state *pdb = &state->budget;
 	_cleanup_(candidates_release) struct candidates candidates = { 0 };
+	_cleanup_err_ struct err invalid = ERR_INIT;
 
-	pdb->known = decode(input, &candidates, &pdb->err) == 0;
+	pdb->known = decode(input, &candidates, &invalid) == 0;
+	gaps_add(&state->gaps, GAP_BUDGETS, PDB_SUBJECT, &invalid, NULL);
 	if (pdb->known) {
 		count_pods(input, state, &candidates, pdb);
 		choose(&candidates, state->set.name, pdb);

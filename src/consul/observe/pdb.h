@@ -13,6 +13,8 @@
 #include "consul/model/cluster_state.h"
 
 /* Holds the lists as the API server returned them. */
+#define PDB_SUBJECT "PodDisruptionBudgets" /* The subject of the gap. */
+
 struct pdb_input {
 	const cJSON *budgets;
 	bool old_policy;       /* Whether the budgets use policy/v1beta1. */
@@ -21,7 +23,7 @@ struct pdb_input {
 	const cJSON *template_labels;
 };
 
-/* Fills state->budget, or sets state->budget.err if that fails. The state's servers must already be known. */
+/* Fills state->budget, or records a gap if a budget is invalid. The state's servers must already be known. */
 void pdb_find(const struct pdb_input *input, struct cluster_state *state);
 
 #endif

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "consul/model/logs/log_lines.h"
+#include "consul/observe/store.h"
 #include "consul/run/server_choice.h"
-#include "kube/rest/batch.h"
 #include "util/mem.h"
 
 #define TIMEOUT_MS  ((int64_t)30 * 1000)
@@ -68,7 +68,8 @@ static int find_servers(struct log_tail *tail, bool first, struct err *err)
 	return 0;
 }
 
-static char *log_path(const struct log_tail *tail, const struct log_source *source)
+static const struct store_entry *request_log(struct store *store, const struct log_tail *tail,
+                                             const struct log_source *source)
 {
 	struct kube_log_query query = { .container = source->container,
 		                        .previous = tail->is_previous,
@@ -81,18 +82,19 @@ static char *log_path(const struct log_tail *tail, const struct log_source *sour
 		query.since_s = (tail->since_ms + 999) / 1000;
 		query.tail_lines = tail->skips_past ? 1 : tail->line_count;
 	}
-	return kube_log_path(tail->cluster->namespace_name, source->pod, &query);
+	return store_log(store, tail->cluster->namespace_name, source->pod, &query);
 }
 
 /* Adds the new lines of one server to `lines`. */
-static void take_log(struct log_tail *tail, size_t index, struct kube_call *call, struct merged_log *lines)
+static void take_log(struct log_tail *tail, size_t index, const struct store_entry *entry, struct merged_log *lines)
 {
 	struct log_source *source = &tail->sources[index];
-	const char *text = cJSON_IsString(call->json) ? call->json->valuestring : "";
+	const char *text = store_peek_text(entry);
 	_cleanup_free_ char *unfolded = NULL;
 
 	err_release(&source->err);
-	if (err_move(&source->err, &call->err) < 0)
+	err_copy(&source->err, store_error(entry));
+	if (!text)
 		return;
 	unfolded = tail->unfolds ? log_unfold(text) : NULL;
 	merged_log_add(lines, unfolded ? unfolded : text, index, source->last.text ? &source->last : NULL);
@@ -102,12 +104,16 @@ static void take_log(struct log_tail *tail, size_t index, struct kube_call *call
  * Returns true if the command should give up because no server's log has been readable. With --follow, the next poll
  * may succeed, so the function returns true only if permission was denied for every log.
  */
-static bool is_hopeless(const struct log_tail *tail, struct kube_call *const *calls)
+static bool is_hopeless(const struct log_tail *tail, const struct store_entry *const *entries)
 {
-	for (size_t i = 0; i < tail->source_count; i++)
-		if (!err_is_set(&calls[i]->err) || tail->sources[i].last.text ||
-		    (tail->follows && calls[i]->err.kind != ERR_FORBIDDEN))
+	for (size_t i = 0; i < tail->source_count; i++) {
+		const struct err *failure = store_error(entries[i]);
+
+		if (!err_is_set(failure) || tail->sources[i].last.text)
 			return false;
+		if (tail->follows && failure->kind != ERR_FORBIDDEN)
+			return false;
+	}
 	return true;
 }
 
@@ -123,17 +129,20 @@ static void remember_last_lines(struct log_tail *tail, const struct merged_log *
 
 static int read_logs(struct log_tail *tail, struct merged_log *lines, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(tail->cluster->client, cluster_timeout_end(tail->cluster, TIMEOUT_MS));
+	_cleanup_store_ struct store *store =
+	    store_new(tail->cluster->client, cluster_timeout_end(tail->cluster, TIMEOUT_MS));
+	_cleanup_free_ const struct store_entry **entries = xcalloc(tail->source_count, sizeof(*entries));
 
 	for (size_t i = 0; i < tail->source_count; i++)
-		kube_batch_add(&batch, log_path(tail, &tail->sources[i]), (struct kube_call){ .wants_text = true });
-	if (kube_batch_wait(&batch, err) < 0)
+		entries[i] = request_log(store, tail, &tail->sources[i]);
+	if (store_wait(store, err) < 0)
 		return -1;
-	if (is_hopeless(tail, batch.calls))
-		return err_move(err, &batch.calls[0]->err);
+	if (is_hopeless(tail, entries)) {
+		err_copy(err, store_error(entries[0]));
+		return -1;
+	}
 	for (size_t i = 0; i < tail->source_count; i++)
-		take_log(tail, i, batch.calls[i], lines);
+		take_log(tail, i, entries[i], lines);
 	merged_log_sort(lines);
 	remember_last_lines(tail, lines);
 	return 0;

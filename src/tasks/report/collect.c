@@ -8,6 +8,7 @@
 #include "consul/model/errors/exec_error.h"
 #include "consul/model/labels.h"
 #include "kube/objects/selector.h"
+#include "consul/observe/store.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 
@@ -365,7 +366,9 @@ struct servers_run {
 
 /* Holds the log requests for one server, and the logs' file names in the archive. */
 struct logs {
-	struct kube_batch batch;
+	struct store *store; /* NULL if no log was requested. */
+	struct store_entry **entries;
+	size_t count;
 	struct strv names;
 };
 
@@ -456,9 +459,9 @@ static void start_log(const struct servers_run *run, const struct server *server
 		                              .timestamps = true,
 		                              .tail_lines = run->log_lines,
 		                              .limit_bytes = (int64_t)LOG_MAX };
+	struct store_entry *entry = store_log(logs->store, run->cluster->namespace_name, server->name, &query);
 
-	kube_batch_add(&logs->batch, kube_log_path(run->cluster->namespace_name, server->name, &query),
-	               (struct kube_call){ .wants_text = true });
+	*ARRAY_PUSH(logs->entries, logs->count) = entry;
 	strv_addf(&logs->names, "%s%s.log", container, previous ? ".previous" : "");
 }
 
@@ -466,7 +469,7 @@ static void start_logs(const struct servers_run *run, const struct server *serve
 {
 	const struct kube_pod *pod = &server->pod;
 
-	logs->batch = KUBE_BATCH(run->cluster->client, cluster_deadline(run->cluster, REQUEST_VERDICT));
+	logs->store = store_new(run->cluster->client, cluster_deadline(run->cluster, REQUEST_VERDICT));
 	for (size_t i = 0; i < pod->init_count + pod->container_count; i++) {
 		const struct kube_container *container =
 		    i < pod->init_count ? &pod->init_containers[i] : &pod->containers[i - pod->init_count];
@@ -478,17 +481,20 @@ static void start_logs(const struct servers_run *run, const struct server *serve
 }
 
 static void take_log(struct report_archive *archive, const struct server *server, const char *name,
-                     struct kube_call *call)
+                     struct store_entry *entry)
 {
-	if (err_is_set(&call->err)) {
-		report_miss(archive, &call->err, "%s of %s", name, server->name);
+	const char *text = store_peek_text(entry);
+	_cleanup_err_ struct err too_large = ERR_INIT;
+
+	if (!text) {
+		report_miss(archive, store_error(entry), "%s of %s", name, server->name);
 		return;
 	}
-	if (cJSON_IsString(call->json) && strlen(call->json->valuestring) >= LOG_MAX) {
-		err_set(&call->err, ERR_TOO_LARGE, "the log is larger than 16 MiB; use a lower --tail");
-		report_miss(archive, &call->err, "the end of %s of %s", name, server->name);
+	if (strlen(text) >= LOG_MAX) {
+		err_set(&too_large, ERR_TOO_LARGE, "the log is larger than 16 MiB; use a lower --tail");
+		report_miss(archive, &too_large, "the end of %s of %s", name, server->name);
 	}
-	report_add(archive, server->name, name, cJSON_IsString(call->json) ? TAKE(call->json) : json_string(""));
+	report_add(archive, server->name, name, store_detach(entry));
 }
 
 /* ---------------------------------------------------------------------------------------- all together */
@@ -500,13 +506,13 @@ static void take_log(struct report_archive *archive, const struct server *server
 static int take_server(struct report_archive *archive, const struct server *server, struct agent_call *calls,
                        struct logs *logs, struct err *err)
 {
-	if (logs->batch.count > 0 && kube_batch_wait(&logs->batch, err) < 0)
+	if (logs->store && store_wait(logs->store, err) < 0)
 		return -1;
 	for (size_t i = 0; i < ARRAY_SIZE(questions); i++)
 		if (calls[i].path)
 			take_answer(archive, &questions[i], &calls[i]);
-	for (size_t i = 0; i < logs->batch.count; i++)
-		take_log(archive, server, logs->names.items[i], logs->batch.calls[i]);
+	for (size_t i = 0; i < logs->count; i++)
+		take_log(archive, server, logs->names.items[i], logs->entries[i]);
 	return 0;
 }
 
@@ -534,7 +540,8 @@ static int visit_all(struct servers_run *run, const struct server *servers, size
 		if (status == 0)
 			status =
 			    take_server(run->archive, &servers[i], &calls[i * ARRAY_SIZE(questions)], &logs[i], err);
-		kube_batch_release(&logs[i].batch);
+		store_free(logs[i].store);
+		free(logs[i].entries);
 		strv_release(&logs[i].names);
 	}
 	agent_calls_release(calls, ARRAY_SIZE(calls));

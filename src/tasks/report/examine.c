@@ -85,7 +85,7 @@ static int ask_about_owner(struct consul_cluster *cluster, bool is_denied, bool 
 	                                            cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
 		return -1;
 	if (has_questions &&
-	    owner_state_read(cluster->client, state, cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
+	    owner_state_read(cluster_store(cluster, cluster_deadline(cluster, REQUEST_OPTIONAL)), state, err) < 0)
 		return -1;
 	if (!of_release && !(has_questions && lacks_chart_version(state)))
 		return 0;

@@ -259,6 +259,8 @@ bool inventory_can_restart(const struct inventory_workload *workload);
  */
 bool inventory_peering_may_use_pods(const struct inventory *inventory, const struct peering *peering);
 
+#define INVENTORY_DENIAL "permission denied" /* The reason in a gap of the inventory if a request was denied. */
+
 /* Calls gaps_add for `subject`, a part of the installation. */
 struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);
 

@@ -32,9 +32,10 @@ int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err) 
  *    commands.
  * 3. The member list of leader, which may be NULL, if it contains a live server that was started to
  *    bootstrap alone.
+ * `unread` is the error of the request for the ConfigMap, and is empty after a success.
  */
-void expect_read(const struct cluster_state *state, const struct kube_call *config_map, const struct server *leader,
-		 struct expect_state *ret_state);
+void expect_read(const struct cluster_state *state, const cJSON *config_map, const struct err *unread,
+		 const struct server *leader, struct expect_state *ret_state);
 
 /*
  * Returns, as a new string, the ConfigMap that deploy would apply with this bootstrap_expect, and with or without the

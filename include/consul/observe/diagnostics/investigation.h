@@ -3,7 +3,7 @@
  * quotes the logs of the containers that keep a server from becoming ready. Commands use this module through
  * cluster_investigate.
  *
- * The functions block until deadline_ms at the latest, and fail only when interrupted.
+ * The functions block until their deadline at the latest, and fail only when interrupted.
  *
  * Optional RBAC: list on events and controllerrevisions; get on pods/log; get on the pods' ConfigMaps and Secrets, of
  * which only the metadata is read. The connection tests need the permissions listed in kube/stream/exec.h.
@@ -15,10 +15,10 @@
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 
-int investigate(struct kube_client *client, const struct access *access, struct cluster_state *state, int64_t deadline_ms,
-		struct err *err) __attribute__((warn_unused_result));
+int investigate(struct store *store, const struct access *access, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Runs connection tests in the containers if responding servers cannot reach each other or have no leader. Each of the

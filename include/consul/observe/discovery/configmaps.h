@@ -6,11 +6,9 @@
 #ifndef CONSUL_OBSERVE_DISCOVERY_CONFIGMAPS_H
 #define CONSUL_OBSERVE_DISCOVERY_CONFIGMAPS_H
 
-#include <stdint.h>
-
 #include <cjson/cJSON.h>
 
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -20,18 +18,17 @@
 struct config_maps {
 	cJSON *list;       /* A JSON array of the ConfigMaps, or NULL if none was read. */
 	struct strv asked; /* The names of all requested ConfigMaps, including unreadable ones. */
-	struct err failure; /* The first transient error, if there was one. */
+	struct gaps gaps;  /* Has an entry if a request has failed. */
 };
 
 #define CONFIG_MAPS_INIT { 0 }
 void config_maps_release(struct config_maps *maps);
 
 /*
- * Reads, in parallel, the ConfigMaps in names that have not been requested before, and adds them to maps. Blocks until
- * deadline_ms at the latest. Fails only if it is interrupted.
+ * Reads, in parallel, the ConfigMaps in names that have not been requested before, and adds them to maps. Blocks, and
+ * fails only if it is interrupted.
  */
-int config_maps_read(struct kube_client *client, const char *namespace_name, const struct strv *names,
-                     int64_t deadline_ms, struct config_maps *maps, struct err *err)
-    __attribute__((warn_unused_result));
+int config_maps_read(struct store *store, const char *namespace_name, const struct strv *names,
+		     struct config_maps *maps, struct err *err) __attribute__((warn_unused_result));
 
 #endif

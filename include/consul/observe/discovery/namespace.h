@@ -13,7 +13,7 @@
 
 #include "consul/observe/discovery/configmaps.h"
 #include "consul/observe/discovery/workload.h"
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 #include "util/err.h"
 
 struct discover_input {
@@ -21,7 +21,6 @@ struct discover_input {
 	const char *wanted;       /* The requested name. The namespace has no StatefulSet with this name. */
 	bool is_explicit;         /* True if the user specified that name. */
 	bool any_workload;        /* Also accept a Deployment, a DaemonSet, or several StatefulSets. */
-	int64_t deadline_ms;
 	const cJSON *pods;        /* The namespace's PodList, or NULL if listing the pods failed. */
 	struct config_maps *maps; /* The search adds the ConfigMaps that it reads here. */
 };
@@ -31,7 +30,7 @@ struct discover_input {
  * there is no such workload, fails with ERR_NOT_FOUND and describes the workloads that exist instead. Also fails if
  * any_workload is false and the servers are not in a single StatefulSet.
  */
-int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
+int discover_in_namespace(struct store *store, const struct discover_input *input, struct workload *ret,
 			  struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -19,7 +19,7 @@
 #define CONSUL_OBSERVE_INVENTORY_H
 
 #include "consul/model/cluster_state.h"
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 
 /*
  * Adds the remaining holders of a CA or a token to the inventory: the mesh pods, the Secrets that the `client` command
@@ -51,7 +51,7 @@ int inventory_read_machines(struct kube_client *client, struct cluster_state *st
  * could not be read, inventory_note_unread_machines records that in inventory.gaps. Call it after the agents have been
  * added to the inventory.
  */
-void inventory_take_machines(struct cluster_state *state, const struct kube_call *list);
+void inventory_take_machines(struct cluster_state *state, const struct store_entry *list);
 void inventory_note_unread_machines(struct cluster_state *state);
 
 /*
@@ -69,7 +69,7 @@ int inventory_list_secrets(struct kube_client *client, const struct cluster_stat
  * Adds the newest warning event for each workload that is not ready, and inspects one of its pods. Also finds the
  * workloads whose pods the webhook rejects, and checks whether the pods of agents that have left are being deleted.
  */
-int inventory_investigate(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int inventory_investigate(struct store *store, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Returns whether inventory_investigate has anything to read. Sends no requests. */
@@ -80,7 +80,7 @@ bool inventory_has_questions(const struct cluster_state *state);
  * Only the first few addresses are used. If an address belongs to a failed member, the function also inspects the pods
  * that have the member's name.
  */
-int inventory_search(struct kube_client *client, const struct strv *addresses, struct cluster_state *state,
-		     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int inventory_search(struct store *store, const struct strv *addresses, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -10,16 +10,16 @@
 
 #include "consul/model/access.h"
 #include "consul/model/cluster_state.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 
 /* Requests the metadata of the release's revisions, if the servers have a release. */
-void owner_state_request_revisions(struct kube_batch *batch, const struct cluster_state *state);
+void owner_state_request_revisions(struct store *store, const struct cluster_state *state);
 
-/* Stores the responses in state->release, after the batch has finished. */
-void owner_state_take_revisions(const struct kube_batch *batch, struct cluster_state *state);
+/* Stores the responses in state->release, after those requests have ended. */
+void owner_state_take_revisions(struct store *store, struct cluster_state *state);
 
 /* Reads the newest revision's content and state->producers in one round trip. */
-int owner_state_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int owner_state_read(struct store *store, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Asks one server, without a token of the user, and sets state->token.has_others. */

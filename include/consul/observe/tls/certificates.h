@@ -9,7 +9,7 @@
 #define CONSUL_OBSERVE_CERTIFICATES_H
 
 #include "consul/model/cluster_state.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 
 /* Holds the container paths of a certificate and its CAs. The paths are borrowed, and one of the two may be NULL. */
 struct tls_pair {
@@ -49,23 +49,22 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
                          struct tls_source ret_sources[static TLS_SOURCES_MAX]);
 
 /*
- * Adds requests for the Secrets and ConfigMaps that hold the servers' TLS files, unless the batch already has them.
- * Call this again after the servers have responded, because some file paths are known only then. set is the JSON of the
- * StatefulSet. Never blocks.
+ * Requests the Secrets and ConfigMaps that hold the servers' TLS files. Call this again after the servers have
+ * responded, because some file paths are known only then. set is the JSON of the StatefulSet. Never blocks.
  */
-void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set);
+void certificates_request(struct store *store, const struct cluster_state *state, const cJSON *set);
 
 /*
  * Fills state->diagnostics.certs. Also stores the servers' certificates and CAs in state->inventory.ca, for comparison
- * with the clients' copies of the CA. Call this after the batch has finished.
+ * with the clients' copies of the CA. Call this after the requests have ended.
  */
-void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set);
+void certificates_take(struct store *store, struct cluster_state *state, const cJSON *set);
 
 /*
  * Fails with ERR_INVALID if a server that starts with these files would fail or would not become a voter. Files that
- * could not be read pass the check. Call this after the batch has finished.
+ * could not be read pass the check. Call this after the requests have ended.
  */
-int certificates_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set, struct err *err)
+int certificates_check(struct store *store, const struct cluster_state *state, const cJSON *set, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

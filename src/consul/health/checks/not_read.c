@@ -4,7 +4,6 @@
 #include "consul/model/acl_summary.h"
 #include "util/mem.h"
 
-#define NO_LIST "no permission to list them"
 #define NO_EXEC "no permission to exec into the pods"
 #define NO_LOGS "no permission to get pods/log"
 
@@ -30,7 +29,7 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 	const struct network_policies *policies = &diagnostics->policies;
 	_cleanup_err_ struct err unknown_rules = ERR_INIT;
 
-	gaps_add(gaps, GAP_NETWORK, "Services", &diagnostics->clients.services_err, NO_LIST);
+	gaps_add(gaps, GAP_NETWORK, "Services", &diagnostics->clients.services_err, GAP_NO_LIST);
 	gaps_add(gaps, GAP_NETWORK, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
 	gaps_add(gaps, GAP_CATALOG, diagnostics->instances.known ? "some service instances" : "service instances",
 	         &diagnostics->instances.err, NULL);
@@ -41,15 +40,12 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 	if (diagnostics->tokens.anonymous && fact_is_unknown(acl_can_write(diagnostics->tokens.anonymous)))
 		err_set(&unknown_rules, ERR_REFUSED, "some rules of the anonymous token are unknown");
 	gaps_add(gaps, GAP_CLIENTS, "access without a token", &unknown_rules, NULL);
-	gaps_add(gaps, GAP_CAUSES, "events", &investigation->events_err, NO_LIST);
-	gaps_add(gaps, GAP_CAUSES, "changes of the pod template", &investigation->changes_err,
-	         "no permission to list controllerrevisions");
 	gaps_add(gaps, GAP_CAUSES, "connections between the servers", &investigation->tests_err, NO_EXEC);
 	if (diagnostics->is_deep || err_is_transient(&policies->err))
-		gaps_add(gaps, GAP_NETWORK, "NetworkPolicies", &policies->err, NO_LIST);
+		gaps_add(gaps, GAP_NETWORK, "NetworkPolicies", &policies->err, GAP_NO_LIST);
 	if (diagnostics->is_deep || err_is_transient(&policies->foreign_err))
 		gaps_add(gaps, GAP_NETWORK, "the NetworkPolicies of agents in other namespaces", &policies->foreign_err,
-		         NO_LIST);
+		         GAP_NO_LIST);
 	/* The state's own gaps name the objects whose requests have failed. */
 	if (!err_is_transient(&diagnostics->certs.err))
 		gaps_add(gaps, GAP_CERTIFICATES, "certificate authorities", &diagnostics->certs.err, NULL);
@@ -94,8 +90,7 @@ static void collect_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
 
 	gaps_add_all(gaps, &state->gaps);
 	gaps_add_failure(gaps, GAP_CONFIGURATION, "the servers' ACL token", &state->token.err);
-	gaps_add(gaps, GAP_BUDGETS, "PodDisruptionBudgets", &state->budget.err, NO_LIST);
-	gaps_add(gaps, GAP_VOLUMES, "PersistentVolumeClaims", &state->claims_err, NO_LIST);
+	gaps_add(gaps, GAP_VOLUMES, "PersistentVolumeClaims", &state->claims_err, GAP_NO_LIST);
 	if (state->diagnostics.stall.is_undecided)
 		err_set(&undecided, ERR_TIMEOUT, "the leader did not respond to a second query");
 	gaps_add(gaps, GAP_COMMITS, "whether writes commit", &undecided, NULL);

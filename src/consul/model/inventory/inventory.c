@@ -187,7 +187,7 @@ bool inventory_peering_may_use_pods(const struct inventory *inventory, const str
 
 struct gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason)
 {
-	return gaps_add(&inventory->gaps, GAP_CLIENTS, subject, reason, "permission denied");
+	return gaps_add(&inventory->gaps, GAP_CLIENTS, subject, reason, INVENTORY_DENIAL);
 }
 
 /* --------------------------------------------------------------------------------------------- release */

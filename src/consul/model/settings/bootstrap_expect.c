@@ -117,15 +117,15 @@ static bool read_tags(const struct server *leader, struct expect_state *expect)
  * Reads bootstrap_expect from the ConfigMap of a cluster that deploy created. Returns true if the result is final,
  * which can also be an error. Returns false if the caller should try the pod template and the gossip tags next.
  */
-static bool read_ours(const struct kube_call *config_map, struct expect_state *expect)
+static bool read_ours(const cJSON *config_map, const struct err *unread, struct expect_state *expect)
 {
-	if (err_is_set(&config_map->err)) {
-		if (config_map->err.kind == ERR_NOT_FOUND)
+	if (err_is_set(unread)) {
+		if (unread->kind == ERR_NOT_FOUND)
 			return false;
-		err_copy(&expect->err, &config_map->err);
-		return config_map->err.kind != ERR_FORBIDDEN;
+		err_copy(&expect->err, unread);
+		return unread->kind != ERR_FORBIDDEN;
 	}
-	expect->known = read_config_map(config_map->json, expect);
+	expect->known = read_config_map(config_map, expect);
 	return expect->known || err_is_set(&expect->err);
 }
 
@@ -139,10 +139,10 @@ static bool can_waive_age(const struct cluster_state *state, const struct expect
 	return state->agent.container && rejoin_age_is_supported(state->agent.container->image);
 }
 
-void expect_read(const struct cluster_state *state, const struct kube_call *config_map, const struct server *leader,
-                 struct expect_state *ret_state)
+void expect_read(const struct cluster_state *state, const cJSON *config_map, const struct err *unread,
+                 const struct server *leader, struct expect_state *ret_state)
 {
-	if (str_equal(state->set.managed_by, MANIFEST_MANAGED_BY) && read_ours(config_map, ret_state)) {
+	if (str_equal(state->set.managed_by, MANIFEST_MANAGED_BY) && read_ours(config_map, unread, ret_state)) {
 		ret_state->can_waive_age = can_waive_age(state, ret_state);
 		return;
 	}

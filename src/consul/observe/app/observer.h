@@ -4,10 +4,11 @@
 
 #include "consul/observe/app.h"
 #include "consul/observe/sampler.h"
+#include "consul/observe/store.h"
 #include "kube/rest/batch.h"
 
-
 #define APP_BATCH(cluster_) KUBE_BATCH((cluster_)->client, cluster_deadline(cluster_, REQUEST_VERDICT))
+#define APP_STORE(cluster_) store_new((cluster_)->client, cluster_deadline(cluster_, REQUEST_VERDICT))
 
 struct app_observer {
 	const struct consul_cluster *cluster;

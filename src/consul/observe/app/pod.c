@@ -3,6 +3,7 @@
  * about its requests.
  */
 #include "consul/model/inventory/events.h"
+#include "consul/observe/events.h"
 #include "consul/model/redact.h"
 #include "observer.h"
 #include "util/clock.h"
@@ -51,16 +52,15 @@ static void take_event(struct app *app, const cJSON *event, int64_t now_s)
 int app_read_event(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
-	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
-	const struct kube_call *call;
+	_cleanup_store_ struct store *store = APP_STORE(observer->cluster);
+	const struct store_entry *warnings;
 
 	if (app->status.ready && !workload_misses_pods(app->workload))
 		return 0;
-	call = kube_batch_get(
-	    &batch, kube_list_path(KUBE_EVENTS, app->reference.namespace_name, "fieldSelector=type%3DWarning"));
-	if (kube_batch_wait(&batch, err) < 0)
+	warnings = events_request(store, app->reference.namespace_name, EVENTS_ALL_WARNINGS);
+	if (store_wait(store, err) < 0)
 		return -1;
-	JSON_FOR_EACH (event, json_get(call->json, "items"))
+	JSON_FOR_EACH (event, json_get(store_peek(warnings), "items"))
 		take_event(app, event, observer->state->taken_at);
 	return 0;
 }
@@ -154,29 +154,31 @@ static void note_log_start(struct app *app, const char *text, size_t lines_max)
 }
 
 /* Adds a log to app->log if source is given, and otherwise takes the container's last words from it. */
-static int read_log(const struct app_observer *observer, char *path, const struct app_log_source *source,
-                    struct err *err)
+static int read_log(const struct app_observer *observer, const char *namespace_name, const char *pod,
+                    const struct kube_log_query *query, const struct app_log_source *source, struct err *err)
 {
 	struct app *app = observer->app;
 	struct err *reason = source && source->sender ? &app->agent_log_err : &app->log_err;
 	_cleanup_(redactor_release) struct redactor redactor = { 0 };
-	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
-	struct kube_call *call = kube_batch_add(&batch, path, (struct kube_call){ .wants_text = true });
+	_cleanup_store_ struct store *store = APP_STORE(observer->cluster);
+	const struct store_entry *log = store_log(store, namespace_name, pod, query);
 	_cleanup_secret_ char *hidden = NULL;
+	const char *text;
 
-	if (kube_batch_wait(&batch, err) < 0)
+	if (store_wait(store, err) < 0)
 		return -1;
 	if (!err_is_set(reason))
-		err_move(reason, &call->err);
-	if (!cJSON_IsString(call->json))
+		err_copy(reason, store_error(log));
+	text = store_peek_text(log);
+	if (!text)
 		return 0;
 	learn_secrets(app, &redactor);
 	if (source) {
-		app_log_add(&app->log, source, &redactor, call->json->valuestring);
-		note_log_start(app, call->json->valuestring, source->sender ? AGENT_TAIL_LINES : LOG_TAIL_LINES);
+		app_log_add(&app->log, source, &redactor, text);
+		note_log_start(app, text, source->sender ? AGENT_TAIL_LINES : LOG_TAIL_LINES);
 		return 0;
 	}
-	hidden = redact_in_text(&redactor, call->json->valuestring);
+	hidden = redact_in_text(&redactor, text);
 	container_quote_read(hidden, &app->last_words);
 	return 0;
 }
@@ -202,14 +204,14 @@ static int read_container(const struct app_observer *observer, const struct kube
 
 	if (!kube_container_has_run(container) || (!container->running && !is_failing && app_pod_is_active(app->pod)))
 		return 0;
-	if (is_failing && read_log(observer, kube_log_path(namespace_name, app->status.name, &query), NULL, err) < 0)
+	if (is_failing && read_log(observer, namespace_name, app->status.name, &query, NULL, err) < 0)
 		return -1;
 	if (str_equal(container->name, json_string_at(pod_agent_container(app->pod), "name")))
 		return 0;
 	if (!app->log_container || container == app_container_status(app))
 		replace_string(&app->log_container, xstrdup(container->name));
 	query.timestamps = true;
-	return read_log(observer, kube_log_path(namespace_name, app->status.name, &query), &source, err);
+	return read_log(observer, namespace_name, app->status.name, &query, &source, err);
 }
 
 int app_read_log(const struct app_observer *observer, struct err *err)
@@ -240,7 +242,7 @@ static int read_agent_log(const struct app_observer *observer, const char *names
 		                              .tail_lines = AGENT_TAIL_LINES,
 		                              .limit_bytes = LOG_BYTES_MAX };
 
-	return read_log(observer, kube_log_path(namespace_name, pod, &query), &source, err);
+	return read_log(observer, namespace_name, pod, &query, &source, err);
 }
 
 int app_read_agent_logs(const struct app_observer *observer, struct err *err)

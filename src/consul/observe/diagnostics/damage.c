@@ -6,7 +6,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/settings/data_volume.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
 
@@ -17,7 +17,7 @@
 
 struct log_search {
 	struct server *server;
-	struct kube_call *call; /* NULL if the container has no such log. */
+	struct store_entry *log; /* NULL if the container has no such log. */
 	bool is_previous;
 	char line[LINE_BYTES];
 	size_t length;
@@ -64,7 +64,7 @@ static bool has_log(const struct cluster_state *state, const struct server *serv
 	return container->running || container->terminated_reason;
 }
 
-static void start_search(const struct consul_cluster *cluster, struct kube_batch *batch, struct log_search *search)
+static void start_search(const struct consul_cluster *cluster, struct store *store, struct log_search *search)
 {
 	const struct server *server = search->server;
 	struct kube_log_query query = { .container = server->container->name,
@@ -73,20 +73,20 @@ static void start_search(const struct consul_cluster *cluster, struct kube_batch
 
 	if (cluster->logs_clean_ms > 0)
 		query.since_s = (clock_monotonic_ms() - cluster->logs_clean_ms) / 1000 + OVERLAP_S;
-	search->call = kube_batch_add(batch, kube_log_path(cluster->namespace_name, server->name, &query),
-	                              (struct kube_call){ .sink = search_chunk, .sink_context = search });
+	search->log = store_stream_log(store, cluster->namespace_name, server->name, &query, search_chunk, search);
 }
 
 /* A log that no longer exists has not failed. The kubelet deletes the log of a previous container at any time. */
 static void finish_search(struct log_search *search)
 {
-	struct err *failure = &search->call->err, *unread = &search->server->diagnostics.damage.unread;
+	const struct err *failure = store_error(search->log);
+	struct err *unread = &search->server->diagnostics.damage.unread;
 
 	if (!err_is_set(failure) || failure->kind == ERR_NOT_FOUND || err_is_set(unread))
 		return;
 	if (search->is_previous && failure->kind != ERR_FORBIDDEN && !err_is_transient(failure))
 		return;
-	err_move(unread, failure);
+	err_copy(unread, failure);
 	err_wrap(unread, "cannot read the log of %s", search->server->name);
 }
 
@@ -94,24 +94,23 @@ static int search_logs(const struct consul_cluster *cluster, struct cluster_stat
 {
 	const size_t count = 2 * state->server_count;
 	_cleanup_free_ struct log_search *searches = xcalloc(count + 1, sizeof(*searches));
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_REQUIRED));
+	_cleanup_store_ struct store *store = store_new(cluster->client, cluster_deadline(cluster, REQUEST_REQUIRED));
 
 	for (size_t i = 0; i < count; i++) {
 		searches[i].server = &state->servers[i / 2];
 		searches[i].is_previous = i % 2 == 1;
 		if (has_log(state, searches[i].server, searches[i].is_previous))
-			start_search(cluster, &batch, &searches[i]);
+			start_search(cluster, store, &searches[i]);
 	}
 	/* If a server has timed out, its kubelet may be unreachable too, so its log gets little extra time. */
 	ARRAY_FOR_EACH (search, searches, count)
-		if (search->call && search->server->view.self_err.kind != ERR_TIMEOUT &&
-		    kube_batch_wait_for(&batch, search->call, err) < 0)
+		if (search->log && search->server->view.self_err.kind != ERR_TIMEOUT &&
+		    store_wait_for(search->log, err) < 0)
 			return -1;
-	if (kube_batch_wait_until(&batch, cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
+	if (store_wait_until(store, cluster_deadline(cluster, REQUEST_OPTIONAL), err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (search, searches, count)
-		if (search->call)
+		if (search->log)
 			finish_search(search);
 	return 0;
 }

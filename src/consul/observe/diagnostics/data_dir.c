@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "consul/agent/pod_command.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -126,7 +126,9 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
 struct inspection {
 	const struct server *server;
 	struct data_dir *dir;
-	struct kube_batch log; /* If the first request fails, a second one tries the other log (current or previous). */
+	struct store *store;
+	const struct store_entry *log;
+	bool is_second_log; /* If the first request fails, a second one tries the other log (current or previous). */
 };
 
 static bool runs(const struct server *server)
@@ -175,15 +177,18 @@ static bool is_exit_in_previous(const struct server *server)
 	return !server->container->terminated_reason;
 }
 
+static store_follower on_log_done;
+
 static void start_log(struct inspection *inspection, bool previous)
 {
 	const struct server *server = inspection->server;
 	const struct kube_log_query query = { .container = server->container->name,
 		                              .previous = previous,
 		                              .tail_lines = STARTUP_LOG_LINES };
+	struct store_entry *log = store_log(inspection->store, server->pod.namespace_name, server->pod.name, &query);
 
-	kube_batch_add(&inspection->log, kube_log_path(server->pod.namespace_name, server->pod.name, &query),
-	               (struct kube_call){ .wants_text = true });
+	inspection->log = log;
+	store_then(log, on_log_done, inspection);
 }
 
 /*
@@ -202,24 +207,26 @@ static void take_log(struct inspection *inspection, const char *text)
 	replace_string(&dir->exit_message, NULL);
 }
 
-static void on_log_done(void *context, struct kube_call *call)
+static void on_log_done(void *context)
 {
 	struct inspection *inspection = context;
 	const struct server *server = inspection->server;
+	const struct err *failure = store_error(inspection->log);
 
-	if (!err_is_set(&call->err)) {
-		take_log(inspection, cJSON_IsString(call->json) ? call->json->valuestring : "");
+	if (!err_is_set(failure)) {
+		take_log(inspection, store_peek_text(inspection->log));
 		return;
 	}
-	if (!runs(server) && inspection->log.count == 1 && call->err.kind != ERR_FORBIDDEN) {
+	if (!runs(server) && !inspection->is_second_log && failure->kind != ERR_FORBIDDEN) {
+		inspection->is_second_log = true;
 		start_log(inspection, !is_exit_in_previous(server));
 		return;
 	}
 	/* If dir->err is not set, only the log was requested, and there is no error to add a hint to. */
 	if (runs(server) || !err_is_set(&inspection->dir->err))
 		return;
-	err_hint(&inspection->dir->err, "its log cannot be read either: %s%s", call->err.message,
-	         call->err.kind == ERR_FORBIDDEN ? " (a Role must allow \"get\" on \"pods/log\")" : "");
+	err_hint(&inspection->dir->err, "its log cannot be read either: %s%s", failure->message,
+	         failure->kind == ERR_FORBIDDEN ? " (a Role must allow \"get\" on \"pods/log\")" : "");
 }
 
 /* -------------------------------------------------------------------------------------------- all */
@@ -273,14 +280,13 @@ static int inspect(struct kube_client *client, const struct cluster_state *state
 	const size_t count = state->server_count;
 	_cleanup_free_ struct inspection *inspections = xcalloc(count + 1, sizeof(*inspections));
 	_cleanup_free_ struct pod_command *commands = xcalloc(count + 1, sizeof(*commands));
+	_cleanup_store_ struct store *store = store_new(client, deadline_ms);
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct server *server = &state->servers[i];
 
-		inspections[i] = (struct inspection){ server, &ret_dirs[i], KUBE_BATCH(client, deadline_ms) };
-		inspections[i].log.done = on_log_done;
-		inspections[i].log.context = &inspections[i];
+		inspections[i] = (struct inspection){ .server = server, .dir = &ret_dirs[i], .store = store };
 		if (!ended_only)
 			start(&inspections[i], &commands[i]);
 		else if (has_ended(server))
@@ -290,12 +296,9 @@ static int inspect(struct kube_client *client, const struct cluster_state *state
 	for (size_t i = 0; i < count; i++) {
 		if (status == 0 && commands[i].server)
 			take_command(&commands[i], &ret_dirs[i], &ret_dirs[i].err);
-		if (status == 0)
-			status = kube_batch_wait(&inspections[i].log, err);
-		kube_batch_release(&inspections[i].log);
 		pod_command_release(&commands[i]);
 	}
-	return status;
+	return status < 0 ? -1 : store_wait(store, err);
 }
 
 int data_dir_read(struct kube_client *client, const struct cluster_state *state, struct data_dir *ret_dirs,

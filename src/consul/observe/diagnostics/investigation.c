@@ -12,8 +12,8 @@
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics/data_dir.h"
 #include "consul/observe/diagnostics/diagnostics.h"
+#include "consul/observe/events.h"
 #include "kube/objects/exits.h"
-#include "kube/rest/batch.h"
 #include "../template/settings.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -26,9 +26,9 @@
 
 struct investigation_run {
 	struct cluster_state *state;
-	struct kube_batch batch;
-	struct kube_call *warnings, *claim_events, *set, *revisions; /* NULL if not requested. */
-	struct kube_call *own_logs[DIAGNOSTICS_SERVERS_MAX], *other_logs[DIAGNOSTICS_SERVERS_MAX];
+	struct store *store;
+	const struct store_entry *warnings, *claim_events, *set, *revisions; /* NULL if not requested. */
+	const struct store_entry *own_logs[DIAGNOSTICS_SERVERS_MAX], *other_logs[DIAGNOSTICS_SERVERS_MAX];
 };
 
 /* --------------------------------------------------------------------------------------------- events */
@@ -72,11 +72,11 @@ static int compare_events(const void *a, const void *b)
 	return strcmp(left->message, right->message);
 }
 
-static void take_events(const struct kube_call *call, struct cluster_state *state)
+static void take_events(const cJSON *events, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
 
-	JSON_FOR_EACH (event, call ? json_get(call->json, "items") : NULL) {
+	JSON_FOR_EACH (event, json_get(events, "items")) {
 		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 		const struct server *server = reason && message ? server_of_event(event, state) : NULL;
 
@@ -98,11 +98,11 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
  * Records the events of the servers' previous pods. Events outlive their pod, so they show whether a problem started
  * before the pod was replaced.
  */
-static void take_former_events(const struct kube_call *call, struct cluster_state *state)
+static void take_former_events(const cJSON *events, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
 
-	JSON_FOR_EACH (event, json_get(call->json, "items")) {
+	JSON_FOR_EACH (event, json_get(events, "items")) {
 		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 		const char *name = json_string_at(event, "involvedObject.name");
 		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
@@ -131,9 +131,9 @@ static bool has_unbound_claim(const struct cluster_state *state)
 
 /* ----------------------------------------------------------------------------------- containers' logs */
 
-static struct kube_call *start_log(struct investigation_run *run, const struct server *server,
-                                   const struct kube_container *container, bool is_previous,
-                                   struct container_quote *quote)
+static struct store_entry *start_log(struct investigation_run *run, const struct server *server,
+                                     const struct kube_container *container, bool is_previous,
+                                     struct container_quote *quote)
 {
 	const struct kube_log_query query = { .container = container->name,
 		                              .previous = is_previous,
@@ -143,8 +143,7 @@ static struct kube_call *start_log(struct investigation_run *run, const struct s
 		return NULL;
 	*quote = (struct container_quote){ .container = xstrdup(container->name), .is_previous = is_previous };
 	quote->ended_at = is_previous ? container->last_finished_at : 0;
-	return kube_batch_add(&run->batch, kube_log_path(run->state->namespace_name, server->name, &query),
-	                      (struct kube_call){ .wants_text = true });
+	return store_log(run->store, run->state->namespace_name, server->name, &query);
 }
 
 static void start_logs(struct investigation_run *run, size_t index)
@@ -173,37 +172,46 @@ static void start_logs(struct investigation_run *run, size_t index)
 		              &server->diagnostics.other);
 }
 
-static void take_log(const struct kube_call *call, struct container_quote *quote)
+static void take_log(const struct store_entry *entry, struct container_quote *quote)
 {
-	if (call && cJSON_IsString(call->json))
-		container_quote_read(call->json->valuestring, quote);
+	const char *text = store_peek_text(entry);
+
+	if (text)
+		container_quote_read(text, quote);
+}
+
+static int take_logs(struct investigation_run *run, size_t index, struct err *err)
+{
+	struct server *server = &run->state->servers[index];
+	struct container_quote *own = &server->diagnostics.own;
+	const char *own_text = store_peek_text(run->own_logs[index]);
+
+	take_log(run->own_logs[index], own);
+	take_log(run->other_logs[index], &server->diagnostics.other);
+	if (own_text && !own->is_previous)
+		startup_log_take_current(own_text, run->state->taken_at, server);
+	if (agent_view_answered(&server->view) || startup_error_text(server->startup_error))
+		return 0;
+	if (server->exit_message)
+		return settings_trace(run->store, &server->pod, server->container, server->exit_message, own, err);
+	if (own->states_error)
+		return settings_trace(run->store, &server->pod, server->container, own->words, own, err);
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------ the others */
-
-static struct kube_call *start_list(struct investigation_run *run, enum kube_resource resource, const char *query)
-{
-	return kube_batch_get(&run->batch, kube_list_path(resource, run->state->namespace_name, query));
-}
 
 static void start(struct investigation_run *run)
 {
 	const struct cluster_state *state = run->state;
 	const char *namespace_name = state->namespace_name;
 
-	run->warnings = start_list(run, KUBE_EVENTS, "fieldSelector=type%3DWarning&limit=500");
-	/*
-	 * Kubernetes uses a Normal event, not a Warning, to report that a PVC is waiting for a volume or a provisioner.
-	 */
+	run->warnings = events_request(run->store, namespace_name, EVENTS_WARNINGS);
 	if (has_unbound_claim(state))
-		run->claim_events =
-		    start_list(run, KUBE_EVENTS,
-		               "fieldSelector=type%3DNormal%2CinvolvedObject.kind%3DPersistentVolumeClaim&limit=500");
+		run->claim_events = events_request(run->store, namespace_name, EVENTS_WAITING_CLAIMS);
 	if (state->set.workload == KUBE_STATEFULSET) {
-		run->set =
-		    kube_batch_get(&run->batch, kube_object_path(KUBE_STATEFULSETS, namespace_name, state->set.name));
-		run->revisions = kube_batch_get(
-		    &run->batch, kube_selector_path(KUBE_REVISIONS, namespace_name, state->set.selector));
+		run->set = store_get(run->store, KUBE_STATEFULSETS, namespace_name, state->set.name);
+		run->revisions = store_select(run->store, KUBE_REVISIONS, namespace_name, state->set.selector);
 	}
 	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)
 		start_logs(run, i);
@@ -212,46 +220,32 @@ static void start(struct investigation_run *run)
 static int finish(struct investigation_run *run, struct err *err)
 {
 	struct cluster_state *state = run->state;
-	struct investigation *investigation = &state->diagnostics.investigation;
+	const cJSON *warnings, *revisions;
 
-	if (kube_batch_wait(&run->batch, err) < 0)
+	if (store_wait(run->store, err) < 0)
 		return -1;
-	take_events(run->warnings, state);
-	take_events(run->claim_events, state);
-	take_former_events(run->warnings, state);
-	err_move(&investigation->events_err, &run->warnings->err);
-	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
-		struct server *server = &state->servers[i];
-		struct container_quote *own = &server->diagnostics.own;
-
-		take_log(run->own_logs[i], own);
-		take_log(run->other_logs[i], &server->diagnostics.other);
-		if (run->own_logs[i] && !own->is_previous && cJSON_IsString(run->own_logs[i]->json))
-			startup_log_take_current(run->own_logs[i]->json->valuestring, state->taken_at, server);
-		if (!agent_view_answered(&server->view) && !startup_error_text(server->startup_error) &&
-		    (server->exit_message || own->states_error) &&
-		    settings_trace(&run->batch, &server->pod, server->container,
-		                   server->exit_message ? server->exit_message : own->words, own, err) < 0)
+	warnings = store_read(run->warnings, &state->gaps, GAP_CAUSES, "events", GAP_NO_LIST);
+	take_events(warnings, state);
+	take_events(store_peek(run->claim_events), state);
+	take_former_events(warnings, state);
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)
+		if (take_logs(run, i, err) < 0)
 			return -1;
-	}
 	if (!run->set)
 		return 0;
-	changes_take_template(run->set->json, run->revisions->json, state);
-	err_move(&investigation->changes_err, &run->revisions->err);
+	revisions = store_read(run->revisions, &state->gaps, GAP_CAUSES, "changes of the pod template",
+	                       "no permission to list controllerrevisions");
+	changes_take_template(store_peek(run->set), revisions, state);
 	return 0;
 }
 
-int investigate(struct kube_client *client, const struct access *access, struct cluster_state *state,
-                int64_t deadline_ms, struct err *err)
+int investigate(struct store *store, const struct access *access, struct cluster_state *state, struct err *err)
 {
-	struct investigation_run run = { .state = state, .batch = KUBE_BATCH(client, deadline_ms) };
-	int status;
+	struct investigation_run run = { .state = state, .store = store };
 
 	state->diagnostics.investigation.is_done = true;
 	start(&run);
-	status = connection_tests_run(client, access, state, deadline_ms, err);
-	if (status == 0)
-		status = finish(&run, err);
-	kube_batch_release(&run.batch);
-	return status;
+	if (connection_tests_run(store_client(store), access, state, store_deadline(store), err) < 0)
+		return -1;
+	return finish(&run, err);
 }

@@ -21,10 +21,10 @@
 #define REPEATS_S ((int64_t)15)
 
 /*
- * Returns the API path of the container's recent log. The first START_S seconds after the container's start are left
+ * Returns the query for the container's recent log. The first START_S seconds after the container's start are left
  * out, provided that at least REPEATS_S seconds of log follow them.
  */
-static char *log_path(const struct kube_pod *pod, const struct kube_container *container, int64_t now_s)
+static struct kube_log_query recent_query(const struct kube_container *container, int64_t now_s)
 {
 	struct kube_log_query query = { .container = container->name, .timestamps = true, .tail_lines = LOG_LINES };
 	int64_t running_at = container->started_at + START_S;
@@ -33,10 +33,10 @@ static char *log_path(const struct kube_pod *pod, const struct kube_container *c
 		query.since_s = DIAGNOSTICS_LOG_S;
 	else
 		query.since_time = running_at;
-	return kube_log_path(pod->namespace_name, pod->name, &query);
+	return query;
 }
 
-/* Returns the time from which `text`, the response for log_path, has every line of the container. */
+/* Returns the time from which `text`, the response for recent_query, has every line of the container. */
 static int64_t log_begins_at(const char *text, const struct kube_container *container, int64_t now_s)
 {
 	const int64_t running_at = container->started_at + START_S;
@@ -50,27 +50,41 @@ static int64_t log_begins_at(const char *text, const struct kube_container *cont
 	return running_at > now_s - DIAGNOSTICS_LOG_S ? running_at : now_s - DIAGNOSTICS_LOG_S;
 }
 
-/* Returns the call for the server's log, or NULL if the log was not requested. */
-static struct kube_call *log_of(const struct kube_batch *batch, const struct server *server, int64_t now_s)
+/* Returns the request for the server's log, or NULL if the log was not requested. */
+static const struct store_entry *log_of(const struct store *store, const struct server *server, int64_t now_s)
 {
-	_cleanup_free_ char *path =
-	    diagnostics_can_read(server) ? log_path(&server->pod, server->container, now_s) : NULL;
+	struct kube_log_query query;
 
-	return path ? kube_batch_find(batch, path) : NULL;
+	if (!diagnostics_can_read(server))
+		return NULL;
+	query = recent_query(server->container, now_s);
+	return store_find_log(store, server->pod.namespace_name, server->pod.name, &query);
 }
 
-void recent_logs_request(struct kube_batch *batch, const struct cluster_state *state)
+void recent_logs_request(struct store *store, const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
 		const struct server *server = &state->servers[i];
-		struct kube_call *call = log_of(batch, server, state->taken_at);
+		struct kube_log_query query;
+		struct store_entry *entry;
 
-		if (!call && diagnostics_can_read(server))
-			call = kube_batch_add(batch, log_path(&server->pod, server->container, state->taken_at),
-			                      (struct kube_call){ .wants_text = true });
-		if (call && server->view.self_err.kind == ERR_TIMEOUT)
-			kube_batch_give_up(batch, call);
+		if (!diagnostics_can_read(server))
+			continue;
+		query = recent_query(server->container, state->taken_at);
+		entry = store_log(store, server->pod.namespace_name, server->pod.name, &query);
+		if (server->view.self_err.kind == ERR_TIMEOUT)
+			store_cancel(entry);
 	}
+}
+
+/* Returns the log's text. Returns NULL if it was not requested, or if the request has failed, which sets log->err. */
+static const char *text_or_error(const struct store_entry *entry, struct recent_log *log)
+{
+	const cJSON *text;
+
+	if (!entry || store_require(entry, &text, &log->err) < 0)
+		return NULL;
+	return cJSON_GetStringValue(text);
 }
 
 /*
@@ -111,15 +125,15 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 	}
 }
 
-void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state)
+void recent_logs_take(const struct store *store, const cJSON *pods, struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT, peerings = STRV_INIT;
 	struct log_context context = { .agents = &agents, .machines = &machines, .peerings = &peerings };
 	const struct datacenters *datacenters = &state->inventory.datacenters;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		const struct kube_call *call = log_of(batch, server, state->taken_at);
-		const int64_t at = call && cJSON_IsString(call->json) ? log_restored_at(call->json->valuestring) : 0;
+		const char *text = store_peek_text(log_of(store, server, state->taken_at));
+		const int64_t at = text ? log_restored_at(text) : 0;
 
 		if (at > state->diagnostics.restored_at)
 			state->diagnostics.restored_at = at;
@@ -130,16 +144,15 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 	ARRAY_FOR_EACH (peering, datacenters->peerings.items, datacenters->peerings.count)
 		strv_add(&peerings, peering->id);
 	for (size_t i = 0; i < state->server_count; i++) {
-		struct kube_call *call = log_of(batch, &state->servers[i], state->taken_at);
 		struct recent_log *log = &state->servers[i].diagnostics.log;
-		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
+		const char *text = text_or_error(log_of(store, &state->servers[i], state->taken_at), log);
 
 		context.primary_datacenter = state->servers[i].view.self.primary_datacenter;
-		if (!call || err_move(&log->err, &call->err) < 0)
+		if (!text)
 			continue;
-		recent_log_read(text ? text : "", &context, log);
-		log->begins_at = log_begins_at(text ? text : "", state->servers[i].container, state->taken_at);
-		startup_log_take_current(text ? text : "", state->taken_at, &state->servers[i]);
+		recent_log_read(text, &context, log);
+		log->begins_at = log_begins_at(text, state->servers[i].container, state->taken_at);
+		startup_log_take_current(text, state->taken_at, &state->servers[i]);
 	}
 }
 
@@ -165,57 +178,62 @@ static const struct kube_container *container_to_read(const struct client_pod *p
 	return pod->pod.ready ? pod->pod.containers : kube_pod_unready_container(&pod->pod, NULL);
 }
 
-/* Returns the API path of the pod's log, or NULL if there is no log or it has already been read. */
-static char *client_log_path(const struct client_pod *pod, int64_t now_s)
+/* Returns false if the pod has no log, or if it has already been read. */
+static bool query_client_log(const struct client_pod *pod, int64_t now_s, struct kube_log_query *ret_query)
 {
 	const struct kube_container *container = container_to_read(pod);
 
-	if (!container || pod->pod.node_lost || pod->log.known || pod->controller.known || pod->quote.container ||
-	    err_is_set(&pod->log.err) || !kube_container_has_run(container))
-		return NULL;
+	if (!container || pod->pod.node_lost || !kube_container_has_run(container))
+		return false;
+	if (pod->log.known || pod->controller.known || pod->quote.container || err_is_set(&pod->log.err))
+		return false;
 	if (is_working(pod))
-		return log_path(&pod->pod, container, now_s);
-	return kube_log_path(pod->pod.namespace_name, pod->pod.name,
-	                     &(struct kube_log_query){ .container = container->name, .tail_lines = LOG_LINES });
+		*ret_query = recent_query(container, now_s);
+	else
+		*ret_query = (struct kube_log_query){ .container = container->name, .tail_lines = LOG_LINES };
+	return true;
 }
 
-/* Returns the API path for the log of a container that has crashed beside a running agent, or NULL. */
-static char *sidecar_log_path(const struct client_pod *pod, int64_t now_s)
+/* Returns false unless a container has crashed beside a running agent. */
+static bool query_sidecar_log(const struct client_pod *pod, int64_t now_s, struct kube_log_query *ret_query)
 {
 	const struct kube_container *sidecar = kube_pod_crashing(&pod->pod, pod->agent, now_s);
 
 	if (!sidecar || !pod->agent || !pod->agent->running || pod->pod.node_lost || pod->quote.container)
-		return NULL;
-	return kube_log_path(pod->pod.namespace_name, pod->pod.name,
-	                     &(struct kube_log_query){
-	                         .container = sidecar->name, .previous = sidecar->running, .tail_lines = LOG_LINES });
+		return false;
+	*ret_query = (struct kube_log_query){ .container = sidecar->name,
+		                              .previous = sidecar->running,
+		                              .tail_lines = LOG_LINES };
+	return true;
 }
 
-static void take_sidecar_log(const struct kube_batch *batch, struct client_pod *pod, int64_t now_s)
+static void take_sidecar_log(const struct store *store, struct client_pod *pod, int64_t now_s)
 {
-	_cleanup_free_ char *path = sidecar_log_path(pod, now_s);
-	const struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
+	struct kube_log_query query;
+	const char *text;
 
-	if (!call || !cJSON_IsString(call->json))
+	if (!query_sidecar_log(pod, now_s, &query))
 		return;
-	pod->quote.container = xstrdup(kube_pod_crashing(&pod->pod, pod->agent, now_s)->name);
-	container_quote_read(call->json->valuestring, &pod->quote);
+	text = store_peek_text(store_find_log(store, pod->pod.namespace_name, pod->pod.name, &query));
+	if (!text)
+		return;
+	pod->quote.container = xstrdup(query.container);
+	container_quote_read(text, &pod->quote);
 }
 
-void client_logs_request(struct kube_batch *batch, const struct cluster_state *state)
+void client_logs_request(struct store *store, const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
-		_cleanup_free_ char *path = client_log_path(pod, state->taken_at);
-		_cleanup_free_ char *sidecar = sidecar_log_path(pod, state->taken_at);
+		struct kube_log_query query;
 
-		if (sidecar && !kube_batch_find(batch, sidecar))
-			kube_batch_add(batch, TAKE(sidecar), (struct kube_call){ .wants_text = true });
-		if (path && !kube_batch_find(batch, path))
-			kube_batch_add(batch, TAKE(path), (struct kube_call){ .wants_text = true });
+		if (query_sidecar_log(pod, state->taken_at, &query))
+			store_optional(store_log(store, pod->pod.namespace_name, pod->pod.name, &query));
+		if (query_client_log(pod, state->taken_at, &query))
+			store_optional(store_log(store, pod->pod.namespace_name, pod->pod.name, &query));
 	}
 }
 
-void client_logs_take(const struct kube_batch *batch, struct cluster_state *state)
+void client_logs_take(const struct store *store, struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT;
 	const struct log_context context = { .settled_at = settled_at(state),
@@ -225,12 +243,14 @@ void client_logs_take(const struct kube_batch *batch, struct cluster_state *stat
 	list_agents(state, NULL, &agents);
 	machines_add_names(&state->inventory.machines, &machines);
 	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
-		_cleanup_free_ char *path = client_log_path(pod, state->taken_at);
-		struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
-		const char *text = call && cJSON_IsString(call->json) ? call->json->valuestring : "";
+		struct kube_log_query query;
+		const char *text = NULL;
 
-		take_sidecar_log(batch, pod, state->taken_at);
-		if (!call || err_move(&pod->log.err, &call->err) < 0)
+		if (query_client_log(pod, state->taken_at, &query))
+			text = text_or_error(store_find_log(store, pod->pod.namespace_name, pod->pod.name, &query),
+			                     &pod->log);
+		take_sidecar_log(store, pod, state->taken_at);
+		if (!text)
 			continue;
 		if (!is_working(pod)) {
 			pod->quote.container = xstrdup(container_to_read(pod)->name);

@@ -1,16 +1,19 @@
 #include "consul/observe/diagnostics/not_ready_reason.h"
 
-#include "kube/rest/resource.h"
+#include "consul/observe/events.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 int not_ready_read_events(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
                           cJSON **ret_events, struct err *err)
 {
-	_cleanup_free_ char *path =
-	    kube_list_path(KUBE_EVENTS, state->namespace_name, "fieldSelector=type%3DWarning&limit=500");
+	_cleanup_store_ struct store *store = store_new(client, deadline_ms);
+	struct store_entry *warnings = events_request(store, state->namespace_name, EVENTS_WARNINGS);
 
-	return kube_get_optional(client, path, deadline_ms, ret_events, err);
+	if (store_wait(store, err) < 0)
+		return -1;
+	*ret_events = store_detach(warnings);
+	return 0;
 }
 
 int not_ready_explain_by_events(struct kube_client *client, const struct cluster_state *state,

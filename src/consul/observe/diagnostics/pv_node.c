@@ -1,6 +1,5 @@
 #include "pv_node.h"
 
-#include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -54,26 +53,28 @@ static void take_nodes(const cJSON *nodes, struct kube_claim *claim)
 	}
 }
 
-static int find_node(struct kube_client *client, struct kube_claim *claim, int64_t deadline_ms, struct err *err)
+static int find_node(struct store *store, struct kube_claim *claim, struct err *err)
 {
-	_cleanup_free_ char *volume_path = kube_object_path(KUBE_VOLUMES, NULL, claim->volume);
-	_cleanup_json_ cJSON *volume = NULL, *nodes = NULL;
-	_cleanup_free_ char *selector = NULL, *nodes_path = NULL;
+	struct store_entry *volume = store_get(store, KUBE_VOLUMES, NULL, claim->volume), *nodes;
+	_cleanup_free_ char *selector = NULL, *query = NULL;
+	const cJSON *items;
 
-	if (kube_get_optional(client, volume_path, deadline_ms, &volume, err) < 0)
+	if (store_wait_for(volume, err) < 0)
 		return -1;
-	selector = pv_node_selector(volume);
+	selector = pv_node_selector(store_peek(volume));
 	if (!selector)
 		return 0;
-	nodes_path = format_url("/api/v1/nodes?limit=" NODES_AT_ONCE "&labelSelector=", selector, "");
-	if (kube_get_optional(client, nodes_path, deadline_ms, &nodes, err) < 0)
+	query = format_url("limit=" NODES_AT_ONCE "&labelSelector=", selector, "");
+	nodes = store_list(store, KUBE_NODES, NULL, query);
+	if (store_wait_for(nodes, err) < 0)
 		return -1;
-	if (cJSON_IsArray(json_get(nodes, "items")))
-		take_nodes(json_get(nodes, "items"), claim);
+	items = json_get(store_peek(nodes), "items");
+	if (cJSON_IsArray(items))
+		take_nodes(items, claim);
 	return 0;
 }
 
-int pv_node_find(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int pv_node_find(struct store *store, struct cluster_state *state, struct err *err)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct kube_pod *pod = &state->servers[i].pod;
@@ -83,7 +84,7 @@ int pv_node_find(struct kube_client *client, struct cluster_state *state, int64_
 			struct kube_claim *claim = &state->claims[k];
 
 			if (claim->volume && strv_contains(&pod->claims, claim->name) &&
-			    find_node(client, claim, deadline_ms, err) < 0)
+			    find_node(store, claim, err) < 0)
 				return -1;
 		}
 	}

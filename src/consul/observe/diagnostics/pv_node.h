@@ -7,10 +7,8 @@
 #ifndef CONSUL_OBSERVE_PV_NODE_H
 #define CONSUL_OBSERVE_PV_NODE_H
 
-#include <stdint.h>
-
 #include "consul/model/cluster_state.h"
-#include "kube/rest/client.h"
+#include "consul/observe/store.h"
 
 /*
  * Returns the label selector for the nodes that can use a PersistentVolume. Returns NULL if any node can use the
@@ -22,7 +20,6 @@ char *pv_node_selector(const cJSON *volume);
  * Fills node and node_state for the PVCs of all server pods that cannot be scheduled. Blocks for two round trips per
  * PVC. Fails only when interrupted.
  */
-int pv_node_find(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int pv_node_find(struct store *store, struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 #endif

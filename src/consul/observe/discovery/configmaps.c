@@ -1,41 +1,42 @@
 #include "consul/observe/discovery/configmaps.h"
 
-#include "kube/rest/batch.h"
 #include "util/mem.h"
 
 void config_maps_release(struct config_maps *maps)
 {
 	cJSON_Delete(maps->list);
 	strv_release(&maps->asked);
-	err_release(&maps->failure);
+	gaps_release(&maps->gaps);
 	*maps = (struct config_maps)CONFIG_MAPS_INIT;
 }
 
-static void take(struct config_maps *maps, struct kube_call *call)
+static void take(struct config_maps *maps, const struct store_entry *entry)
 {
-	if (err_is_transient(&call->err) && !err_is_set(&maps->failure))
-		err_copy(&maps->failure, &call->err);
-	if (err_is_set(&call->err) || !call->json)
+	const cJSON *map = store_read_visible(entry, &maps->gaps, GAP_CONFIGURATION, "the servers' ConfigMaps");
+
+	if (!map)
 		return;
 	if (!maps->list)
 		maps->list = cJSON_CreateArray();
-	cJSON_AddItemToArray(maps->list, TAKE(call->json));
+	cJSON_AddItemToArray(maps->list, cJSON_Duplicate(map, true));
 }
 
-int config_maps_read(struct kube_client *client, const char *namespace_name, const struct strv *names,
-                     int64_t deadline_ms, struct config_maps *maps, struct err *err)
+int config_maps_read(struct store *store, const char *namespace_name, const struct strv *names,
+                     struct config_maps *maps, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	struct store_entry *entries[CONFIG_MAPS_MAX];
+	size_t count = 0;
 
 	for (size_t i = 0; i < names->count && maps->asked.count < CONFIG_MAPS_MAX; i++) {
 		if (strv_contains(&maps->asked, names->items[i]))
 			continue;
 		strv_add(&maps->asked, names->items[i]);
-		kube_batch_get(&batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, names->items[i]));
+		entries[count++] = store_get(store, KUBE_CONFIGMAPS, namespace_name, names->items[i]);
 	}
-	if (kube_batch_wait(&batch, err) < 0)
-		return -1;
-	for (size_t i = 0; i < batch.count; i++)
-		take(maps, batch.calls[i]);
+	for (size_t i = 0; i < count; i++) {
+		if (store_wait_for(entries[i], err) < 0)
+			return -1;
+		take(maps, entries[i]);
+	}
 	return 0;
 }

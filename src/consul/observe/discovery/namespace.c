@@ -1,26 +1,26 @@
 #include "consul/observe/discovery/namespace.h"
 
 #include "consul/observe/discovery/statefulset.h"
-#include "kube/rest/batch.h"
 #include "util/json.h"
 
 struct search {
-	struct kube_client *client;
+	struct store *store;
 	const struct discover_input *input;
 	const cJSON *sets; /* a StatefulSetList */
 };
 
 static struct command_target target_of(const struct search *search)
 {
-	return kube_client_target(search->client, search->input->namespace_name, search->input->wanted);
+	return kube_client_target(store_client(search->store), search->input->namespace_name, search->input->wanted);
 }
 
 /*
- * Fails if the namespace does not exist. `call` is the request for the Namespace object. The check always passes if
+ * Fails if the namespace does not exist. `own` is the request for the Namespace object. The check always passes if
  * `list` contains a StatefulSet, which proves that the namespace exists. It also passes if the user has no permission
  * to read namespaces.
  */
-static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
+static int check_namespace(struct command_target target, const cJSON *list, const struct store_entry *own,
+                           struct err *err)
 {
 	const cJSON *items = json_get(list, "items");
 
@@ -28,17 +28,16 @@ static int check_namespace(struct command_target target, const cJSON *list, stru
 	 * The message is checked too, because a server that is not a Kubernetes API server may respond with "not found"
 	 * to any path.
 	 */
-	if ((items && items->child) || call->err.kind != ERR_NOT_FOUND ||
-	    !str_starts_with(call->err.message, "namespaces "))
+	if ((items && items->child) || !store_is_absent(own) ||
+	    !str_starts_with(store_error(own)->message, "namespaces "))
 		return 0;
-	err_move(err, &call->err);
+	err_copy(err, store_error(own));
 	return printed_hint(err, target, "kubectl get namespaces {context} lists the namespaces; select one with -n");
 }
 
 static int read_maps(const struct search *search, const struct strv *names, struct err *err)
 {
-	return config_maps_read(search->client, search->input->namespace_name, names, search->input->deadline_ms,
-	                        search->input->maps, err);
+	return config_maps_read(search->store, search->input->namespace_name, names, search->input->maps, err);
 }
 
 static int find_set(const struct search *search, struct workload *ret, struct err *err)
@@ -90,17 +89,18 @@ static int find(const struct search *search, struct workload *ret, struct err *e
 	return 0;
 }
 
-int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
+int discover_in_namespace(struct store *store, const struct discover_input *input, struct workload *ret,
                           struct err *err)
 {
-	struct search search = { .client = client, .input = input };
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, input->deadline_ms);
-	struct kube_call *sets = kube_batch_get(&batch, kube_list_path(KUBE_STATEFULSETS, input->namespace_name, NULL));
-	struct kube_call *own = kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, input->namespace_name));
+	struct search search = { .store = store, .input = input };
+	struct store_entry *sets = store_list(store, KUBE_STATEFULSETS, input->namespace_name, NULL);
+	struct store_entry *own = store_get(store, KUBE_NAMESPACES, NULL, input->namespace_name);
 
-	if (kube_batch_wait(&batch, err) < 0 || err_move(err, &sets->err) < 0 ||
-	    check_namespace(target_of(&search), sets->json, own, err) < 0)
+	if (store_wait_for(sets, err) < 0 || store_wait_for(own, err) < 0)
 		return -1;
-	search.sets = sets->json;
+	if (store_require(sets, &search.sets, err) < 0)
+		return -1;
+	if (check_namespace(target_of(&search), search.sets, own, err) < 0)
+		return -1;
 	return find(&search, ret, err);
 }

@@ -5,26 +5,18 @@
 #include "consul/model/tls/encryption.h"
 #include "util/json.h"
 
-static char *path_of(const char *namespace_name, const char *kind, const char *name)
+static enum kube_resource resource_of(const char *kind)
 {
-	return kube_object_path(str_equal(kind, "secret") ? KUBE_SECRETS : KUBE_CONFIGMAPS, namespace_name, name);
+	return str_equal(kind, "secret") ? KUBE_SECRETS : KUBE_CONFIGMAPS;
 }
 
-static void request(struct kube_batch *batch, const char *namespace_name, const char *kind, const char *name)
-{
-	_cleanup_free_ char *path = path_of(namespace_name, kind, name);
-
-	if (!kube_batch_find(batch, path))
-		kube_batch_get(batch, TAKE(path));
-}
-
-static void request_agent_secrets(struct kube_batch *batch, const char *namespace_name, const cJSON *pod)
+static void request_agent_secrets(struct store *store, const char *namespace_name, const cJSON *pod)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	ca_copies_agent_secrets(pod, &names);
 	ARRAY_FOR_EACH (name, names.items, names.count)
-		request(batch, namespace_name, "secret", *name);
+		store_get(store, KUBE_SECRETS, namespace_name, *name);
 }
 
 static bool uses_tls(const struct cluster_state *state)
@@ -35,7 +27,7 @@ static bool uses_tls(const struct cluster_state *state)
 	return encryption_has_our_certificates(&state->set);
 }
 
-void ca_copies_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *pods)
+void ca_copies_request(struct store *store, const struct cluster_state *state, const cJSON *pods)
 {
 	const struct known_sources none = { 0 };
 	_cleanup_strv_ struct strv owners = STRV_INIT;
@@ -53,26 +45,25 @@ void ca_copies_request(struct kube_batch *batch, const struct cluster_state *sta
 			strv_add(&owners, owner);
 		held = credentials_read(pod, state->namespace_name, &none);
 		if (held.ca.kind == CREDENTIAL_OBJECT)
-			request(batch, state->namespace_name, held.ca.source.kind, held.ca.source.name);
+			store_get(store, resource_of(held.ca.source.kind), state->namespace_name, held.ca.source.name);
 		if (component == COMPONENT_AGENT)
-			request_agent_secrets(batch, state->namespace_name, pod);
+			request_agent_secrets(store, state->namespace_name, pod);
 	}
 }
 
 /*
- * Returns the object from batch, or NULL if the object was not requested or could not be read. Other checks report a
+ * Returns the object, or NULL if the object was not requested or could not be read. Other checks report a
  * missing object.
  */
-static const cJSON *result_of(const struct kube_batch *batch, struct inventory *inventory, const char *namespace_name,
+static const cJSON *result_of(const struct store *store, struct inventory *inventory, const char *namespace_name,
                               const char *kind, const char *name)
 {
-	_cleanup_free_ char *path = path_of(namespace_name, kind, name);
-	const struct kube_call *call = kube_batch_find(batch, path);
+	const struct store_entry *entry = store_find(store, resource_of(kind), namespace_name, name);
 
-	if (!call || call->err.kind == ERR_NOT_FOUND)
+	if (!entry)
 		return NULL;
-	inventory_add_gap(inventory, "the CAs and certificates of clients", &call->err);
-	return err_is_set(&call->err) ? NULL : call->json;
+	return store_read(entry, &inventory->gaps, GAP_CLIENTS, "the CAs and certificates of clients",
+	                  INVENTORY_DENIAL);
 }
 
 static bool has_certificate(const struct ca_copies *copies, const struct inventory_workload *workload)
@@ -90,7 +81,7 @@ static bool lacks_copy(const struct ca_copies *copies, const struct inventory_wo
 	       !ca_copies_find(copies, workload->namespace_name, &workload->credentials.ca.source);
 }
 
-static void take_workload(const struct kube_batch *batch, struct inventory *inventory,
+static void take_workload(const struct store *store, struct inventory *inventory,
                           const struct inventory_workload *workload)
 {
 	const char *namespace_name = workload->namespace_name;
@@ -99,23 +90,23 @@ static void take_workload(const struct kube_batch *batch, struct inventory *inve
 
 	if (lacks_copy(&inventory->ca, workload))
 		ca_copies_add(&inventory->ca, namespace_name, source,
-		              result_of(batch, inventory, namespace_name, source->kind, source->name));
+		              result_of(store, inventory, namespace_name, source->kind, source->name));
 	if (workload->component != COMPONENT_AGENT || has_certificate(&inventory->ca, workload))
 		return;
 	ca_copies_agent_secrets(workload->template, &names);
 	ARRAY_FOR_EACH (name, names.items, names.count)
 		ca_copies_add_agent(&inventory->ca, namespace_name, workload->name, workload->template,
-		                    result_of(batch, inventory, namespace_name, "secret", *name));
+		                    result_of(store, inventory, namespace_name, "secret", *name));
 }
 
-void ca_copies_take(const struct kube_batch *batch, struct cluster_state *state)
+void ca_copies_take(const struct store *store, struct cluster_state *state)
 {
 	struct inventory *inventory = &state->inventory;
 
 	if (inventory->ca.certificates.count == 0)
 		return;
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		take_workload(batch, inventory, workload);
+		take_workload(store, inventory, workload);
 }
 
 static void add_client_secrets(struct inventory *inventory)
@@ -130,10 +121,9 @@ static void add_client_secrets(struct inventory *inventory)
 	}
 }
 
-int ca_copies_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int ca_copies_read(struct store *store, struct cluster_state *state, struct err *err)
 {
 	struct inventory *inventory = &state->inventory;
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 
 	if (inventory->ca.certificates.count == 0)
 		return 0;
@@ -142,12 +132,12 @@ int ca_copies_read(struct kube_client *client, struct cluster_state *state, int6
 		const struct kube_source *source = &workload->credentials.ca.source;
 
 		if (lacks_copy(&inventory->ca, workload))
-			request(&batch, workload->namespace_name, source->kind, source->name);
+			store_get(store, resource_of(source->kind), workload->namespace_name, source->name);
 		if (workload->component == COMPONENT_AGENT && !has_certificate(&inventory->ca, workload))
-			request_agent_secrets(&batch, workload->namespace_name, workload->template);
+			request_agent_secrets(store, workload->namespace_name, workload->template);
 	}
-	if (kube_batch_wait(&batch, err) < 0)
+	if (store_wait(store, err) < 0)
 		return -1;
-	ca_copies_take(&batch, state);
+	ca_copies_take(store, state);
 	return 0;
 }

@@ -8,25 +8,25 @@
 #define CONSUL_OBSERVE_CA_COPIES_H
 
 #include "consul/model/cluster_state.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 
 /*
  * Requests the Secrets and ConfigMaps that the agents and controllers in `pods` use. `pods` is the pod list of the
  * servers' namespace. The requests run in parallel with the queries to the servers, so they add no round trip. Never
  * blocks.
  */
-void ca_copies_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *pods);
+void ca_copies_request(struct store *store, const struct cluster_state *state, const cJSON *pods);
 
 /*
- * Stores the results in the inventory. Call this after the batch has finished and the inventory's workloads are known.
+ * Stores the results in the inventory. Call this after the requests have ended and the workloads are known.
  */
-void ca_copies_take(const struct kube_batch *batch, struct cluster_state *state);
+void ca_copies_take(const struct store *store, struct cluster_state *state);
 
 /*
  * Reads the CA copies that ca_copies_request did not request. Call this after inventory_read_holders. Blocks, and fails
  * only when it is interrupted.
  */
-int ca_copies_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int ca_copies_read(struct store *store, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

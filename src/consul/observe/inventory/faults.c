@@ -8,6 +8,7 @@
 #include "consul/model/inventory/events.h"
 #include "consul/model/inventory/membership.h"
 #include "consul/model/parse.h"
+#include "consul/observe/events.h"
 #include "consul/observe/observe.h"
 #include "../diagnostics/logs.h"
 #include "../template/settings.h"
@@ -27,28 +28,20 @@
 
 #define JOB_LINES 100
 
-#define WARNINGS_QUERY   "fieldSelector=type%3DWarning&limit=500"
-#define REJECTIONS_QUERY "fieldSelector=reason%3DFailedCreate&limit=500"
-
-static struct kube_call *get_once(struct kube_batch *batch, char *path)
+static const cJSON *read_or_add_gap(const struct store_entry *entry, const char *subject, struct inventory *inventory)
 {
-	struct kube_call *call = kube_batch_find(batch, path);
-
-	if (!call)
-		return kube_batch_get(batch, path);
-	free(path);
-	return call;
+	return store_read(entry, &inventory->gaps, GAP_CLIENTS, subject, INVENTORY_DENIAL);
 }
 
-static int read_logs(struct kube_batch *batch, struct cluster_state *state, struct err *err)
+static int read_logs(struct store *store, struct cluster_state *state, struct err *err)
 {
-	client_logs_request(batch, state);
-	if (kube_batch_wait(batch, err) < 0)
+	client_logs_request(store, state);
+	if (store_wait(store, err) < 0)
 		return -1;
-	client_logs_take(batch, state);
+	client_logs_take(store, state);
 	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count)
 		if (pod->agent && pod->quote.states_error && str_equal(pod->quote.container, pod->agent->name) &&
-		    settings_trace(batch, &pod->pod, pod->agent, pod->quote.words, &pod->quote, err) < 0)
+		    settings_trace(store, &pod->pod, pod->agent, pod->quote.words, &pod->quote, err) < 0)
 			return -1;
 	return 0;
 }
@@ -65,31 +58,31 @@ static bool may_be_deleted(const struct cluster_state *state, const struct inven
 	       membership_has_left(&leader->view, pod);
 }
 
-static void request_departures(struct kube_batch *batch, const struct cluster_state *state)
+static void request_departures(struct store *store, const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
 			if (may_be_deleted(state, workload, pod))
-				kube_batch_get(batch, kube_object_path(KUBE_PODS, workload->namespace_name, pod->name));
+				store_get(store, KUBE_PODS, workload->namespace_name, pod->name);
 }
 
-static bool was_deleted(const struct kube_batch *batch, const char *namespace_name, const struct inventory_pod *pod)
+static bool was_deleted(const struct store *store, const char *namespace_name, const struct inventory_pod *pod)
 {
-	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, namespace_name, pod->name);
-	const struct kube_call *call = kube_batch_find(batch, path);
+	const struct store_entry *entry = store_find(store, KUBE_PODS, namespace_name, pod->name);
+	const cJSON *current = store_peek(entry);
 
-	if (err_is_set(&call->err))
-		return call->err.kind == ERR_NOT_FOUND;
-	return json_string_at(call->json, "metadata.deletionTimestamp") ||
-	       !str_equal(json_string_at(call->json, "metadata.uid"), pod->uid);
+	if (!current)
+		return store_is_absent(entry);
+	return json_string_at(current, "metadata.deletionTimestamp") ||
+	       !str_equal(json_string_at(current, "metadata.uid"), pod->uid);
 }
 
-static void take_departures(const struct kube_batch *batch, struct cluster_state *state)
+static void take_departures(const struct store *store, struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
 			if (may_be_deleted(state, workload, pod))
-				pod->deleting = was_deleted(batch, workload->namespace_name, pod);
+				pod->deleting = was_deleted(store, workload->namespace_name, pod);
 }
 
 /* ------------------------------------------------------------------------------ workloads that are not ready */
@@ -100,7 +93,7 @@ static void take_departures(const struct kube_batch *batch, struct cluster_state
  */
 struct suspect {
 	const char *namespace_name, *name;
-	struct kube_call *events, *pods, *pod;
+	const struct store_entry *events, *pods, *pod;
 };
 
 static bool has_failed_client(const struct cluster_state *state)
@@ -136,7 +129,7 @@ bool inventory_has_questions(const struct cluster_state *state)
 	return state->inventory.unfinished_job.pod || inventory_own_webhook(&state->inventory, state->namespace_name);
 }
 
-static size_t request_suspects(struct kube_batch *batch, const struct cluster_state *state, struct suspect *suspects)
+static size_t request_suspects(struct store *store, const struct cluster_state *state, struct suspect *suspects)
 {
 	const struct inventory *inventory = &state->inventory;
 	size_t count = 0;
@@ -149,11 +142,10 @@ static size_t request_suspects(struct kube_batch *batch, const struct cluster_st
 		suspects[count] = (struct suspect){
 			.namespace_name = namespace_name,
 			.name = workload->name,
-			.events = get_once(batch, kube_list_path(KUBE_EVENTS, namespace_name, WARNINGS_QUERY)),
+			.events = events_request(store, namespace_name, EVENTS_WARNINGS),
 		};
 		if (!workload->pods_known && !str_is_empty(workload->selector))
-			suspects[count].pods =
-			    kube_batch_get(batch, kube_selector_path(KUBE_PODS, namespace_name, workload->selector));
+			suspects[count].pods = store_select(store, KUBE_PODS, namespace_name, workload->selector);
 		count++;
 	}
 	return count;
@@ -165,42 +157,44 @@ static void take_pods(const struct suspect *suspects, size_t count, struct clust
 
 	collector_init(&collector, state);
 	ARRAY_FOR_EACH (suspect, suspects, count) {
+		const cJSON *pods;
+
 		if (!suspect->pods)
 			continue;
-		collect_pods(&collector, suspect->pods->json);
-		inventory_find(&state->inventory, suspect->namespace_name, suspect->name)->pods_known |=
-		    suspect->pods->json != NULL;
-		inventory_add_gap(&state->inventory, "the pods of some clients", &suspect->pods->err);
+		pods = read_or_add_gap(suspect->pods, "the pods of some clients", &state->inventory);
+		collect_pods(&collector, pods);
+		inventory_find(&state->inventory, suspect->namespace_name, suspect->name)->pods_known |= pods != NULL;
 	}
 }
 
-static void take_events(struct kube_batch *batch, struct suspect *suspect, struct cluster_state *state)
+static void take_events(struct store *store, struct suspect *suspect, struct cluster_state *state)
 {
 	struct inventory *inventory = &state->inventory;
 	struct inventory_workload *workload = inventory_find(inventory, suspect->namespace_name, suspect->name);
 	const struct inventory_pod *pod = inventory_unready_pod(workload);
 
-	workload_take_event(workload, suspect->events->json, state->taken_at);
-	inventory_add_gap(inventory, "the events of clients", &suspect->events->err);
+	workload_take_event(workload, read_or_add_gap(suspect->events, "the events of clients", inventory),
+	                    state->taken_at);
 	if (pod && !client_pods_named(&inventory->inspected, workload->namespace_name, pod->name))
-		suspect->pod = kube_batch_get(batch, kube_object_path(KUBE_PODS, workload->namespace_name, pod->name));
+		suspect->pod = store_get(store, KUBE_PODS, workload->namespace_name, pod->name);
 }
 
 static void inspect(const struct suspect *suspect, struct client_pods *inspected)
 {
-	if (suspect->pod && suspect->pod->json && client_pods_add(inspected, suspect->pod->json))
+	const cJSON *pod = store_peek(suspect->pod);
+
+	if (pod && client_pods_add(inspected, pod))
 		inspected->items[inspected->count - 1].wants_log = true;
 }
 
-static struct kube_call *request_job_log(struct kube_batch *batch, const struct cluster_state *state)
+static struct store_entry *request_job_log(struct store *store, const struct cluster_state *state)
 {
 	const struct chart_job *job = &state->inventory.unfinished_job;
 	const struct kube_log_query query = { .container = job->quote.container, .tail_lines = JOB_LINES };
 
 	if (!job->pod || job->quote.words)
 		return NULL;
-	return kube_batch_add(batch, kube_log_path(state->namespace_name, job->pod, &query),
-	                      (struct kube_call){ .wants_text = true });
+	return store_log(store, state->namespace_name, job->pod, &query);
 }
 
 /* --------------------------------------------------------------------------------------------- the webhook */
@@ -210,96 +204,96 @@ static struct kube_call *request_job_log(struct kube_batch *batch, const struct 
  * so normally only the servers' namespace is read. All namespaces are read with --deep, or if the injector is missing
  * or has no ready pod.
  */
-static struct kube_call *request_rejections(struct kube_batch *batch, const struct cluster_state *state)
+static struct store_entry *request_rejections(struct store *store, const struct cluster_state *state)
 {
 	const struct inventory_workload *injector = inventory_first(&state->inventory, COMPONENT_INJECTOR);
 	const bool is_everywhere = state->diagnostics.is_deep || !injector || injector->ready == 0;
 
 	if (!inventory_own_webhook(&state->inventory, state->namespace_name))
 		return NULL;
-	return kube_batch_get(
-	    batch, kube_list_path(KUBE_EVENTS, is_everywhere ? NULL : state->namespace_name, REJECTIONS_QUERY));
+	return events_request(store, is_everywhere ? NULL : state->namespace_name, EVENTS_FAILED_CREATES);
 }
 
-static void request_rejected(struct kube_batch *batch, const struct rejections *rejections, struct kube_call **calls)
+static void request_rejected(struct store *store, const struct rejections *rejections,
+                             const struct store_entry **workloads)
 {
 	for (size_t i = 0; i < rejections->count && i < WORKLOADS_MAX; i++) {
 		const struct rejection *item = &rejections->items[i];
 
-		calls[i] = kube_batch_get(batch, observe_workload_path(item->kind, item->namespace_name, item->name));
+		workloads[i] =
+		    store_get(store, observe_workload_resource(item->kind), item->namespace_name, item->name);
 	}
 }
 
 /*
  * An event remains after the problem is fixed, so a rejection is recorded only if the workload is still missing pods.
  */
-static void take_rejected(struct rejections *rejections, struct kube_call *const *calls, struct cluster_state *state)
+static void take_rejected(struct rejections *rejections, const struct store_entry *const *workloads,
+                          struct cluster_state *state)
 {
 	struct inventory_webhook *webhook = inventory_own_webhook(&state->inventory, state->namespace_name);
 
 	for (size_t i = 0; i < rejections->count && i < WORKLOADS_MAX; i++) {
 		struct rejection *item = &rejections->items[i];
+		const cJSON *workload =
+		    read_or_add_gap(workloads[i], "workloads that the webhook rejected", &state->inventory);
 
-		if (calls[i]->json && workload_misses_pods(calls[i]->json))
+		if (workload && workload_misses_pods(workload))
 			webhook_add_rejection(webhook, item, state->namespace_name);
-		if (calls[i]->err.kind != ERR_NOT_FOUND)
-			inventory_add_gap(&state->inventory, "workloads that the webhook rejected", &calls[i]->err);
 	}
 }
 
-int inventory_investigate(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int inventory_investigate(struct store *store, struct cluster_state *state, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_(rejections_release) struct rejections rejections = { 0 };
-	struct kube_call *events = request_rejections(&batch, state), *rejected[WORKLOADS_MAX] = { 0 };
+	const struct store_entry *events = request_rejections(store, state), *rejected[WORKLOADS_MAX] = { 0 };
 	struct suspect suspects[WORKLOADS_MAX];
-	const size_t count = request_suspects(&batch, state, suspects);
-	const struct kube_call *job_log = request_job_log(&batch, state);
+	const size_t count = request_suspects(store, state, suspects);
+	const struct store_entry *job_log = request_job_log(store, state);
 
-	request_departures(&batch, state);
-	if (kube_batch_wait(&batch, err) < 0)
+	request_departures(store, state);
+	if (store_wait(store, err) < 0)
 		return -1;
-	take_departures(&batch, state);
-	if (job_log && cJSON_IsString(job_log->json))
-		container_quote_read(job_log->json->valuestring, &state->inventory.unfinished_job.quote);
+	take_departures(store, state);
+	if (store_peek_text(job_log))
+		container_quote_read(store_peek_text(job_log), &state->inventory.unfinished_job.quote);
 	take_pods(suspects, count, state);
 	for (size_t i = 0; i < count; i++)
-		take_events(&batch, &suspects[i], state);
+		take_events(store, &suspects[i], state);
 	if (events) {
-		rejections_find(events->json, inventory_own_webhook(&state->inventory, state->namespace_name),
-		                state->taken_at, &rejections);
-		inventory_add_gap(&state->inventory, "pods that the injector's webhook rejected", &events->err);
-		request_rejected(&batch, &rejections, rejected);
+		const cJSON *list =
+		    read_or_add_gap(events, "pods that the injector's webhook rejected", &state->inventory);
+
+		rejections_find(list, inventory_own_webhook(&state->inventory, state->namespace_name), state->taken_at,
+		                &rejections);
+		request_rejected(store, &rejections, rejected);
 	}
-	if (kube_batch_wait(&batch, err) < 0)
+	if (store_wait(store, err) < 0)
 		return -1;
 	for (size_t i = 0; i < count; i++)
 		inspect(&suspects[i], &state->inventory.inspected);
 	take_rejected(&rejections, rejected, state);
-	return read_logs(&batch, state, err);
+	return read_logs(store, state, err);
 }
 
 /* ---------------------------------------------------------------------------------------- pods by address */
 
 /*
- * Returns the path that lists the pods whose field has this value. namespace_name is NULL for all namespaces.
+ * Requests the pods whose field has this value. namespace_name is NULL for all namespaces.
  * resourceVersion=0 lets the API server respond from its cache.
  */
-static char *search_path(const char *namespace_name, const char *field, const char *value)
+static const struct store_entry *request_pods_with(struct store *store, const char *namespace_name, const char *field,
+                                                   const char *value)
 {
 	_cleanup_buf_ struct buf query = BUF_TEXT;
 
 	buf_addf(&query, "resourceVersion=0&fieldSelector=%s%%3D", field);
 	buf_add_url(&query, value);
-	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
+	return store_list(store, KUBE_PODS, namespace_name, buf_text(&query));
 }
 
-/*
- * Requests the pods that have the name of a failed member. A pod that replaced the failed member's pod can have the
- * same name, but has a different address.
- */
-static void request_namesakes(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
-                              const struct cluster_state *state)
+/* Lists the names of the failed members. A pod that replaced a member's pod can have its name, but another address. */
+static void list_failed_names(const struct cluster_state *state, const struct strv *addresses, struct strv *names)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
 
@@ -308,47 +302,58 @@ static void request_namesakes(struct kube_batch *batch, const char *namespace_na
 
 		if (member->status == MEMBER_FAILED && strv_contains(addresses, member->address) &&
 		    !strpbrk(member->name, ",=\\"))
-			kube_batch_get(batch, search_path(namespace_name, "metadata.name", member->name));
+			strv_add(names, member->name);
 	}
 }
 
-static int search(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
+/* Returns whether the pods could be listed. */
+static bool take_found(const struct store_entry *entry, struct client_pods *pods)
+{
+	const cJSON *items = json_get(store_peek(entry), "items");
+
+	JSON_FOR_EACH (pod, items)
+		client_pods_add(pods, pod);
+	if (!err_is_set(&pods->err))
+		err_copy(&pods->err, store_error(entry));
+	return items != NULL;
+}
+
+static int search(struct store *store, const char *namespace_name, const struct strv *addresses,
                   struct cluster_state *state, struct err *err)
 {
 	struct client_pods *pods = &state->inventory.inspected;
+	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	for (size_t i = 0; i < addresses->count; i++)
-		kube_batch_get(batch, search_path(namespace_name, "status.podIP", addresses->items[i]));
-	request_namesakes(batch, namespace_name, addresses, state);
-	if (kube_batch_wait(batch, err) < 0)
+	list_failed_names(state, addresses, &names);
+	ARRAY_FOR_EACH (address, addresses->items, addresses->count)
+		request_pods_with(store, namespace_name, "status.podIP", *address);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		request_pods_with(store, namespace_name, "metadata.name", *name);
+	if (store_wait(store, err) < 0)
 		return -1;
-	for (size_t i = 0; i < batch->count; i++) {
-		struct kube_call *call = batch->calls[i];
+	ARRAY_FOR_EACH (address, addresses->items, addresses->count) {
+		const bool is_listed =
+		    take_found(request_pods_with(store, namespace_name, "status.podIP", *address), pods);
 
-		JSON_FOR_EACH (pod, json_get(call->json, "items"))
-			client_pods_add(pods, pod);
-		if (!namespace_name && i < addresses->count && json_get(call->json, "items"))
-			strv_add(&pods->searched, addresses->items[i]);
-		if (!err_is_set(&pods->err))
-			err_move(&pods->err, &call->err);
+		if (is_listed && !namespace_name)
+			strv_add(&pods->searched, *address);
 	}
-	kube_batch_release(batch);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		take_found(request_pods_with(store, namespace_name, "metadata.name", *name), pods);
 	return 0;
 }
 
-int inventory_search(struct kube_client *client, const struct strv *addresses, struct cluster_state *state,
-                     int64_t deadline_ms, struct err *err)
+int inventory_search(struct store *store, const struct strv *addresses, struct cluster_state *state, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_strv_ struct strv wanted = STRV_INIT;
 	struct client_pods *pods = &state->inventory.inspected;
 
 	for (size_t i = 0; i < addresses->count && wanted.count < SEARCHES_MAX; i++)
 		if (parse_is_ip(addresses->items[i]) && !client_pods_at(pods, addresses->items[i]))
 			strv_add_once(&wanted, addresses->items[i]);
-	if (search(&batch, NULL, &wanted, state, err) < 0)
+	if (search(store, NULL, &wanted, state, err) < 0)
 		return -1;
-	if (pods->err.kind == ERR_FORBIDDEN && search(&batch, state->namespace_name, &wanted, state, err) < 0)
+	if (pods->err.kind == ERR_FORBIDDEN && search(store, state->namespace_name, &wanted, state, err) < 0)
 		return -1;
-	return read_logs(&batch, state, err);
+	return read_logs(store, state, err);
 }

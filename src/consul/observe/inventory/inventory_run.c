@@ -15,6 +15,8 @@
  */
 #define POLICIES_QUERY "limit=500"
 
+#define WEBHOOK_SUBJECT "the MutatingWebhookConfiguration of the connect injector"
+
 /*
  * Returns whether the servers may have a gRPC port, which the injector needs. `deploy --mesh` declares the port, and
  * the user's own settings can also open one.
@@ -57,31 +59,39 @@ static bool shows_client(const struct cluster_state *state, const cJSON *pods, c
 	return false;
 }
 
-static struct kube_call *list_controllers(struct inventory_run *run, enum kube_resource resource,
-                                          const char *namespace_name)
+static struct store_entry *list_controllers(struct inventory_run *run, enum kube_resource resource,
+                                            const char *namespace_name)
 {
-	return kube_batch_get(
-	    &run->batch, kube_list_path(resource, namespace_name, resource == KUBE_DEPLOYMENTS ? CHART_QUERY : NULL));
+	const char *query = resource == KUBE_DEPLOYMENTS ? CHART_QUERY : NULL;
+
+	return store_optional(store_list(run->store, resource, namespace_name, query));
 }
 
 /*
  * If listing DaemonSets or Deployments in all namespaces is forbidden, repeats the request for only the servers'
  * namespace, where the user often has the permission.
  */
-static void on_call_done(void *context, struct kube_call *call)
+static void narrow(struct inventory_run *run, enum kube_resource resource, struct store_entry **list)
+{
+	if (store_error(*list)->kind != ERR_FORBIDDEN)
+		return;
+	if (!run->narrowed)
+		run->narrowed = *list;
+	*list = list_controllers(run, resource, run->state->namespace_name);
+}
+
+static void narrow_daemon_sets(void *context)
 {
 	struct inventory_run *run = context;
 
-	if (call->err.kind != ERR_FORBIDDEN || strstr(call->path, "/namespaces/"))
-		return;
-	if (call == run->daemon_sets)
-		run->daemon_sets = list_controllers(run, KUBE_DAEMONSETS, run->state->namespace_name);
-	else if (call == run->deployments)
-		run->deployments = list_controllers(run, KUBE_DEPLOYMENTS, run->state->namespace_name);
-	else
-		return;
-	if (!err_is_set(&run->narrowed))
-		err_copy(&run->narrowed, &call->err);
+	narrow(run, KUBE_DAEMONSETS, &run->daemon_sets);
+}
+
+static void narrow_deployments(void *context)
+{
+	struct inventory_run *run = context;
+
+	narrow(run, KUBE_DEPLOYMENTS, &run->deployments);
 }
 
 /*
@@ -99,28 +109,41 @@ void inventory_run_request(struct inventory_run *run, const cJSON *pods, const c
 	if (run->daemon_sets ||
 	    (!run->has_signs && !run->is_thorough && manifest_is_ours(run->set) && !may_serve_grpc(run)))
 		return;
-	run->batch.done = on_call_done;
-	run->batch.context = run;
 	run->daemon_sets = list_controllers(run, KUBE_DAEMONSETS, NULL);
+	store_then(run->daemon_sets, narrow_daemon_sets, run);
 	run->deployments = list_controllers(run, KUBE_DEPLOYMENTS, NULL);
-	run->webhooks = kube_batch_get(&run->batch, kube_list_path(KUBE_MUTATING_WEBHOOKS, NULL, NULL));
+	store_then(run->deployments, narrow_deployments, run);
+	run->webhooks = store_optional(store_list(run->store, KUBE_MUTATING_WEBHOOKS, NULL, NULL));
 	if (run->wants_policies)
-		run->policies =
-		    kube_batch_get(&run->batch, kube_list_path(KUBE_NETWORK_POLICIES, NULL, POLICIES_QUERY));
+		run->policies = store_optional(store_list(run->store, KUBE_NETWORK_POLICIES, NULL, POLICIES_QUERY));
 	if (may_depend_on_injector(run))
-		run->home =
-		    kube_batch_get(&run->batch, kube_object_path(KUBE_NAMESPACES, NULL, run->state->namespace_name));
+		run->home = store_optional(store_get(run->store, KUBE_NAMESPACES, NULL, run->state->namespace_name));
 }
 
-static void collect_workloads(const struct inventory_run *run, const cJSON *pods)
+/*
+ * If nothing suggests that the cluster has clients, a denied list is a gap only if run->is_thorough is set. Otherwise,
+ * a user without that permission would see the same note in every health check.
+ */
+static const cJSON *read_controllers(const struct inventory_run *run, const struct store_entry *list,
+                                     const char *subject)
+{
+	struct gaps *gaps = &run->state->inventory.gaps;
+
+	if (run->has_signs || run->is_thorough)
+		return store_read(list, gaps, GAP_CLIENTS, subject, INVENTORY_DENIAL);
+	return store_read_visible(list, gaps, GAP_CLIENTS, subject);
+}
+
+static void collect_workloads(const struct inventory_run *run, const cJSON *pods, const cJSON *deployments,
+                              const cJSON *daemon_sets)
 {
 	struct cluster_state *state = run->state;
 	_cleanup_collector_ struct collector collector = { 0 };
 
 	collector_init(&collector, state);
 	collect_neighbors(pods, run->set, state);
-	collect_controllers(&collector, KUBE_DEPLOYMENT, run->deployments->json);
-	collect_controllers(&collector, KUBE_DAEMONSET, run->daemon_sets->json);
+	collect_controllers(&collector, KUBE_DEPLOYMENT, deployments);
+	collect_controllers(&collector, KUBE_DAEMONSET, daemon_sets);
 	collect_pods(&collector, pods);
 	collect_jobs(&collector, pods);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
@@ -140,23 +163,24 @@ static bool has_agents_in(const struct inventory *inventory, const char *namespa
  * Stores the NetworkPolicies of the agents' namespaces. An incomplete list is not used, because a subset of a
  * namespace's policies could deny traffic that the full set allows.
  */
-static void take_policies(struct kube_call *call, struct cluster_state *state)
+static void take_policies(const struct store_entry *entry, struct cluster_state *state)
 {
 	struct network_policies *policies = &state->diagnostics.policies;
+	const cJSON *list;
 	bool is_needed = false;
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		is_needed |= workload->component == COMPONENT_AGENT &&
 		             !str_equal(workload->namespace_name, state->namespace_name);
-	if (!is_needed || err_move(&policies->foreign_err, &call->err) < 0)
+	if (!is_needed || store_require(entry, &list, &policies->foreign_err) < 0)
 		return;
-	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
+	if (!str_is_empty(json_string_at(list, "metadata.continue"))) {
 		err_set(&policies->foreign_err, ERR_TOO_LARGE,
 		        "the Kubernetes cluster has too many NetworkPolicies to list at once");
 		return;
 	}
 	policies->foreign = cJSON_CreateArray();
-	JSON_FOR_EACH (policy, json_get(call->json, "items")) {
+	JSON_FOR_EACH (policy, json_get(list, "items")) {
 		const char *namespace_name = json_string_at(policy, "metadata.namespace");
 
 		if (!str_equal(namespace_name, state->namespace_name) &&
@@ -165,63 +189,41 @@ static void take_policies(struct kube_call *call, struct cluster_state *state)
 	}
 }
 
-/*
- * Records in the inventory which Kubernetes objects could not be listed. If nothing suggests that the cluster has
- * clients, failures to list DaemonSets and Deployments are recorded only if run->is_thorough is set. Otherwise, a user
- * without these permissions would see the same note in every health check.
- */
-static void note_gaps(const struct inventory_run *run)
+/* A denial matters only if the cluster may have an injector. */
+static void take_webhooks(const struct inventory_run *run, const cJSON *pods, const cJSON *deployments)
 {
 	struct inventory *inventory = &run->state->inventory;
+	struct webhook_input input = { .deployments = deployments, .set = run->set };
 
-	if (run->has_signs || run->is_thorough) {
-		inventory_add_gap(inventory, "the DaemonSets of client agents", &run->daemon_sets->err);
-		inventory_add_gap(inventory, "the Deployments of HashiCorp's chart", &run->deployments->err);
-	} else {
-		gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the DaemonSets of client agents",
-		                 &run->daemon_sets->err);
-		gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the Deployments of HashiCorp's chart",
-		                 &run->deployments->err);
-	}
-	gaps_add_failure(&inventory->gaps, GAP_CLIENTS, "the MutatingWebhookConfiguration of the connect injector",
-	                 &run->webhooks->err);
-	if (run->is_thorough)
-		inventory_add_gap(inventory, "agents and controllers in other namespaces", &run->narrowed);
+	input.configurations = store_read_visible(run->webhooks, &inventory->gaps, GAP_CLIENTS, WEBHOOK_SUBJECT);
+	input.namespace_object = store_peek(run->home);
+	if (str_is_empty(json_string_at(run->services, "metadata.continue")))
+		input.services = run->services;
+	if (!run->state->mounts_unknown)
+		input.pods = pods;
+	collect_webhooks(run->state, &input);
+	if (run->is_thorough && run->narrowed)
+		inventory_add_gap(inventory, "agents and controllers in other namespaces", store_error(run->narrowed));
 	if (run->home || inventory_first(inventory, COMPONENT_INJECTOR))
-		inventory_add_gap(inventory, "the MutatingWebhookConfiguration of the connect injector",
-		                  &run->webhooks->err);
+		inventory_add_gap(inventory, WEBHOOK_SUBJECT, store_error(run->webhooks));
 	if (run->home)
 		inventory_add_gap(inventory, "whether the injector's webhook selects the servers' Namespace",
-		                  &run->home->err);
+		                  store_error(run->home));
 }
 
-int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t until_ms, struct err *err)
+void inventory_run_take(struct inventory_run *run, const cJSON *pods)
 {
-	if (run->state)
-		run->state->inventory.is_read = true;
+	const cJSON *daemon_sets, *deployments;
+
+	if (!run->state)
+		return;
+	run->state->inventory.is_read = true;
 	if (!run->daemon_sets)
-		return 0;
-	if (kube_batch_wait_until(&run->batch, until_ms, err) < 0)
-		return -1;
-	collect_workloads(run, pods);
-	collect_webhooks(
-	    run->state,
-	    &(struct webhook_input){
-	        .configurations = run->webhooks->json,
-	        .deployments = run->deployments->json,
-	        .services = str_is_empty(json_string_at(run->services, "metadata.continue")) ? run->services : NULL,
-	        .pods = run->state->mounts_unknown ? NULL : pods,
-	        .namespace_object = run->home ? run->home->json : NULL,
-	        .set = run->set,
-	    });
+		return;
+	daemon_sets = read_controllers(run, run->daemon_sets, "the DaemonSets of client agents");
+	deployments = read_controllers(run, run->deployments, "the Deployments of HashiCorp's chart");
+	collect_workloads(run, pods, deployments, daemon_sets);
+	take_webhooks(run, pods, deployments);
 	if (run->policies)
 		take_policies(run->policies, run->state);
-	note_gaps(run);
-	return 0;
-}
-
-void inventory_run_release(struct inventory_run *run)
-{
-	kube_batch_release(&run->batch);
-	err_release(&run->narrowed);
 }

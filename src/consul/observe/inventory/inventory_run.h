@@ -7,11 +7,11 @@
 #define CONSUL_OBSERVE_INVENTORY_RUN_H
 
 #include "consul/model/cluster_state.h"
-#include "kube/rest/batch.h"
+#include "consul/observe/store.h"
 
-/* The caller sets the members from `batch` to `is_thorough`, and must not move the struct afterward. */
+/* The caller sets the members from `store` to `is_thorough`, and must not move the struct afterward. */
 struct inventory_run {
-	struct kube_batch batch;
+	struct store *store;
 	struct cluster_state *state;
 	const cJSON *set; /* The servers' workload. */
 	bool wants_policies; /* Whether to also read the NetworkPolicies of agents in other namespaces. */
@@ -21,11 +21,11 @@ struct inventory_run {
 	 */
 	bool is_thorough;
 
-	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until requested. */
-	struct kube_call *policies;
+	struct store_entry *daemon_sets, *deployments, *webhooks, *home; /* NULL until requested. */
+	struct store_entry *policies;
 	const cJSON *services; /* The Services of the servers' namespace (borrowed), or NULL. */
 	bool has_signs;
-	struct err narrowed; /* Why only the servers' namespace was searched. */
+	const struct store_entry *narrowed; /* The denied request, if only the servers' namespace was searched. */
 };
 
 /*
@@ -37,10 +37,7 @@ struct inventory_run {
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services);
 
-/* Waits for the requests until until_ms, and fills the inventory. Fails only when interrupted. */
-int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t until_ms, struct err *err)
-	__attribute__((warn_unused_result));
-
-void inventory_run_release(struct inventory_run *run);
+/* Fills the inventory. Call it after the requests, which are optional (store_optional), have ended. */
+void inventory_run_take(struct inventory_run *run, const cJSON *pods);
 
 #endif

@@ -8,17 +8,18 @@
 #include "kube/rest/resource.h"
 #include "util/json.h"
 
-void inventory_take_machines(struct cluster_state *state, const struct kube_call *list)
+void inventory_take_machines(struct cluster_state *state, const struct store_entry *list)
 {
 	struct machines *machines = &state->inventory.machines;
 	_cleanup_free_ char *name = xasprintf("%s" MACHINES_SUFFIX, state->set.name);
+	const cJSON *config_maps;
 
 	if (!statefulset_is_ours(&state->set) && !state->owner.is_chart)
 		return;
 	machines->is_read = true;
-	if (err_is_set(&list->err) && list->err.kind != ERR_NOT_FOUND)
-		err_copy(&machines->err, &list->err);
-	machines_decode(kube_find_named(json_get(list->json, "items"), name), machines);
+	if (store_is_absent(list) || store_require(list, &config_maps, &machines->err) < 0)
+		return;
+	machines_decode(kube_find_named(json_get(config_maps, "items"), name), machines);
 }
 
 int inventory_read_machines(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms,

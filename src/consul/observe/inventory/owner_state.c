@@ -2,8 +2,8 @@
 
 #include "consul/agent/http.h"
 #include "consul/model/owners/producers.h"
+#include "consul/observe/events.h"
 #include "consul/observe/inventory/helm_release.h"
-#include "util/format.h"
 #include "util/json.h"
 
 /* The custom resources from which operators create Secrets. A list is not found if its operator is not installed. */
@@ -21,8 +21,8 @@ static const struct {
 
 /* ------------------------------------------------------------------------------------------ revisions */
 
-/* Returns the path that lists the revisions in the release's namespace (0) or in Flux's (1), or NULL. */
-static char *revisions_path(const struct owner *owner, size_t place)
+/* Requests the revisions in the release's namespace (0) or in Flux's (1). Returns NULL if there is no such place. */
+static const struct store_entry *request_revisions(struct store *store, const struct owner *owner, size_t place)
 {
 	const char *namespace_name = place == 0 ? owner->release_namespace : owner->flux_namespace;
 	_cleanup_free_ char *selector = NULL;
@@ -30,90 +30,77 @@ static char *revisions_path(const struct owner *owner, size_t place)
 	if (!owner->release || !namespace_name || (place > 0 && str_equal(namespace_name, owner->release_namespace)))
 		return NULL;
 	selector = xasprintf("owner=helm,name=%s", owner->release);
-	return kube_selector_path(KUBE_SECRETS, namespace_name, selector);
+	return store_select_metadata(store, KUBE_SECRETS, namespace_name, selector);
 }
 
-void owner_state_request_revisions(struct kube_batch *batch, const struct cluster_state *state)
+void owner_state_request_revisions(struct store *store, const struct cluster_state *state)
 {
-	for (size_t place = 0; place < 2; place++) {
-		char *path = revisions_path(&state->owner, place);
-
-		if (path)
-			kube_batch_add(batch, path, (struct kube_call){ .wants_metadata = true });
-	}
+	for (size_t place = 0; place < 2; place++)
+		request_revisions(store, &state->owner, place);
 }
 
-void owner_state_take_revisions(const struct kube_batch *batch, struct cluster_state *state)
+void owner_state_take_revisions(struct store *store, struct cluster_state *state)
 {
 	for (size_t place = 0; place < 2; place++) {
-		_cleanup_free_ char *path = revisions_path(&state->owner, place);
-		const struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
+		const struct store_entry *entry = request_revisions(store, &state->owner, place);
+		const cJSON *revisions;
 
-		if (!call)
+		if (!entry)
 			continue;
-		release_take_revisions(&state->release, call->json);
-		gaps_add_failure(&state->gaps, GAP_CAUSES, "the status of the Helm release", &call->err);
+		revisions = store_read_visible(entry, &state->gaps, GAP_CAUSES, "the status of the Helm release");
+		release_take_revisions(&state->release, revisions);
 	}
 }
 
 /* ------------------------------------------------------------------------------------------ producers */
 
-static void take_content(const struct kube_call *call, struct cluster_state *state)
+static void take_content(const struct store_entry *entry, struct cluster_state *state)
 {
 	_cleanup_json_secret_ cJSON *content = NULL;
 	_cleanup_err_ struct err unusable = ERR_INIT;
+	const cJSON *secret;
 
-	if (call->json && helm_release_unpack(call->json, &content, &unusable) == 0)
+	if (store_require(entry, &secret, &unusable) == 0 && helm_release_unpack(secret, &content, &unusable) == 0)
 		release_take_content(&state->release, content, state->set.name);
-	gaps_add(&state->gaps, GAP_CAUSES, "the newest Helm revision", call->json ? &unusable : &call->err, NULL);
+	gaps_add(&state->gaps, GAP_CAUSES, "the newest Helm revision", &unusable, NULL);
 }
 
-static struct kube_call *request_resources(struct kube_batch *batch, const char *namespace_name, size_t index)
-{
-	_cleanup_free_ char *before = xasprintf("/apis/%s/namespaces/", operators[index].api);
-	_cleanup_free_ char *after = xasprintf("/%s", operators[index].plural);
-
-	return kube_batch_get(batch, format_url(before, namespace_name, after));
-}
-
-static void take_resources(struct kube_call *call, const char *kind, struct producers *producers)
+static void take_resources(const struct store_entry *entry, const char *kind, struct producers *producers)
 {
 	if (!producers->resources)
 		producers->resources = cJSON_CreateArray();
-	JSON_FOR_EACH (item, json_get(call->json, "items")) {
+	JSON_FOR_EACH (item, json_get(store_peek(entry), "items")) {
 		cJSON *copy = cJSON_Duplicate(item, true);
 
 		if (cJSON_IsObject(copy))
 			json_set(copy, "kind", json_string(kind));
 		cJSON_AddItemToArray(producers->resources, copy);
 	}
-	if (call->err.kind != ERR_NOT_FOUND && !err_is_set(&producers->resources_err))
-		err_move(&producers->resources_err, &call->err);
+	if (!store_is_absent(entry) && !err_is_set(&producers->resources_err))
+		err_copy(&producers->resources_err, store_error(entry));
 }
 
-int owner_state_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+int owner_state_read(struct store *store, struct cluster_state *state, struct err *err)
 {
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	const struct release_state *release = &state->release;
 	const size_t count = producers_are_wanted(state) ? ARRAY_SIZE(operators) : 0;
-	struct kube_call *jobs, *refusals, *content = NULL, *resources[ARRAY_SIZE(operators)];
+	const struct store_entry *jobs, *refusals, *content = NULL, *resources[ARRAY_SIZE(operators)];
+	const cJSON *job_list;
 
 	producers_release(&state->producers);
-	jobs = kube_batch_get(&batch, kube_list_path(KUBE_JOBS, state->namespace_name, NULL));
-	refusals = kube_batch_get(&batch, kube_list_path(KUBE_EVENTS, state->namespace_name,
-	                                                 "fieldSelector=reason%3DFailedCreate&limit=500"));
+	jobs = store_list(store, KUBE_JOBS, state->namespace_name, NULL);
+	refusals = events_request(store, state->namespace_name, EVENTS_FAILED_CREATES);
 	if (release->secret && release->secret_namespace && !release->is_read)
-		content =
-		    kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, release->secret_namespace, release->secret));
+		content = store_get(store, KUBE_SECRETS, release->secret_namespace, release->secret);
 	for (size_t i = 0; i < count; i++)
-		resources[i] = request_resources(&batch, state->namespace_name, i);
-	if (kube_batch_wait(&batch, err) < 0)
+		resources[i] = store_list_custom(store, operators[i].api, operators[i].plural, state->namespace_name);
+	if (store_wait(store, err) < 0)
 		return -1;
 	if (content)
 		take_content(content, state);
-	state->producers.jobs = TAKE(jobs->json);
-	err_move(&state->producers.jobs_err, &jobs->err);
-	state->producers.refusals = TAKE(refusals->json);
+	if (store_require(jobs, &job_list, &state->producers.jobs_err) == 0)
+		state->producers.jobs = cJSON_Duplicate(job_list, true);
+	state->producers.refusals = cJSON_Duplicate(store_peek(refusals), true);
 	for (size_t i = 0; i < count; i++)
 		take_resources(resources[i], operators[i].kind, &state->producers);
 	return 0;

@@ -16,7 +16,8 @@ struct reader {
 	const struct start_question *question;
 	const char *namespace_name;
 	struct start_facts *facts;
-	cJSON *next_set; /* A StatefulSet with only the question's template, or NULL without START_TLS. */
+	cJSON *next_set;         /* A StatefulSet with only the question's template, or NULL without START_TLS. */
+	struct store *tls_files; /* NULL without START_TLS. */
 	struct pending {
 		const struct kube_call *call;
 		struct start_fact *fact;
@@ -29,6 +30,7 @@ struct reader {
 static void reader_release(struct reader *reader)
 {
 	cJSON_Delete(reader->next_set);
+	store_free(reader->tls_files);
 	free(reader->pending);
 }
 
@@ -143,15 +145,19 @@ static void request_tls_files(struct reader *reader)
 	cJSON *template = cJSON_Duplicate(reader->question->template, true);
 
 	reader->next_set = json_object("spec", json_object("template", template, NULL), NULL);
-	certificates_request(reader->batch, reader->question->state, reader->next_set);
+	reader->tls_files = store_new(reader->batch->client, reader->batch->deadline_ms);
+	certificates_request(reader->tls_files, reader->question->state, reader->next_set);
 }
 
-static void take_tls_files(struct reader *reader)
+static int take_tls_files(struct reader *reader, struct err *err)
 {
 	_cleanup_err_ struct err unusable = ERR_INIT;
 
-	if (certificates_check(reader->batch, reader->question->state, reader->next_set, &unusable) < 0)
+	if (store_wait(reader->tls_files, err) < 0)
+		return -1;
+	if (certificates_check(reader->tls_files, reader->question->state, reader->next_set, &unusable) < 0)
 		err_copy(&reader->facts->tls_problem, &unusable);
+	return 0;
 }
 
 /* An object's contents are read only if the pod needs particular keys. */
@@ -313,8 +319,8 @@ int start_facts_read(struct kube_dry_run *run, const struct start_question *ques
 		return -1;
 	if (await_responses(&reader, err) < 0)
 		return -1;
-	if (question->topics & START_TLS)
-		take_tls_files(&reader);
+	if ((question->topics & START_TLS) && take_tls_files(&reader, err) < 0)
+		return -1;
 	return read_version(&reader, err);
 }
 

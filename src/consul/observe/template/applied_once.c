@@ -44,20 +44,17 @@ static int ask(const struct consul_cluster *cluster, const struct server *leader
 int applied_once_read(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
-	_cleanup_batch_ struct kube_batch batch =
-	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT));
+	_cleanup_store_ struct store *store = store_new(cluster->client, cluster_deadline(cluster, REQUEST_VERDICT));
+	_cleanup_gaps_ struct gaps unread = { 0 };
 	_cleanup_setting_list_ struct setting_list list = { 0 };
 	_cleanup_(once_questions_release) struct once_questions questions = { 0 };
 
 	if (!leader || !leader->container)
 		return 0;
-	if (settings_read_of_pod(&batch, &leader->pod, leader->container, &list, err) < 0)
+	if (settings_read_of_pod(store, &leader->pod, leader->container, &unread, &list, err) < 0)
 		return -1;
-	/* An object that does not exist has no settings. */
-	for (size_t i = 0; i < batch.count; i++)
-		if (batch.calls[i]->err.kind != ERR_NOT_FOUND)
-			gaps_add(&state->gaps, GAP_CAUSES, "the configured values of one-time settings",
-			         &batch.calls[i]->err, NULL);
+	ARRAY_FOR_EACH (gap, unread.items, unread.count)
+		gaps_add(&state->gaps, GAP_CAUSES, "the configured values of one-time settings", &gap->err, NULL);
 	questions = applied_once_questions(state, leader, &list);
 	return questions.count > 0 ? ask(cluster, leader, &questions, state, err) : 0;
 }

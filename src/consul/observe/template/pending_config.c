@@ -38,7 +38,7 @@ static bool find_changed(const struct strv *sources, struct cluster_state *state
  * grants all of them except "acl". A resource that is only readable has a rule, so it is ignored. If the other
  * resources disagree, the reported policy remains unchanged.
  */
-static void test_default_policy(const struct kube_batch *batch, struct server *server)
+static void test_default_policy(const struct store *store, struct server *server)
 {
 	struct acl_right rights[] = { { "acl", "", "write", false },     { "keyring", "", "read", false },
 		                      { "keyring", "", "write", false }, { "event", "", "read", false },
@@ -47,8 +47,8 @@ static void test_default_policy(const struct kube_batch *batch, struct server *s
 	_cleanup_err_ struct err unknown = ERR_INIT;
 	bool allows = false, denies = false;
 
-	if (acl_rights_ask(batch->client, server, NULL, "anonymous", rights, ARRAY_SIZE(rights), batch->deadline_ms,
-	                   &unknown) < 0 ||
+	if (acl_rights_ask(store_client(store), server, NULL, "anonymous", rights, ARRAY_SIZE(rights),
+	                   store_deadline(store), &unknown) < 0 ||
 	    rights[0].is_granted)
 		return;
 	for (size_t i = 1; i < ARRAY_SIZE(rights); i += 2) {
@@ -60,7 +60,7 @@ static void test_default_policy(const struct kube_batch *batch, struct server *s
 }
 
 /* Tests the dangerous settings for which /v1/agent/self has only the value that a reload may have replaced. */
-static void test_behavior(const struct kube_batch *batch, const cJSON *settings, struct server *server)
+static void test_behavior(const struct store *store, const cJSON *settings, struct server *server)
 {
 	const struct self *self = &server->view.self;
 	const char *source = json_string_at(settings, "data_dir.object");
@@ -70,11 +70,11 @@ static void test_behavior(const struct kube_batch *batch, const cJSON *settings,
 	_cleanup_err_ struct err unknown = ERR_INIT;
 
 	if (pending->objects.count > 0 && self->acls_enabled == 1 && self->leader_address)
-		test_default_policy(batch, server);
+		test_default_policy(store, server);
 	/* A relative path depends on Consul's working directory, which a script may have changed. */
 	if (self->data_dir && *self->data_dir == '/' && !server->agent.in_memory && source &&
 	    strv_contains(&pending->objects, source) &&
-	    pod_run(batch->client, &command, batch->deadline_ms, &unknown) == 0)
+	    pod_run(store_client(store), &command, store_deadline(store), &unknown) == 0)
 		pending->lacks_raft_files = str_equal(buf_text(&command.output), "absent\n");
 }
 
@@ -103,8 +103,8 @@ static void list_sources(const struct agent_volumes *where, struct strv *sources
 		strv_addf(sources, "secret/%s", *name);
 }
 
-int pending_config_read(struct kube_batch *batch, const cJSON *set, const cJSON *config_maps,
-                        struct cluster_state *state, struct err *err)
+int pending_config_read(struct store *store, const cJSON *set, const cJSON *config_maps, struct cluster_state *state,
+                        struct err *err)
 {
 	struct agent_volumes where = { .container = state->agent.container,
 		                       .volumes = state->set.volumes,
@@ -119,12 +119,12 @@ int pending_config_read(struct kube_batch *batch, const cJSON *set, const cJSON 
 	where.config_maps = config_maps;
 	if (!find_changed(&sources, state))
 		list = agent_settings_list(&where);
-	else if (settings_read(batch, state->namespace_name, where, &list, err) < 0)
+	else if (settings_read(store, state->namespace_name, where, NULL, &list, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (sources.count == 0 || !is_comparable(state, server))
 			continue;
-		test_behavior(batch, list.settings, server);
+		test_behavior(store, list.settings, server);
 		compare(&list, &sources, server);
 	}
 	return 0;

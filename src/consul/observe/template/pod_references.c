@@ -1,61 +1,51 @@
 #include "consul/observe/template/pod_references.h"
 
 #include "changes.h"
+#include "kube/objects/template.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-static char *object_of(const struct kube_need *need)
+static const struct store_entry *request(struct store *store, const char *namespace_name, const struct kube_need *need)
 {
-	return xasprintf("%s/%s", need->kind, need->name);
+	return store_get_metadata(store, kube_need_resource(need), namespace_name, need->name);
 }
 
-/* Returns the API call that reads the object, and starts the call if it has not been started yet. */
-static const struct kube_call *call_of(struct pod_references *reading, const char *namespace_name,
-                                       const struct kube_need *need)
+void pod_references_request(struct store *store, const char *namespace_name, const cJSON *template)
 {
-	_cleanup_free_ char *path = kube_object_path(kube_need_resource(need), namespace_name, need->name);
-	const struct kube_call request = { .wants_own_metadata = true };
-	const struct kube_call *call = reading->beside ? kube_batch_find(reading->beside, path) : NULL;
+	_cleanup_(kube_needs_release) struct kube_needs needs = { 0 };
 
-	if (!call)
-		call = kube_batch_find(&reading->batch, path);
-	return call ? call : kube_batch_add(&reading->batch, TAKE(path), request);
+	kube_needs_of(json_get(template, "spec"), &needs);
+	ARRAY_FOR_EACH (need, needs.items, needs.count)
+		request(store, namespace_name, need);
 }
 
-void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
-                          int64_t deadline_ms)
+void pod_references_take(struct store *store, const cJSON *template, struct cluster_state *state)
 {
-	kube_needs_of(json_get(template, "spec"), &reading->needs);
-	reading->batch = KUBE_BATCH(reading->client, deadline_ms);
-	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count)
-		call_of(reading, namespace_name, need);
-}
+	_cleanup_(kube_needs_release) struct kube_needs needs = { 0 };
 
-int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
-{
-	if (kube_batch_wait(&reading->batch, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count) {
-		const struct kube_call *call = call_of(reading, state->namespace_name, need);
+	kube_needs_of(json_get(template, "spec"), &needs);
+	ARRAY_FOR_EACH (need, needs.items, needs.count) {
+		const struct store_entry *entry = request(store, state->namespace_name, need);
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
+		const cJSON *object = store_read(entry, &state->blockers.gaps, GAP_POD_START, right, NULL);
 
-		if (reading->missing && call->err.kind == ERR_NOT_FOUND)
-			strv_take(reading->missing, object_of(need));
-		if (reading->missing)
-			continue;
-		if (call->err.kind == ERR_NOT_FOUND)
+		if (store_is_absent(entry))
 			start_blockers_add_missing(&state->blockers, need);
-		else if (err_is_set(&call->err))
-			gaps_add(&state->blockers.gaps, GAP_POD_START, right, &call->err, NULL);
-		else if (kube_need_resource(need) != KUBE_SERVICE_ACCOUNTS)
-			changes_take_object(need->kind, call->json, &state->diagnostics.investigation);
+		else if (object && kube_need_resource(need) != KUBE_SERVICE_ACCOUNTS)
+			changes_take_object(need->kind, object, &state->diagnostics.investigation);
 	}
-	return 0;
 }
 
-void pod_references_release(struct pod_references *reading)
+void pod_references_take_for_jobs(struct store *store, const cJSON *template, struct cluster_state *state)
 {
-	kube_batch_release(&reading->batch);
-	kube_needs_release(&reading->needs);
-	*reading = (struct pod_references){ 0 };
+	_cleanup_(kube_needs_release) struct kube_needs needs = { 0 };
+
+	kube_needs_of(json_get(template, "spec"), &needs);
+	ARRAY_FOR_EACH (need, needs.items, needs.count) {
+		const struct store_entry *entry = request(store, state->namespace_name, need);
+
+		store_read_visible(entry, &state->gaps, GAP_SCHEDULE_JOBS, "the objects that the snapshot jobs need");
+		if (store_is_absent(entry))
+			strv_addf(&state->schedule.missing, "%s/%s", need->kind, need->name);
+	}
 }

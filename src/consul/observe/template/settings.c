@@ -3,22 +3,34 @@
 #include "consul/model/settings/origin.h"
 #include "util/json.h"
 
-int settings_read(struct kube_batch *batch, const char *namespace_name, struct agent_volumes where,
+static void copy_objects(struct store *store, enum kube_resource resource, const char *namespace_name,
+                         const struct strv *names, struct gaps *gaps, cJSON *objects)
+{
+	ARRAY_FOR_EACH (name, names->items, names->count) {
+		const struct store_entry *entry = store_get(store, resource, namespace_name, *name);
+		_cleanup_free_ char *subject = xasprintf("%s %s", kube_resource_type(resource)->kind, *name);
+		const cJSON *object =
+		    gaps ? store_read(entry, gaps, GAP_CONFIGURATION, subject, NULL) : store_peek(entry);
+
+		cJSON_AddItemToArray(objects, cJSON_Duplicate(object, true));
+	}
+}
+
+int settings_read(struct store *store, const char *namespace_name, struct agent_volumes where, struct gaps *gaps,
                   struct setting_list *ret_list, struct err *err)
 {
 	_cleanup_setting_list_ struct setting_list known = agent_settings_list(&where);
 	_cleanup_json_ cJSON *maps = where.config_maps ? cJSON_Duplicate(where.config_maps, true) : cJSON_CreateArray();
 	_cleanup_json_secret_ cJSON *secrets = cJSON_CreateArray();
-	const size_t first = batch->count;
 
 	ARRAY_FOR_EACH (name, known.unread_maps.items, known.unread_maps.count)
-		kube_batch_get(batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, *name));
+		store_get(store, KUBE_CONFIGMAPS, namespace_name, *name);
 	ARRAY_FOR_EACH (name, known.unread_secrets.items, known.unread_secrets.count)
-		kube_batch_get(batch, kube_object_path(KUBE_SECRETS, namespace_name, *name));
-	if (kube_batch_wait(batch, err) < 0)
+		store_get(store, KUBE_SECRETS, namespace_name, *name);
+	if (store_wait(store, err) < 0)
 		return -1;
-	for (size_t i = first; i < batch->count; i++)
-		cJSON_AddItemToArray(i - first < known.unread_maps.count ? maps : secrets, TAKE(batch->calls[i]->json));
+	copy_objects(store, KUBE_CONFIGMAPS, namespace_name, &known.unread_maps, gaps, maps);
+	copy_objects(store, KUBE_SECRETS, namespace_name, &known.unread_secrets, gaps, secrets);
 	where.config_maps = maps;
 	where.secrets = secrets;
 	*ret_list = agent_settings_list(&where);
@@ -49,8 +61,8 @@ static struct kube_mount *mounts_with_copy(const struct kube_container *containe
 	return mounts;
 }
 
-int settings_read_of_pod(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
-                         struct setting_list *ret_list, struct err *err)
+int settings_read_of_pod(struct store *store, const struct kube_pod *pod, const struct kube_container *container,
+                         struct gaps *gaps, struct setting_list *ret_list, struct err *err)
 {
 	struct kube_container traced = *container;
 	_cleanup_free_ struct kube_mount *mounts = mounts_with_copy(container, &traced.mount_count);
@@ -59,10 +71,10 @@ int settings_read_of_pod(struct kube_batch *batch, const struct kube_pod *pod, c
 		                             .volume_count = pod->volume_count };
 
 	traced.mounts = mounts;
-	return settings_read(batch, pod->namespace_name, where, ret_list, err);
+	return settings_read(store, pod->namespace_name, where, gaps, ret_list, err);
 }
 
-int settings_trace(struct kube_batch *batch, const struct kube_pod *pod, const struct kube_container *container,
+int settings_trace(struct store *store, const struct kube_pod *pod, const struct kube_container *container,
                    const char *error, struct container_quote *quote, struct err *err)
 {
 	struct kube_container traced = { 0 };
@@ -78,7 +90,7 @@ int settings_trace(struct kube_batch *batch, const struct kube_pod *pod, const s
 	traced = *container;
 	mounts = mounts_with_copy(container, &traced.mount_count);
 	traced.mounts = mounts;
-	if (settings_read(batch, pod->namespace_name, where, &list, err) < 0)
+	if (settings_read(store, pod->namespace_name, where, NULL, &list, err) < 0)
 		return -1;
 	origin_trace(&where, list.settings, error, quote);
 	return 0;

@@ -124,15 +124,11 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
 
 /* ------------------------------------------------------------------------------------------- reading */
 
-/* Returns the call that reads the object, and adds that call to the batch if it is not there yet. */
-static struct kube_call *object_of(struct kube_batch *batch, const struct cluster_state *state,
-                                   const struct tls_source *source)
+static const struct store_entry *object_of(struct store *store, const struct cluster_state *state,
+                                           const struct tls_source *source)
 {
-	_cleanup_free_ char *path =
-	    kube_object_path(source->is_secret ? KUBE_SECRETS : KUBE_CONFIGMAPS, state->namespace_name, source->name);
-	struct kube_call *call = kube_batch_find(batch, path);
-
-	return call ? call : kube_batch_get(batch, TAKE(path));
+	return store_get(store, source->is_secret ? KUBE_SECRETS : KUBE_CONFIGMAPS, state->namespace_name,
+	                 source->name);
 }
 
 /*
@@ -147,14 +143,13 @@ static size_t sources_of(const struct cluster_state *state, const cJSON *set, co
 	return path ? tls_files_sources(state->agent.container, volumes, path, ret_sources) : 0;
 }
 
-static void request_file(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
-                         const char *path)
+static void request_file(struct store *store, const struct cluster_state *state, const cJSON *set, const char *path)
 {
 	struct tls_source sources[TLS_SOURCES_MAX];
 	size_t count = sources_of(state, set, path, sources);
 
 	for (size_t i = 0; i < count; i++)
-		object_of(batch, state, &sources[i]);
+		object_of(store, state, &sources[i]);
 }
 
 /*
@@ -206,36 +201,36 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 }
 
 /*
- * Returns the call that reads the ConfigMap in which the CA is published for clients. Returns NULL unless `deploy`
+ * Returns the request for the ConfigMap in which the CA is published for clients. Returns NULL unless `deploy`
  * created the servers with TLS.
  */
-static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
+static const struct store_entry *published_of(struct store *store, const struct cluster_state *state)
 {
 	const char *secret = encryption_tls_secret(&state->set);
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
 
-	return secret ? object_of(batch, state, &(struct tls_source){ .name = name }) : NULL;
+	return secret ? object_of(store, state, &(struct tls_source){ .name = name }) : NULL;
 }
 
-static const struct kube_call *secret_of(struct kube_batch *batch, const struct cluster_state *state)
+static const struct store_entry *secret_of(struct store *store, const struct cluster_state *state)
 {
 	const struct tls_source source = { .is_secret = true, .name = encryption_tls_secret(&state->set) };
 
-	return source.name ? object_of(batch, state, &source) : NULL;
+	return source.name ? object_of(store, state, &source) : NULL;
 }
 
-void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set)
+void certificates_request(struct store *store, const struct cluster_state *state, const cJSON *set)
 {
 	struct tls_pair pairs[TLS_PORTS];
 	size_t count = pairs_of(state, pairs);
 
 	for (size_t i = 0; i < count; i++) {
-		request_file(batch, state, set, pairs[i].leaf);
-		request_file(batch, state, set, pairs[i].authorities);
+		request_file(store, state, set, pairs[i].leaf);
+		request_file(store, state, set, pairs[i].authorities);
 	}
-	request_file(batch, state, set, rpc_path(state, RPC_KEY));
-	secret_of(batch, state);
-	published_of(batch, state);
+	request_file(store, state, set, rpc_path(state, RPC_KEY));
+	secret_of(store, state);
+	published_of(store, state);
 }
 
 /* Holds the result of an attempt to read a file. */
@@ -254,23 +249,25 @@ static void file_release(struct file *file)
 	free(file->object);
 }
 
-static int read_key(const struct kube_call *call, const struct tls_source *source, struct file *ret_file,
+static int read_key(const struct store_entry *entry, const struct tls_source *source, struct file *ret_file,
                     struct err *err)
 {
-	const char *value = cJSON_GetStringValue(json_get(json_get(call->json, "data"), source->key));
+	const cJSON *object = store_peek(entry);
+	const struct err *failure = store_error(entry);
+	const char *value = cJSON_GetStringValue(json_get(json_get(object, "data"), source->key));
 	const char *kind = source->is_secret ? "secret" : "configmap";
 
-	if (call->err.kind == ERR_FORBIDDEN)
+	if (failure->kind == ERR_FORBIDDEN)
 		return err_set(err, ERR_FORBIDDEN, "you are not allowed to get %s/%s", kind, source->name);
-	if (err_is_set(&call->err))
-		return err_set(err, call->err.kind, "%s/%s: %s", kind, source->name, call->err.message);
+	if (err_is_set(failure))
+		return err_set(err, failure->kind, "%s/%s: %s", kind, source->name, failure->message);
 	if (!value)
 		return err_set(err, ERR_NOT_FOUND, "%s/%s has no key %s", kind, source->name, source->key);
 	if (!source->is_secret)
 		buf_adds(&ret_file->text, value);
-	else if (secret_bytes(call->json, source->key, &ret_file->text, err) < 0)
+	else if (secret_bytes(object, source->key, &ret_file->text, err) < 0)
 		return err_wrap(err, "%s/%s", kind, source->name);
-	ret_file->source = call->json;
+	ret_file->source = object;
 	ret_file->origin = *source;
 	ret_file->object = xasprintf("%s/%s", kind, source->name);
 	ret_file->place = xasprintf("%s of %s", source->key, ret_file->object);
@@ -281,7 +278,7 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
  * Reads the file at path from its Secret or ConfigMap. If that fails, the reason is stored in
  * state->diagnostics.certs.err.
  */
-static void read_file(struct kube_batch *batch, struct cluster_state *state, const cJSON *set, const char *path,
+static void read_file(struct store *store, struct cluster_state *state, const cJSON *set, const char *path,
                       struct file *ret_file)
 {
 	struct tls_source sources[TLS_SOURCES_MAX];
@@ -293,7 +290,7 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
 	for (size_t i = 0; i < count && !ret_file->place; i++) {
 		err_release(&failure);
 		buf_clear(&ret_file->text);
-		(void)read_key(object_of(batch, state, &sources[i]), &sources[i], ret_file, &failure);
+		(void)read_key(object_of(store, state, &sources[i]), &sources[i], ret_file, &failure);
 	}
 	if (!err_is_set(&state->diagnostics.certs.err))
 		err_move(&state->diagnostics.certs.err, &failure);
@@ -303,19 +300,19 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
  * Reads one of the TLS files that the servers use for RPC: the certificate, the key or the CAs. Fails only if the file
  * is known to be missing: all objects that could contain it were read, and none of them contains it.
  */
-static int read_for_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
-                          enum rpc_file which, struct file *ret_file, struct err *err)
+static int read_for_check(struct store *store, const struct cluster_state *state, const cJSON *set, enum rpc_file which,
+                          struct file *ret_file, struct err *err)
 {
 	struct tls_source sources[TLS_SOURCES_MAX];
 	const size_t count = sources_of(state, set, rpc_path(state, which), sources);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	for (size_t i = 0; i < count; i++) {
-		const struct kube_call *call = object_of(batch, state, &sources[i]);
+		const struct store_entry *entry = object_of(store, state, &sources[i]);
+		const cJSON *object = store_peek(entry);
 
 		err_release(&failure);
-		if (!call->json || err_is_set(&call->err) || json_get(call->json, "binaryData") ||
-		    read_key(call, &sources[i], ret_file, &failure) == 0)
+		if (!object || json_get(object, "binaryData") || read_key(entry, &sources[i], ret_file, &failure) == 0)
 			return 0;
 	}
 	return count > 0 ? err_set(err, ERR_INVALID, "%s", failure.message) : 0;
@@ -341,7 +338,7 @@ static char *demanded_name(const struct self *self, bool is_ours)
 	return xasprintf("server.%s.%.*s", self->datacenter, (int)strlen(domain) - str_ends_with(domain, "."), domain);
 }
 
-int certificates_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set, struct err *err)
+int certificates_check(struct store *store, const struct cluster_state *state, const cJSON *set, struct err *err)
 {
 	const struct server *best = best_server(state);
 	const bool is_ours = encryption_has_our_certificates(&state->set);
@@ -350,9 +347,9 @@ int certificates_check(struct kube_batch *batch, const struct cluster_state *sta
 	_cleanup_free_ char *name = best ? demanded_name(&best->view.self, is_ours) : NULL;
 	struct server_tls tls;
 
-	if (read_for_check(batch, state, set, RPC_LEAF, &leaf, err) < 0 ||
-	    read_for_check(batch, state, set, RPC_KEY, &key, err) < 0 ||
-	    read_for_check(batch, state, set, RPC_AUTHORITIES, &authorities, err) < 0)
+	if (read_for_check(store, state, set, RPC_LEAF, &leaf, err) < 0 ||
+	    read_for_check(store, state, set, RPC_KEY, &key, err) < 0 ||
+	    read_for_check(store, state, set, RPC_AUTHORITIES, &authorities, err) < 0)
 		return -1;
 	if (!best || !leaf.place)
 		return 0;
@@ -365,14 +362,14 @@ int certificates_check(struct kube_batch *batch, const struct cluster_state *sta
 	return server_tls_check(&tls, state->taken_at, err) < 0 ? err_wrap(err, "%s", leaf.object) : 0;
 }
 
-static void take_renewer(struct kube_batch *batch, struct cluster_state *state)
+static void take_renewer(struct store *store, struct cluster_state *state)
 {
-	const struct kube_call *secret = secret_of(batch, state);
+	const struct store_entry *secret = secret_of(store, state);
 	struct certificates *certs = &state->diagnostics.certs;
 	_cleanup_free_ char *usual = xasprintf("%s-tls", state->set.name);
 
-	if (secret && secret->json && !err_is_set(&secret->err))
-		certs->renewer = tls_secret_renewer(secret->json);
+	if (store_peek(secret))
+		certs->renewer = tls_secret_renewer(store_peek(secret));
 	else if (secret && !str_equal(encryption_tls_secret(&state->set), usual))
 		certs->renewer = "another tool";
 }
@@ -412,19 +409,19 @@ static void take_published(const cJSON *config_map, const char *leaf, const char
  * Checks the published CA, and looks for problems that can occur when another tool renews the RPC certificate. For
  * example, cert-manager can renew the certificate of servers that a Helm chart installed.
  */
-static void take_renewal(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
+static void take_renewal(struct store *store, struct cluster_state *state, const cJSON *set)
 {
-	const struct kube_call *published = published_of(batch, state);
+	const struct store_entry *published = published_of(store, state);
 	struct certificates *certs = &state->diagnostics.certs;
 	_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF }, authorities = { .text = SECRET_BUF };
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
-	if (err_is_set(&certs->unusable) || read_for_check(batch, state, set, RPC_LEAF, &leaf, &unreadable) < 0 ||
-	    read_for_check(batch, state, set, RPC_AUTHORITIES, &authorities, &unreadable) < 0 || !leaf.place ||
+	if (err_is_set(&certs->unusable) || read_for_check(store, state, set, RPC_LEAF, &leaf, &unreadable) < 0 ||
+	    read_for_check(store, state, set, RPC_AUTHORITIES, &authorities, &unreadable) < 0 || !leaf.place ||
 	    !authorities.place)
 		return;
 	if (published)
-		take_published(published->json, text_of(&leaf), text_of(&authorities), certs);
+		take_published(store_peek(published), text_of(&leaf), text_of(&authorities), certs);
 	if (!certs->renewer && !tls_secret_certificate_name(leaf.source))
 		return;
 	certs->is_own_ca = tls_secret_is_own_ca(text_of(&leaf), text_of(&authorities));
@@ -462,8 +459,7 @@ static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, 
 }
 
 /* A copy of the files in a running container does not fill this gap, because the next pod mounts the objects again. */
-static void note_failed_requests(struct kube_batch *batch, struct cluster_state *state, const cJSON *set,
-                                 const char *path)
+static void note_failed_requests(struct store *store, struct cluster_state *state, const cJSON *set, const char *path)
 {
 	struct tls_source sources[TLS_SOURCES_MAX];
 	const size_t count = sources_of(state, set, path, sources);
@@ -472,26 +468,35 @@ static void note_failed_requests(struct kube_batch *batch, struct cluster_state 
 		_cleanup_free_ char *subject =
 		    xasprintf("the TLS files in %s/%s", source->is_secret ? "secret" : "configmap", source->name);
 
-		gaps_add_failure(&state->gaps, GAP_CERTIFICATES, subject, &object_of(batch, state, source)->err);
+		store_read_visible(object_of(store, state, source), &state->gaps, GAP_CERTIFICATES, subject);
 	}
 }
 
-void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
+static const cJSON *read_published(struct store *store, struct cluster_state *state)
+{
+	const struct store_entry *published = published_of(store, state);
+	_cleanup_free_ char *subject = xasprintf("the CA in configmap/%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
+
+	if (!published)
+		return NULL;
+	return store_read_visible(published, &state->gaps, GAP_CERTIFICATES, subject);
+}
+
+void certificates_take(struct store *store, struct cluster_state *state, const cJSON *set)
 {
 	struct tls_pair pairs[TLS_PORTS];
 	size_t count = pairs_of(state, pairs);
-	const struct kube_call *published = published_of(batch, state);
 	bool has_all_leaves = true;
 
-	note_failed_requests(batch, state, set, rpc_path(state, RPC_KEY));
+	note_failed_requests(store, state, set, rpc_path(state, RPC_KEY));
 	for (size_t i = 0; i < count; i++) {
 		_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF };
 		_cleanup_(file_release) struct file authorities = { .text = SECRET_BUF };
 
-		note_failed_requests(batch, state, set, pairs[i].authorities);
-		note_failed_requests(batch, state, set, pairs[i].leaf);
-		read_file(batch, state, set, pairs[i].authorities, &authorities);
-		read_file(batch, state, set, pairs[i].leaf, &leaf);
+		note_failed_requests(store, state, set, pairs[i].authorities);
+		note_failed_requests(store, state, set, pairs[i].leaf);
+		read_file(store, state, set, pairs[i].authorities, &authorities);
+		read_file(store, state, set, pairs[i].leaf, &leaf);
 		certificates_add(&state->diagnostics.certs, pairs[i].uses, text_of(&leaf), leaf.place,
 		                 text_of(&authorities), authorities.place);
 		state->diagnostics.certs.is_leaf_shared |= leaf.place && all_present(state, pairs[i].leaf);
@@ -508,10 +513,10 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 	 */
 	if (!has_all_leaves)
 		strv_release_secret(&state->inventory.ca.certificates);
-	ca_copies_read_change(&state->inventory.ca, published ? published->json : NULL);
-	if (certificates_check(batch, state, set, &state->diagnostics.certs.unusable) < 0 &&
+	ca_copies_read_change(&state->inventory.ca, read_published(store, state));
+	if (certificates_check(store, state, set, &state->diagnostics.certs.unusable) < 0 &&
 	    state->diagnostics.certs.err.kind == ERR_NOT_FOUND)
 		err_release(&state->diagnostics.certs.err);
-	take_renewer(batch, state);
-	take_renewal(batch, state, set);
+	take_renewer(store, state);
+	take_renewal(store, state, set);
 }

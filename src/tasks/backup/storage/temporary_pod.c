@@ -4,6 +4,7 @@
 #include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"
+#include "consul/observe/events.h"
 #include "kube/rest/resource.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
@@ -245,13 +246,12 @@ void temporary_pod_close(struct temporary_pod *pod)
 int backup_job_read_warning(const struct consul_cluster *cluster, const char *name, int64_t deadline_ms,
                             char **ret_words, struct err *err)
 {
-	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s", name);
-	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, cluster->namespace_name, query);
-	_cleanup_json_ cJSON *events = NULL;
+	_cleanup_store_ struct store *store = store_new(cluster->client, deadline_ms);
+	const struct store_entry *warnings = events_request_about(store, cluster->namespace_name, name);
 
-	if (kube_get_optional(cluster->client, path, deadline_ms, &events, err) < 0)
+	if (store_wait(store, err) < 0)
 		return -1;
-	JSON_FOR_EACH (event, json_get(events, "items"))
+	JSON_FOR_EACH (event, json_get(store_peek(warnings), "items"))
 		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
 	return 0;
 }

@@ -438,8 +438,8 @@ Test(assess_raft, budgets)
 	sample_expect(&snapshot, "HEALTHY budget-missing");
 	sample_init(&snapshot, 3);
 	snapshot.budget.known = snapshot.claims_known = false;
-	err_set(&snapshot.budget.err, ERR_FORBIDDEN, "poddisruptionbudgets.policy is forbidden");
 	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "persistentvolumeclaims is forbidden");
+	gaps_add(&snapshot.gaps, GAP_BUDGETS, "PodDisruptionBudgets", &snapshot.claims_err, GAP_NO_LIST);
 	sample_expect(&snapshot, "HEALTHY not-checked");
 }
 

@@ -60,7 +60,7 @@ static void expect_args(int line, int64_t expected, const char *const *args, con
 	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	see(&snapshot, SOMEBODY, args, local_config);
-	expect_read(&snapshot, &unasked, NULL, &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, NULL, &snapshot.expect);
 	cr_expect_eq(snapshot.expect.known, expected != 0, "line %d: known %d", line, snapshot.expect.known);
 	cr_expect_eq(snapshot.expect.expect, expected, "line %d: %d", line, (int)snapshot.expect.expect);
 	cr_expect_not(snapshot.expect.can_change);
@@ -134,24 +134,24 @@ Test(expect, reads_the_tag_of_a_live_server_that_bootstraps_alone)
 	see(&snapshot, SOMEBODY, ARGS("agent"), NULL);
 	member = &snapshot.servers[0].view.members[0];
 	member->expect = 1;
-	expect_read(&snapshot, &unasked, NULL, &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, NULL, &snapshot.expect);
 	cr_expect_not(snapshot.expect.known, "nobody leads");
-	expect_read(&snapshot, &unasked, &snapshot.servers[0], &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, &snapshot.servers[0], &snapshot.expect);
 	cr_expect(snapshot.expect.known);
 	cr_expect_eq(snapshot.expect.expect, 1);
 	cr_expect_not(snapshot.expect.can_change);
 	expect_release(&snapshot.expect);
 
 	member->status = MEMBER_LEFT;
-	expect_read(&snapshot, &unasked, &snapshot.servers[0], &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, &snapshot.servers[0], &snapshot.expect);
 	cr_expect_not(snapshot.expect.known, "it is gone");
 	member->status = MEMBER_ALIVE;
 	member->is_server = false;
-	expect_read(&snapshot, &unasked, &snapshot.servers[0], &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, &snapshot.servers[0], &snapshot.expect);
 	cr_expect_not(snapshot.expect.known, "it is a client");
 	member->is_server = true;
 	member->expect = 3;
-	expect_read(&snapshot, &unasked, &snapshot.servers[0], &snapshot.expect);
+	expect_read(&snapshot, unasked.json, &unasked.err, &snapshot.servers[0], &snapshot.expect);
 	cr_expect_not(snapshot.expect.known, "what one server was started with is no proof of the next one's");
 	cluster_state_release(&snapshot);
 }
@@ -174,7 +174,7 @@ static void read_ours(struct cluster_state *snapshot, struct kube_call call)
 {
 	see(snapshot, MANIFEST_MANAGED_BY, ARGS("agent"), NULL);
 	snapshot->servers[0].view.members[0].expect = 1;
-	expect_read(snapshot, &call, &snapshot->servers[0], &snapshot->expect);
+	expect_read(snapshot, call.json, &call.err, &snapshot->servers[0], &snapshot->expect);
 	kube_call_release(&call);
 }
 
@@ -205,7 +205,7 @@ Test(expect, reads_only_deploys_config_map)
 	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	see(&snapshot, SOMEBODY, ARGS("agent"), NULL);
-	expect_read(&snapshot, &call, NULL, &snapshot.expect);
+	expect_read(&snapshot, call.json, &call.err, NULL, &snapshot.expect);
 	cr_expect_not(snapshot.expect.known);
 	kube_call_release(&call);
 	cluster_state_release(&snapshot);

@@ -59,6 +59,7 @@ Test(observe, a_silent_cluster_does_not_hold_up_the_others)
 	for (size_t i = 0; i < CLUSTERS; i++) {
 		cr_expect_eq(clusters[i].err.kind, ERR_INTERRUPTED, "%zu: %s", i, clusters[i].err.message);
 		err_release(&clusters[i].err);
+		store_free(clusters[i].store);
 		cluster_state_release(&snapshots[i]);
 	}
 	loop_set_interrupt(reality.loop, -1);
@@ -97,6 +98,7 @@ Test(observe, each_cluster_has_its_own_result)
 		for (size_t k = 0; k < snapshots[i].server_count; k++)
 			cr_expect(snapshots[i].servers[k].view.self_known);
 		err_release(&clusters[i].err);
+		store_free(clusters[i].store);
 		cluster_state_release(&snapshots[i]);
 	}
 	kube_client_free(reality.client);

@@ -30,7 +30,7 @@ static void find(struct cluster_state *snapshot, const char *budgets, const char
 	kube_budget_release(&snapshot->budget.budget);
 	snapshot->budget = (struct pdb_state){ 0 };
 	pdb_find(&input, snapshot);
-	cr_assert(snapshot->budget.known, "%s", snapshot->budget.err.message);
+	cr_assert(snapshot->budget.known, "%s", snapshot->gaps.items[0].err.message);
 }
 
 static void expect(const char *budgets, const char *pods, bool old_policy, const char *judgement)
