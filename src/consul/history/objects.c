@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 
-#include "consul/model/inventory/events.h"
 #include "consul/model/inventory/membership.h"
 #include "consul/model/journal/journal.h"
 #include "consul/model/labels.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/tokens/record.h"
 #include "pod_faults.h"
+#include "kube/objects/event.h"
 #include "util/clock.h"
 
 #define AGENT_JOIN_MS   SECONDS(45) /* An agent tries to join every 30 seconds. */
@@ -260,10 +260,10 @@ static const char *member_of(const struct cluster_state *state, const char *pod_
 	return NULL;
 }
 
-static enum pod_event pod_event_of(const struct cluster_state *state, const cJSON *event, const char *message)
+static enum pod_event pod_event_of(const struct cluster_state *state, const struct kube_event *event,
+                                   const char *message)
 {
-	const char *reason = json_string_at(event, "reason"),
-	           *field = json_string_at(event, "involvedObject.fieldPath");
+	const char *reason = event->reason, *field = event->object.field_path;
 	const struct kube_container *own = state->server_count > 0 ? state->servers[0].container : NULL;
 	_cleanup_free_ char *own_field = xasprintf("spec.containers{%s}", own ? own->name : "consul");
 
@@ -278,24 +278,23 @@ static enum pod_event pod_event_of(const struct cluster_state *state, const cJSO
 }
 
 /* Kubernetes keeps only the first and the last time of an event that repeats. */
-static struct span times_of(const cJSON *event)
+static struct span times_of(const struct kube_event *event)
 {
-	const int64_t first = later(time_at(event, "firstTimestamp"), time_at(event, "eventTime"));
-
-	return (struct span){ first, later(first, SECONDS(event_time(event))) };
+	return (struct span){ SECONDS(event->first_at), SECONDS(later(event->first_at, event->last_at)) };
 }
 
 void history_read_pod_event(struct history *history, const struct cluster_state *state, const cJSON *object)
 {
-	const char *pod = json_string_at(object, "involvedObject.name"), *node = json_string_at(object, "source.host");
-	const char *message = json_string_at(object, "message") ? json_string_at(object, "message") : "";
+	const struct kube_event event = kube_event_of(object);
+	const char *pod = event.object.name, *node = event.node;
+	const char *message = event.message ? event.message : "";
 	const char *member = pod ? member_of(state, pod, node) : NULL;
-	const struct span times = times_of(object);
-	struct clue clue = { .pod_event = member ? pod_event_of(state, object, message) : POD_NO_EVENT,
+	const struct span times = times_of(&event);
+	struct clue clue = { .pod_event = member ? pod_event_of(state, &event, message) : POD_NO_EVENT,
 		             .at = times.from };
 
 	if (clue.pod_event == POD_NO_EVENT) {
-		pod_faults_read_event(history, state, object, times);
+		pod_faults_read_event(history, state, &event, times);
 		return;
 	}
 	if (pod_name_is_of_server(state, pod))
@@ -341,13 +340,14 @@ void history_read_node_event(struct history *history, const struct cluster_state
 		{ "NodeHasDiskPressure", "had disk pressure" },
 		{ "NodeHasInsufficientMemory", "had memory pressure" },
 	};
-	const char *node = json_string_at(object, "involvedObject.name");
+	const struct kube_event event = kube_event_of(object);
+	const char *node = event.object.name;
 
 	(void)state;
 	ARRAY_FOR_EACH (known, reasons, ARRAY_SIZE(reasons))
-		if (str_equal(json_string_at(object, "reason"), known->reason)) {
-			add_node_change(history, times_of(object).from, node, known->words);
-			add_node_change(history, times_of(object).to, node, known->words);
+		if (str_equal(event.reason, known->reason)) {
+			add_node_change(history, times_of(&event).from, node, known->words);
+			add_node_change(history, times_of(&event).to, node, known->words);
 		}
 }
 

@@ -4,6 +4,7 @@
 
 #include "consul/model/inventory/events.h"
 #include "consul/model/redact.h"
+#include "kube/objects/event.h"
 #include "kube/objects/exits.h"
 #include "util/clock.h"
 
@@ -155,9 +156,9 @@ static bool still_exists(const struct cluster_state *state, const char *uid)
 }
 
 /* Returns a new sentence, or NULL if the event adds nothing to the pod's status or to another event. */
-static char *describe_warning(const cJSON *event, const char *pod, const char *message, struct span times)
+static char *describe_warning(const struct kube_event *event, const char *pod, const char *message, struct span times)
 {
-	const char *reason = json_string_at(event, "reason");
+	const char *reason = event->reason;
 	_cleanup_free_ char *length = clock_format_age((times.to - times.from) / 1000), *words = event_quote(message);
 
 	if (!reason || times.to - times.from < LASTING_MS || str_is_one_of(reason, WORDS("BackOff", "Unhealthy")) ||
@@ -166,18 +167,18 @@ static char *describe_warning(const cJSON *event, const char *pod, const char *m
 	return xasprintf("pod %s had the warning %s for %s: %s", pod, reason, length, words);
 }
 
-void pod_faults_read_event(struct history *history, const struct cluster_state *state, const cJSON *event,
+void pod_faults_read_event(struct history *history, const struct cluster_state *state, const struct kube_event *event,
                            struct span times)
 {
-	const char *pod = json_string_at(event, "involvedObject.name"), *message = json_string_at(event, "message");
+	const char *pod = event->object.name, *message = event->message;
 	const bool is_loop = message && str_starts_with(message, "Back-off restarting failed container");
 	_cleanup_free_ char *length = duration_range_text(times.to - times.from, -1), *text = NULL;
 	struct incident *incident;
 
-	if (!pod || !message || !str_equal(json_string_at(event, "type"), "Warning") || !is_known_pod(state, pod))
+	if (!pod || !message || !str_equal(event->type, "Warning") || !is_known_pod(state, pod))
 		return;
 	/* The status of a pod that still exists has the exit itself. */
-	if (is_loop && !still_exists(state, json_string_at(event, "involvedObject.uid")))
+	if (is_loop && !still_exists(state, event->object.uid))
 		text = xasprintf("pod %s crashed repeatedly over %s, and was then deleted", pod, length);
 	else
 		text = describe_warning(event, pod, message, times);

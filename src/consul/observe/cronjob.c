@@ -7,6 +7,7 @@
 #include "consul/model/inventory/events.h"
 #include "consul/model/migrations.h"
 #include "consul/model/redact.h"
+#include "kube/objects/event.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -251,15 +252,17 @@ const cJSON *cronjob_job_waiting(const cJSON *job, const cJSON *pods)
 	return waiting;
 }
 
-static const cJSON *last_event_of(const cJSON *object, const cJSON *events)
+static struct kube_event last_event_of(const cJSON *object, const cJSON *events)
 {
 	const char *uid = json_string_at(object, "metadata.uid");
-	const cJSON *newest = NULL;
+	struct kube_event newest = { 0 };
 
-	JSON_FOR_EACH (event, uid ? json_get(events, "items") : NULL)
-		if (str_equal(json_string_at(event, "involvedObject.uid"), uid) && json_string_at(event, "message") &&
-		    event_time(event) >= event_time(newest))
+	JSON_FOR_EACH (item, uid ? json_get(events, "items") : NULL) {
+		const struct kube_event event = kube_event_of(item);
+
+		if (str_equal(event.object.uid, uid) && event.message && event.last_at >= newest.last_at)
 			newest = event;
+	}
 	return newest;
 }
 
@@ -274,11 +277,11 @@ static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods,
 	const bool is_complete = cronjob_job_phase(job) == JOB_COMPLETE;
 	const int64_t job_at = json_time_at(job, "metadata.creationTimestamp");
 	_cleanup_free_ char *words = cronjob_job_message(job, pods, state->taken_at);
-	const cJSON *obstacle = last_event_of(cronjob_job_waiting(job, pods), events);
+	const struct kube_event obstacle = last_event_of(cronjob_job_waiting(job, pods), events);
 
-	if (!words && obstacle && state->taken_at - job_at > WAITING_S &&
-	    !str_equal(json_string_at(obstacle, "reason"), "FailedScheduling"))
-		words = event_quote(json_string_at(obstacle, "message"));
+	if (!words && obstacle.message && state->taken_at - job_at > WAITING_S &&
+	    !str_equal(obstacle.reason, "FailedScheduling"))
+		words = event_quote(obstacle.message);
 	if (is_complete && schedule->remote && json_time_at(job, "status.completionTime") > schedule->copied_at &&
 	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = json_time_at(job, "status.completionTime");

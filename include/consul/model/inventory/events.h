@@ -13,9 +13,6 @@
  */
 #define EVENT_AGE_MAX_S ((int64_t)20 * 60)
 
-/* Returns when the event last occurred, or 0. */
-int64_t event_time(const cJSON *event);
-
 /*
  * Returns an event's message as a new string that is safe to print. If the message is shortened, the name of a
  * rejecting webhook is kept.

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/model/inventory/events.h"
+#include "kube/objects/event.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -187,15 +187,15 @@ void not_ready_release(struct not_ready *not_ready)
  * report an error because the process has already exited. During a normal start, the kubelet's first attempt to mount a
  * ConfigMap or Secret can time out.
  */
-static bool is_routine(const cJSON *event, const char *reason, const char *message, int64_t now_s)
+static bool is_routine(const struct kube_event *event, int64_t now_s)
 {
-	const int64_t first_s = json_time_at(event, "firstTimestamp");
+	const bool is_of_stop = str_is_one_of(event->reason, WORDS("FailedKillPod", "FailedPreStopHook"));
+	const bool is_of_start = str_equal(event->reason, "FailedMount") && strstr(event->message, "failed to sync ");
+	const int64_t first_at = event->first_at != 0 ? event->first_at : event->last_at;
 
-	if (!str_equal(reason, "FailedKillPod") && !str_equal(reason, "FailedPreStopHook") &&
-	    !(str_equal(reason, "FailedMount") && strstr(message, "failed to sync ")))
+	if (!is_of_stop && !is_of_start)
 		return false;
-	return json_int_at(event, "count", json_int_at(event, "series.count", 1)) < ROUTINE_COUNT &&
-	       now_s - (first_s != 0 ? first_s : event_time(event)) < ROUTINE_AGE_S;
+	return event->count < ROUTINE_COUNT && now_s - first_at < ROUTINE_AGE_S;
 }
 
 /* containerd and CRI-O include this text from the low-level runtime in their errors. */
@@ -229,20 +229,23 @@ static bool is_relevant(const struct server *server, const struct not_ready *not
 }
 
 /* Returns the newest relevant and recent event about the server's pod, or about its workload if it has no pod. */
-static const cJSON *newest_event(const cJSON *items, const struct cluster_state *state, const struct server *server,
-                                 const struct not_ready *not_ready)
+static struct kube_event newest_event(const cJSON *items, const struct cluster_state *state,
+                                      const struct server *server, const struct not_ready *not_ready)
 {
 	const char *uid = server->has_pod ? server->pod.uid : cluster_state_set_of(state, server)->uid;
 	const int64_t now_s = state->taken_at;
-	const cJSON *newest = NULL;
+	struct kube_event newest = { 0 };
 
-	JSON_FOR_EACH (event, items) {
-		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+	JSON_FOR_EACH (item, items) {
+		const struct kube_event event = kube_event_of(item);
 
-		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
+		if (!uid || !event.reason || !event.message || !str_equal(event.object.uid, uid))
 			continue;
-		if (is_relevant(server, not_ready, reason, message) && now_s - event_time(event) <= REASON_AGE_MAX_S &&
-		    !is_routine(event, reason, message, now_s) && (!newest || event_time(event) > event_time(newest)))
+		if (!is_relevant(server, not_ready, event.reason, event.message))
+			continue;
+		if (now_s - event.last_at > REASON_AGE_MAX_S || is_routine(&event, now_s))
+			continue;
+		if (!newest.reason || event.last_at > newest.last_at)
 			newest = event;
 	}
 	return newest;
@@ -265,8 +268,8 @@ bool not_ready_add_event(const cJSON *events, const struct cluster_state *state,
                          struct not_ready *not_ready)
 {
 	const bool running = server_is_running(server);
-	const cJSON *event = newest_event(json_get(events, "items"), state, server, not_ready);
-	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+	const struct kube_event event = newest_event(json_get(events, "items"), state, server, not_ready);
+	const char *reason = event.reason, *message = event.message;
 	_cleanup_free_ char *shown = NULL;
 
 	if (!not_ready->needs_events || !reason || !message)

@@ -1,20 +1,9 @@
 #include "consul/model/inventory/events.h"
 
 #include "consul/model/redact.h"
+#include "kube/objects/event.h"
 #include "kube/objects/webhook.h"
-#include "util/clock.h"
 #include "util/json.h"
-
-int64_t event_time(const cJSON *event)
-{
-	static const char *const paths[] = { "series.lastObservedTime", "lastTimestamp", "eventTime" };
-	int64_t at;
-
-	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
-		if (clock_parse_rfc3339(json_string_at(event, paths[i]), &at) == 0)
-			return at;
-	return 0;
-}
 
 /*
  * redact_quote shortens a long message by removing its middle, which is where a controller's event names the rejecting
@@ -27,20 +16,19 @@ char *event_quote(const char *message)
 	return redact_quote(rejection.name ? rejection.words : message);
 }
 
-static bool is_usable(const cJSON *event, int64_t now_s)
+static bool is_usable(const struct kube_event *event, int64_t now_s)
 {
-	return json_string_at(event, "reason") && json_string_at(event, "message") &&
-	       json_string_at(event, "involvedObject.name") && now_s - event_time(event) <= EVENT_AGE_MAX_S;
+	return event->reason && event->message && event->object.name && now_s - event->last_at <= EVENT_AGE_MAX_S;
 }
 
 /* Converts a Kubernetes event to a struct inventory_event. Takes ownership of object. */
-static struct inventory_event event_of(const cJSON *event, char *object)
+static struct inventory_event event_of(const struct kube_event *event, char *object)
 {
 	return (struct inventory_event){
 		.object = object,
-		.reason = redact_quote(json_string_at(event, "reason")),
-		.message = event_quote(json_string_at(event, "message")),
-		.last_at = event_time(event),
+		.reason = redact_quote(event->reason),
+		.message = event_quote(event->message),
+		.last_at = event->last_at,
 	};
 }
 
@@ -48,10 +36,10 @@ static struct inventory_event event_of(const cJSON *event, char *object)
  * Returns the name of the controller that an event is about, or NULL. For a ReplicaSet, returns the name of its
  * Deployment.
  */
-static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
+static char *controller_of(const struct kube_event *event, enum kube_workload *ret_kind)
 {
-	const char *kind = json_string_at(event, "involvedObject.kind");
-	const char *name = json_string_at(event, "involvedObject.name"), *dash = strrchr(name, '-');
+	const char *kind = event->object.kind;
+	const char *name = event->object.name, *dash = strrchr(name, '-');
 
 	if (str_equal(kind, "ReplicaSet") && dash) {
 		*ret_kind = KUBE_DEPLOYMENT;
@@ -65,9 +53,9 @@ static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
 
 /* ------------------------------------------------------------------------------------- of one workload */
 
-static struct inventory_pod *unready_pod_of(const struct inventory_workload *workload, const cJSON *event)
+static struct inventory_pod *unready_pod_of(const struct inventory_workload *workload, const struct kube_event *event)
 {
-	const char *uid = json_string_at(event, "involvedObject.uid");
+	const char *uid = event->object.uid;
 
 	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
 		if (uid && !pod->ready && !pod->deleting && str_equal(pod->uid, uid))
@@ -75,7 +63,7 @@ static struct inventory_pod *unready_pod_of(const struct inventory_workload *wor
 	return NULL;
 }
 
-static void add_warning(struct inventory_pod *pod, const cJSON *event)
+static void add_warning(struct inventory_pod *pod, const struct kube_event *event)
 {
 	_cleanup_(inventory_event_release) struct inventory_event shown = event_of(event, NULL);
 	_cleanup_free_ char *text = xasprintf("%s: %s", shown.reason, shown.message);
@@ -87,7 +75,7 @@ static void add_warning(struct inventory_pod *pod, const cJSON *event)
  * If the event is about a current problem of the workload, returns the name of the event's object as a new string, such
  * as "pod/shop-x7k2p". Otherwise returns NULL.
  */
-static char *object_in(const struct inventory_workload *workload, const cJSON *event)
+static char *object_in(const struct inventory_workload *workload, const struct kube_event *event)
 {
 	const struct inventory_pod *pod = unready_pod_of(workload, event);
 	enum kube_workload kind = KUBE_DEPLOYMENT;
@@ -99,21 +87,29 @@ static char *object_in(const struct inventory_workload *workload, const cJSON *e
 	return str_equal(name, workload->name) && inventory_missing_pods(workload) > 0 ? TAKE(name) : NULL;
 }
 
+static void take_event(struct inventory_workload *workload, const struct kube_event *event)
+{
+	struct inventory_pod *pod = unready_pod_of(workload, event);
+	char *object;
+
+	if (pod)
+		add_warning(pod, event);
+	if (event->last_at < workload->event.last_at)
+		return;
+	object = object_in(workload, event);
+	if (!object)
+		return;
+	inventory_event_release(&workload->event);
+	workload->event = event_of(event, object);
+}
+
 void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s)
 {
-	JSON_FOR_EACH (event, json_get(list, "items")) {
-		struct inventory_pod *pod = unready_pod_of(workload, event);
-		char *object;
+	JSON_FOR_EACH (item, json_get(list, "items")) {
+		const struct kube_event event = kube_event_of(item);
 
-		if (pod && is_usable(event, now_s))
-			add_warning(pod, event);
-		if (!is_usable(event, now_s) || event_time(event) < workload->event.last_at)
-			continue;
-		object = object_in(workload, event);
-		if (!object)
-			continue;
-		inventory_event_release(&workload->event);
-		workload->event = event_of(event, object);
+		if (is_usable(&event, now_s))
+			take_event(workload, &event);
 	}
 }
 
@@ -128,9 +124,9 @@ static int compare_rejections(const void *a, const void *b)
 	return strcmp(left->name, right->name);
 }
 
-static void add_rejection(struct rejections *rejections, const cJSON *event)
+static void add_rejection(struct rejections *rejections, const struct kube_event *event)
 {
-	const char *namespace_name = json_string_at(event, "involvedObject.namespace");
+	const char *namespace_name = event->object.namespace_name;
 	enum kube_workload kind = KUBE_DEPLOYMENT;
 	_cleanup_free_ char *name = controller_of(event, &kind);
 	struct rejection *found = NULL;
@@ -146,22 +142,22 @@ static void add_rejection(struct rejections *rejections, const cJSON *event)
 		*found =
 		    (struct rejection){ .kind = kind, .namespace_name = xstrdup(namespace_name), .name = TAKE(name) };
 	}
-	if (event_time(event) < found->event.last_at)
+	if (event->last_at < found->event.last_at)
 		return;
 	inventory_event_release(&found->event);
 	found->event = event_of(event, xasprintf("%s/%s", kube_workload_word(kind), found->name));
-	found->event.is_tls_error = str_has_any(json_string_or(event, "message", ""), WORDS("x509", "tls: "));
+	found->event.is_tls_error = str_has_any(event->message, WORDS("x509", "tls: "));
 }
 
 void rejections_find(const cJSON *list, const struct inventory_webhook *webhook, int64_t now_s,
                      struct rejections *ret_rejections)
 {
-	JSON_FOR_EACH (event, json_get(list, "items")) {
-		_cleanup_rejection_ struct kube_webhook_rejection rejection =
-		    kube_webhook_rejection_of(json_string_at(event, "message"));
+	JSON_FOR_EACH (item, json_get(list, "items")) {
+		const struct kube_event event = kube_event_of(item);
+		_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(event.message);
 
-		if (is_usable(event, now_s) && rejection.is_unreachable && str_equal(rejection.name, webhook->name))
-			add_rejection(ret_rejections, event);
+		if (is_usable(&event, now_s) && rejection.is_unreachable && str_equal(rejection.name, webhook->name))
+			add_rejection(ret_rejections, &event);
 	}
 	if (ret_rejections->count > 1)
 		qsort(ret_rejections->items, ret_rejections->count, sizeof(*ret_rejections->items), compare_rejections);

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "consul/model/inventory/events.h"
 #include "consul/model/redact.h"
 #include "consul/model/tls/encryption.h"
+#include "kube/objects/event.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -183,13 +183,17 @@ static const cJSON *true_condition(const cJSON *object, const char *type)
 /* Returns why Kubernetes could not create a pod for the Job, or NULL. */
 static const char *refusal_of(const cJSON *events, const cJSON *job)
 {
-	const cJSON *newest = NULL;
+	struct kube_event newest = { 0 };
 
-	JSON_FOR_EACH (event, json_get(events, "items"))
-		if (str_equal(json_string_at(event, "involvedObject.uid"), json_string_or(job, "metadata.uid", "")) &&
-		    (!newest || event_time(event) > event_time(newest)))
+	JSON_FOR_EACH (item, json_get(events, "items")) {
+		const struct kube_event event = kube_event_of(item);
+
+		if (!str_equal(event.object.uid, json_string_or(job, "metadata.uid", "")))
+			continue;
+		if (!newest.object.uid || event.last_at > newest.last_at)
 			newest = event;
-	return json_string_at(newest, "message");
+	}
+	return newest.message;
 }
 
 static void judge_job(const struct cluster_state *state, const cJSON *job, struct producer *producer)

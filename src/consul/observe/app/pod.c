@@ -6,6 +6,7 @@
 #include "consul/observe/events.h"
 #include "consul/model/redact.h"
 #include "observer.h"
+#include "kube/objects/event.h"
 #include "util/clock.h"
 #include "util/json.h"
 
@@ -29,16 +30,15 @@ static bool is_about_workload(const struct app *app, const char *kind, const cha
 	return str_equal_nocase(kind, reference->kind->word) && str_equal(name, reference->name);
 }
 
-static void take_event(struct app *app, const cJSON *event, int64_t now_s)
+static void take_event(struct app *app, const struct kube_event *event, int64_t now_s)
 {
-	const char *kind = json_string_at(event, "involvedObject.kind");
-	const char *name = json_string_at(event, "involvedObject.name");
-	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
-	const bool is_about_pod = app->has_pod && !app->status.ready &&
-	                          str_equal(json_string_at(event, "involvedObject.uid"), app->status.uid);
+	const char *kind = event->object.kind;
+	const char *name = event->object.name;
+	const char *reason = event->reason, *message = event->message;
+	const bool is_about_pod = app->has_pod && !app->status.ready && str_equal(event->object.uid, app->status.uid);
 
-	if (!kind || !name || !reason || !message || event_time(event) < app->event.last_at ||
-	    now_s - event_time(event) > EVENT_AGE_MAX_S)
+	if (!kind || !name || !reason || !message || event->last_at < app->event.last_at ||
+	    now_s - event->last_at > EVENT_AGE_MAX_S)
 		return;
 	if (!is_about_pod && !(is_about_workload(app, kind, name) && !str_equal(kind, "Pod")))
 		return;
@@ -46,7 +46,7 @@ static void take_event(struct app *app, const cJSON *event, int64_t now_s)
 	app->event = (struct inventory_event){ .object = redact_quote(name),
 		                               .reason = redact_quote(reason),
 		                               .message = event_quote(message),
-		                               .last_at = event_time(event) };
+		                               .last_at = event->last_at };
 }
 
 int app_read_event(const struct app_observer *observer, struct err *err)
@@ -60,8 +60,11 @@ int app_read_event(const struct app_observer *observer, struct err *err)
 	warnings = events_request(store, app->reference.namespace_name, EVENTS_ALL_WARNINGS);
 	if (store_wait(store, err) < 0)
 		return -1;
-	JSON_FOR_EACH (event, json_get(store_peek(warnings), "items"))
-		take_event(app, event, observer->state->taken_at);
+	JSON_FOR_EACH (item, json_get(store_peek(warnings), "items")) {
+		const struct kube_event event = kube_event_of(item);
+
+		take_event(app, &event, observer->state->taken_at);
+	}
 	return 0;
 }
 

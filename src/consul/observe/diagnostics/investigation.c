@@ -13,9 +13,9 @@
 #include "consul/observe/diagnostics/data_dir.h"
 #include "consul/observe/diagnostics/diagnostics.h"
 #include "consul/observe/events.h"
+#include "kube/objects/event.h"
 #include "kube/objects/exits.h"
 #include "../template/settings.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -37,9 +37,9 @@ struct investigation_run {
  * Returns the server that an event is about, or NULL. If a StatefulSet cannot create a pod, the event belongs to the
  * StatefulSet, and only the event's message names the pod.
  */
-static const struct server *server_of_event(const cJSON *event, const struct cluster_state *state)
+static const struct server *server_of_event(const struct kube_event *event, const struct cluster_state *state)
 {
-	const char *uid = json_string_at(event, "involvedObject.uid"), *message = json_string_at(event, "message");
+	const char *uid = event->object.uid, *message = event->message;
 
 	for (size_t i = 0; uid && i < state->server_count; i++) {
 		const struct server *server = &state->servers[i];
@@ -56,11 +56,11 @@ static const struct server *server_of_event(const cJSON *event, const struct clu
 	return NULL;
 }
 
-static bool is_of_container(const cJSON *event, const struct kube_container *container)
+static bool is_of_container(const struct kube_event *event, const struct kube_container *container)
 {
 	_cleanup_free_ char *path = container ? xasprintf("spec.containers{%s}", container->name) : NULL;
 
-	return path && str_equal(json_string_at(event, "involvedObject.fieldPath"), path);
+	return path && str_equal(event->object.field_path, path);
 }
 
 static int compare_events(const void *a, const void *b)
@@ -72,22 +72,34 @@ static int compare_events(const void *a, const void *b)
 	return strcmp(left->message, right->message);
 }
 
+static void take_event(const struct kube_event *event, struct cluster_state *state)
+{
+	struct investigation *investigation = &state->diagnostics.investigation;
+	const struct server *server;
+
+	if (!event->reason || !event->message || state->taken_at - event->last_at > EVENT_AGE_MAX_S)
+		return;
+	if (str_is_one_of(event->reason, WORDS("WaitForFirstConsumer", "WaitForPodScheduled")))
+		return;
+	server = server_of_event(event, state);
+	if (!server)
+		return;
+	*ARRAY_PUSH(investigation->events, investigation->event_count) =
+	    (struct server_event){ .server = xstrdup(server->name),
+		                   .reason = redact_quote(event->reason),
+		                   .message = event_quote(event->message),
+		                   .last_at = event->last_at,
+		                   .is_of_consul = is_of_container(event, server->container) };
+}
+
 static void take_events(const cJSON *events, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
 
-	JSON_FOR_EACH (event, json_get(events, "items")) {
-		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
-		const struct server *server = reason && message ? server_of_event(event, state) : NULL;
+	JSON_FOR_EACH (item, json_get(events, "items")) {
+		const struct kube_event event = kube_event_of(item);
 
-		if (server && state->taken_at - event_time(event) <= EVENT_AGE_MAX_S &&
-		    !str_equal(reason, "WaitForFirstConsumer") && !str_equal(reason, "WaitForPodScheduled"))
-			*ARRAY_PUSH(investigation->events, investigation->event_count) =
-			    (struct server_event){ .server = xstrdup(server->name),
-				                   .reason = redact_quote(reason),
-				                   .message = event_quote(message),
-				                   .last_at = event_time(event),
-				                   .is_of_consul = is_of_container(event, server->container) };
+		take_event(&event, state);
 	}
 	if (investigation->event_count > 1)
 		qsort(investigation->events, investigation->event_count, sizeof(*investigation->events),
@@ -102,22 +114,21 @@ static void take_former_events(const cJSON *events, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
 
-	JSON_FOR_EACH (event, json_get(events, "items")) {
-		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
-		const char *name = json_string_at(event, "involvedObject.name");
-		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
-		int64_t first_at;
+	JSON_FOR_EACH (item, json_get(events, "items")) {
+		const struct kube_event event = kube_event_of(item);
+		const struct server *server;
 
-		if (!server || !reason || !message || !str_equal(json_string_at(event, "involvedObject.kind"), "Pod") ||
-		    str_equal(json_string_at(event, "involvedObject.uid"), server->pod.uid) ||
-		    clock_parse_rfc3339(json_string_at(event, "metadata.creationTimestamp"), &first_at) < 0)
+		if (!event.reason || !event.message || !event.object.name || event.created_at == 0)
+			continue;
+		server = cluster_state_server_by_name(state, event.object.name);
+		if (!server || !str_equal(event.object.kind, "Pod") || str_equal(event.object.uid, server->pod.uid))
 			continue;
 		*ARRAY_PUSH(investigation->former_events, investigation->former_event_count) =
 		    (struct server_event){ .server = xstrdup(server->name),
-			                   .reason = redact_quote(reason),
-			                   .message = event_quote(message),
-			                   .first_at = first_at,
-			                   .last_at = event_time(event) };
+			                   .reason = redact_quote(event.reason),
+			                   .message = event_quote(event.message),
+			                   .first_at = event.created_at,
+			                   .last_at = event.last_at };
 	}
 }
 

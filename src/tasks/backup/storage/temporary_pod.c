@@ -5,6 +5,7 @@
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"
 #include "consul/observe/events.h"
+#include "kube/objects/event.h"
 #include "kube/rest/resource.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
@@ -252,7 +253,7 @@ int backup_job_read_warning(const struct consul_cluster *cluster, const char *na
 	if (store_wait(store, err) < 0)
 		return -1;
 	JSON_FOR_EACH (event, json_get(store_peek(warnings), "items"))
-		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
+		replace_string(ret_words, xstrdup_null(kube_event_of(event).message));
 	return 0;
 }
 
