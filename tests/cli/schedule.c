@@ -4,6 +4,7 @@
 #include "kept.h"
 
 #include "consul/manifest/cronjob.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 
 #define CRON_JOB  "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot"
@@ -182,7 +183,7 @@ Test(schedule, tells_how_to_update_the_scripts_of_an_earlier_release)
 	cJSON *container;
 
 	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "created");
-	container = (cJSON *)(uintptr_t)snapshot_pod_container(
+	container = (cJSON *)(uintptr_t)kube_any_named_container(
 	    json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CONTAINER);
 	json_set(container, "env", cJSON_Parse("[{\"name\":\"KEEP\",\"value\":\"3\"},{\"name\":\"RELEASED\"}]"));
 	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "use scripts from an earlier release");

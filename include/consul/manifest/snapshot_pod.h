@@ -126,9 +126,6 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template);
 /* Returns whether the template is known to have been copied from another namespace, whose jobs use the same series. */
 bool snapshot_pod_is_copied(const cJSON *template, const char *namespace_name);
 
-/* Returns the container or init container with this name, or NULL if there is none. */
-const cJSON *snapshot_pod_container(const cJSON *template, const char *name);
-
 enum snapshot_pod_use {
 	SNAPSHOT_POD_SERVERS,   /* provides try_servers */
 	SNAPSHOT_POD_REHEARSAL, /* provides start_server, last_words, peak_memory_kib and removed_nodes */

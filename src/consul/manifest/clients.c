@@ -6,6 +6,7 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -304,7 +305,7 @@ bool clients_keep_registrations(const struct manifest_settings *settings, cJSON 
 
 const cJSON *clients_http_port(const cJSON *daemon_set)
 {
-	return json_named(json_get(json_named(json_at(daemon_set, "spec.template.spec.containers"), "consul"), "ports"), "http");
+	return json_named(json_get(kube_named_container(json_at(daemon_set, "spec.template"), "consul"), "ports"), "http");
 }
 
 void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)

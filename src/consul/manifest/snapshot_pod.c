@@ -6,6 +6,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/model/tls/client_copy.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/sidecar.h"
 #include "util/json.h"
 #include "util/str.h"
@@ -305,13 +306,6 @@ cJSON *snapshot_pod_template(const struct schedule_settings *settings)
 
 /* ------------------------------------------------------------------------------------ from a template */
 
-const cJSON *snapshot_pod_container(const cJSON *template, const char *name)
-{
-	const cJSON *found = json_named(json_at(template, "spec.containers"), name);
-
-	return found ? found : json_named(json_at(template, "spec.initContainers"), name);
-}
-
 static const char *variable(const cJSON *of_container, const char *name)
 {
 	return json_string_at(json_named(json_get(of_container, "env"), name), "value");
@@ -319,8 +313,8 @@ static const char *variable(const cJSON *of_container, const char *name)
 
 struct schedule_settings snapshot_pod_settings(const cJSON *template)
 {
-	const cJSON *save = snapshot_pod_container(template, SAVE_CONTAINER);
-	const cJSON *upload = snapshot_pod_container(template, SCHEDULE_UPLOAD);
+	const cJSON *save = kube_any_named_container(template, SAVE_CONTAINER);
+	const cJSON *upload = kube_any_named_container(template, SCHEDULE_UPLOAD);
 	const cJSON *all = json_at(template, "spec.volumes");
 	const char *address = variable(save, "CONSUL_HTTP_ADDR");
 	struct schedule_settings settings = {
@@ -352,7 +346,7 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 
 bool snapshot_pod_is_copied(const cJSON *template, const char *namespace_name)
 {
-	const cJSON *save = snapshot_pod_container(template, SAVE_CONTAINER);
+	const cJSON *save = kube_any_named_container(template, SAVE_CONTAINER);
 	const char *origin = variable(save, "SERIES_NAMESPACE"), *address = variable(save, "CONSUL_HTTP_ADDR");
 	_cleanup_free_ char *domain = xasprintf(".%s.svc:", namespace_name);
 
@@ -414,7 +408,7 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 		                            snapshot_script_undo } },
 		[SNAPSHOT_POD_PLAIN] = { SAVE_CONTAINER, { NULL }, { NULL } },
 	};
-	const cJSON *like = snapshot_pod_container(template, uses[use].container);
+	const cJSON *like = kube_any_named_container(template, uses[use].container);
 	cJSON *spec = json_copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
 	cJSON *scripts = temporary_scripts(uses[use].scripts);
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), json_copy_at(like, "env"));

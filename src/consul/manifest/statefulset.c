@@ -8,6 +8,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/model/stored_format.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -469,7 +470,7 @@ const char *manifest_license_secret_of(const cJSON *set)
 
 bool manifest_runs_consul(const cJSON *set)
 {
-	const cJSON *containers = json_at(set, "spec.template.spec.containers");
+	const cJSON *containers = kube_containers(json_at(set, "spec.template"));
 
 	JSON_FOR_EACH (item, containers) {
 		bool is_consul =

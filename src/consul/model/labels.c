@@ -3,6 +3,7 @@
 #include <string.h>
 #include <zlib.h>
 
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -37,14 +38,14 @@ cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const 
 
 const char *manifest_remote_of(const cJSON *template)
 {
-	const cJSON *upload = json_named(json_at(template, "spec.containers"), SCHEDULE_UPLOAD);
+	const cJSON *upload = kube_named_container(template, SCHEDULE_UPLOAD);
 
 	return json_string_at(json_named(json_get(upload, "env"), "REMOTE"), "value");
 }
 
 int64_t manifest_max_holds_of(const cJSON *template)
 {
-	JSON_FOR_EACH (container, json_at(template, "spec.containers")) {
+	JSON_FOR_EACH (container, kube_containers(template)) {
 		const cJSON *variable = json_named(json_get(container, "env"), SCHEDULE_MAX_HOLDS_VARIABLE);
 		int64_t limit;
 
@@ -56,7 +57,7 @@ int64_t manifest_max_holds_of(const cJSON *template)
 
 const cJSON *manifest_consul_container(const cJSON *set)
 {
-	const cJSON *containers = json_at(set, "spec.template.spec.containers");
+	const cJSON *containers = kube_containers(json_at(set, "spec.template"));
 	const cJSON *named = json_named(containers, "consul");
 
 	if (named)

@@ -3,6 +3,7 @@
 #include <zlib.h>
 
 #include "consul/model/labels.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -231,7 +232,7 @@ static bool has_former_snapshot_rules(const cJSON *policy)
 
 static bool has_former_scripts(const cJSON *template)
 {
-	JSON_FOR_EACH (container, json_at(template, "spec.containers"))
+	JSON_FOR_EACH (container, kube_containers(template))
 		if (json_named(json_get(container, "env"), SCHEDULE_MAX_HOLDS_VARIABLE))
 			return false;
 	return true;
@@ -275,7 +276,7 @@ struct migrations migrations_of(const cJSON *set)
 
 struct migrations migrations_of_pod(const cJSON *pod)
 {
-	const cJSON *container = json_named(json_at(pod, "spec.containers"), "consul");
+	const cJSON *container = kube_named_container(pod, "consul");
 	const char *memory = json_string_at(container, "resources.requests.memory");
 	struct migrations migrations = { 0 };
 

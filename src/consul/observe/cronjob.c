@@ -7,6 +7,7 @@
 #include "consul/model/inventory/events.h"
 #include "consul/model/migrations.h"
 #include "consul/model/redact.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/event.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -61,9 +62,9 @@ static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 	const char *words = json_string_at(pod, "status.message"); /* Set if the pod was evicted. */
 
 	if (!words)
-		words = container_trouble(json_at(pod, "status.initContainerStatuses"));
+		words = container_trouble(kube_init_container_statuses(pod));
 	if (!words)
-		words = container_trouble(json_at(pod, "status.containerStatuses"));
+		words = container_trouble(kube_container_statuses(pod));
 	if (!words && now_s - json_time_at(pod, "metadata.creationTimestamp") > PENDING_S)
 		words = message_or_reason(condition_of(pod, "PodScheduled", "False"));
 	return words;
@@ -81,8 +82,7 @@ static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 static const char *pod_message(const cJSON *pod)
 {
 	return str_equal(json_string_at(pod, "status.phase"), "Succeeded")
-	           ? json_string_at(cJSON_GetArrayItem(json_at(pod, "status.containerStatuses"), 0),
-	                            "state.terminated.message")
+	           ? json_string_at(cJSON_GetArrayItem(kube_container_statuses(pod), 0), "state.terminated.message")
 	           : NULL;
 }
 
@@ -240,7 +240,7 @@ const cJSON *cronjob_job_waiting(const cJSON *job, const cJSON *pods)
 	const cJSON *waiting = pods && cronjob_job_phase(job) == JOB_RUNNING ? job : NULL;
 
 	JSON_FOR_EACH (pod, waiting ? json_get(pods, "items") : NULL) {
-		const cJSON *init = json_first(json_at(pod, "status.initContainerStatuses"));
+		const cJSON *init = json_first(kube_init_container_statuses(pod));
 
 		if (!is_owned_by(pod, job))
 			continue;

@@ -4,6 +4,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "consul/security/server_tokens.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "kube/stream/exec.h"
@@ -26,7 +27,7 @@ static int list_pods(struct kube_client *client, struct command_target target, c
 
 static bool is_running(const cJSON *pod)
 {
-	return json_at(json_named(json_at(pod, "status.containerStatuses"), "consul"), "state.running") &&
+	return json_at(json_named(kube_container_statuses(pod), "consul"), "state.running") &&
 	       !json_at(pod, "metadata.deletionTimestamp") && json_string_at(pod, "metadata.name") &&
 	       json_string_at(pod, "status.podIP");
 }

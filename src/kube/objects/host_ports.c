@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "kube/objects/containers.h"
 #include "kube/objects/selector.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -26,10 +27,10 @@ static void add_ports(const cJSON *container, struct strv *ports)
 /* Init containers are included only if they keep running as sidecars. */
 void kube_host_ports_of(const cJSON *pod, struct strv *ports)
 {
-	JSON_FOR_EACH (container, json_at(pod, "spec.containers"))
+	JSON_FOR_EACH (container, kube_containers(pod))
 		add_ports(container, ports);
-	JSON_FOR_EACH (container, json_at(pod, "spec.initContainers"))
-		if (str_equal(json_string_at(container, "restartPolicy"), "Always"))
+	JSON_FOR_EACH (container, kube_init_containers(pod))
+		if (kube_is_native_sidecar(container))
 			add_ports(container, ports);
 }
 

@@ -1,5 +1,6 @@
 #include "kube/objects/network_policy.h"
 
+#include "kube/objects/containers.h"
 #include "kube/objects/selector.h"
 #include "util/cidr.h"
 #include "util/json.h"
@@ -11,7 +12,7 @@ static bool has_protocol(const cJSON *port, const struct kube_flow *flow)
 
 static bool has_named_port(const struct kube_flow *flow, const char *name)
 {
-	JSON_FOR_EACH (container, json_at(flow->to.pod, "spec.containers")) {
+	JSON_FOR_EACH (container, kube_containers(flow->to.pod)) {
 		const cJSON *port = json_named(json_get(container, "ports"), name);
 
 		if (json_int_at(port, "containerPort", 0) == flow->port && has_protocol(port, flow))

@@ -1,5 +1,6 @@
 #include "kube/objects/pod_spec.h"
 
+#include "kube/objects/containers.h"
 #include "util/buf.h"
 #include "util/json.h"
 
@@ -23,7 +24,7 @@ static void add_container(struct kube_spec *spec, struct kube_scope scope, const
 
 struct kube_spec kube_spec_of(const cJSON *pod, const char *namespace_name, struct kube_contents *contents)
 {
-	const cJSON *regular = json_at(pod, "spec.containers"), *initial = json_at(pod, "spec.initContainers");
+	const cJSON *regular = kube_containers(pod), *initial = kube_init_containers(pod);
 	const size_t count = (size_t)cJSON_GetArraySize(regular) + (size_t)cJSON_GetArraySize(initial);
 	const struct kube_scope scope = { .pod = pod, .namespace_name = namespace_name, .contents = contents };
 	struct kube_spec spec = { .scopes = xcalloc(count + 1, sizeof(*spec.scopes)),
@@ -32,10 +33,10 @@ struct kube_spec kube_spec_of(const cJSON *pod, const char *namespace_name, stru
 	JSON_FOR_EACH (json, regular)
 		add_container(&spec, scope, json);
 	JSON_FOR_EACH (json, initial)
-		if (str_equal(json_string_at(json, "restartPolicy"), "Always"))
+		if (kube_is_native_sidecar(json))
 			add_container(&spec, scope, json);
 	JSON_FOR_EACH (json, initial)
-		if (!str_equal(json_string_at(json, "restartPolicy"), "Always"))
+		if (!kube_is_native_sidecar(json))
 			add_container(&spec, scope, json);
 	return spec;
 }

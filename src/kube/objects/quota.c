@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -80,7 +81,7 @@ static double containers_take(const cJSON *spec, const char *side, const char *n
 		double amount = container_takes(container, side, name);
 
 		starting = fmax(starting, running + amount);
-		if (str_equal(json_string_at(container, "restartPolicy"), "Always"))
+		if (kube_is_native_sidecar(container))
 			running += amount;
 	}
 	JSON_FOR_EACH (container, json_get(spec, "containers"))

@@ -12,6 +12,7 @@
 #include "consul/model/labels.h"
 #include "consul/observe/diagnostics/not_ready_reason.h"
 #include "consul/run/poller.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/objects.h"
 #include "kube/objects/sidecar.h"
 #include "kube/rest/resource.h"
@@ -296,7 +297,7 @@ static void set_unfit(struct validation *validation, const char *program)
 
 static const cJSON *command_of(const cJSON *pod)
 {
-	return json_get(json_named(json_at(pod, "spec.containers"), CHECK_CONTAINER), "command");
+	return json_get(kube_named_container(pod, CHECK_CONTAINER), "command");
 }
 
 /*
@@ -363,7 +364,7 @@ static void read_waiting(const cJSON *waiting, struct validation *ret_validation
 
 void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 {
-	const cJSON *status = json_named(json_at(pod, "status.containerStatuses"), CHECK_CONTAINER);
+	const cJSON *status = json_named(kube_container_statuses(pod), CHECK_CONTAINER);
 	const cJSON *terminated = json_at(status, "state.terminated");
 	_cleanup_(kube_pod_release) struct kube_pod decoded = KUBE_POD_INIT;
 	_cleanup_err_ struct err unreadable = ERR_INIT;

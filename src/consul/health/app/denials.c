@@ -2,6 +2,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/tokens/grants.h"
 #include "judge.h"
+#include "kube/objects/containers.h"
 
 /* The suggested commands show policies but never the token, because `acl token read` would print its secret. */
 static void advise_policy(const struct judge *judge)
@@ -173,7 +174,7 @@ static void advise_own_token(const struct judge *judge, const struct app_line *l
 	          app->reference.namespace_name, options);
 	if (app->reference.kind->can_restart && app->settings.address.is_variable &&
 	    str_equal(app->settings.address.name, "CONSUL_HTTP_ADDR") &&
-	    cJSON_GetArraySize(json_at(app->workload, "spec.template.spec.containers")) == 1)
+	    cJSON_GetArraySize(kube_containers(json_at(app->workload, "spec.template"))) == 1)
 		step_next(judge, judge->own, "kubectl set env %s --from=secret/%s --keys=CONSUL_HTTP_TOKEN {namespace}",
 		          judge->workload, secret);
 	else

@@ -1,6 +1,7 @@
 #include "judge.h"
 
 #include "consul/model/inventory/client_secrets.h"
+#include "kube/objects/containers.h"
 
 void step_set(const struct judge *judge, enum app_result result, const char *format, ...)
 {
@@ -121,7 +122,7 @@ void next_client_app(const struct judge *judge, const struct kube_value *value)
 bool next_set_variable(const struct judge *judge, const char *name, const char *text)
 {
 	const struct app *app = judge->app;
-	const cJSON *containers = json_at(app->workload, "spec.template.spec.containers");
+	const cJSON *containers = kube_containers(json_at(app->workload, "spec.template"));
 	const char *container = json_string_at(app->settings.container, "name");
 	_cleanup_free_ char *assignment = xasprintf("%s=%s", name, text), *quoted = shell_quote(assignment);
 	_cleanup_free_ char *option = NULL;

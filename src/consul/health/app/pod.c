@@ -5,6 +5,7 @@
 #include "consul/model/redact.h"
 #include "consul/model/inventory/events.h"
 #include "judge.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/exits.h"
 
 static void quote_event(const struct judge *judge)
@@ -41,9 +42,7 @@ static void quote_last_words(const struct judge *judge)
 static void explain_out_of_memory(const struct judge *judge, const struct kube_container *container)
 {
 	const struct app *app = judge->app;
-	const cJSON *spec = json_at(app->workload, "spec.template.spec");
-	const bool is_in_template = json_named(json_get(spec, "initContainers"), container->name) ||
-	                            json_named(json_get(spec, "containers"), container->name);
+	const bool is_in_template = kube_any_named_container(json_at(app->workload, "spec.template"), container->name);
 	const bool is_injected = app_is_in_mesh(app) && !is_in_template;
 
 	judge->step->is_independent = true;

@@ -4,6 +4,7 @@
 
 #include "consul/model/inventory/client_pods.h"
 #include "consul/model/inventory/client_spec.h"
+#include "kube/objects/containers.h"
 #include "util/cidr.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -64,8 +65,8 @@ static void add_agent(struct pod_index *index, const cJSON *json, const char *po
  */
 static bool reports_promptly(const cJSON *pod)
 {
-	const cJSON *init = json_first(json_at(pod, "spec.initContainers"));
-	const cJSON *first = init ? init : json_first(json_at(pod, "spec.containers"));
+	const cJSON *init = json_first(kube_init_containers(pod));
+	const cJSON *first = init ? init : json_first(kube_containers(pod));
 
 	return first && (init || !first->next) && !json_at(first, "lifecycle.postStart");
 }

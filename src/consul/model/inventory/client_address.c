@@ -4,6 +4,7 @@
 
 #include "consul/model/tls/encryption.h"
 #include "consul/model/ports.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 
 char *client_address_service(const struct cluster_state *state)
@@ -15,7 +16,7 @@ char *client_address_service(const struct cluster_state *state)
 
 char *client_address_of_agents(const struct cluster_state *state, const cJSON *template)
 {
-	const cJSON *container = json_named(json_at(template, "spec.containers"), "consul");
+	const cJSON *container = kube_named_container(template, "consul");
 	const int64_t https = json_int_at(json_named(json_get(container, "ports"), "https"), "hostPort", 0);
 	const int64_t http = json_int_at(json_named(json_get(container, "ports"), "http"), "hostPort", 0);
 	_cleanup_free_ char *text = container ? json_text(container) : NULL;

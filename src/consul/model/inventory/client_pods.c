@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "kube/objects/containers.h"
 #include "util/json.h"
 
 /*
@@ -37,11 +38,11 @@ static bool runs_agent(const cJSON *container)
 
 const cJSON *pod_agent_container(const cJSON *pod)
 {
-	JSON_FOR_EACH (container, json_at(pod, "spec.containers"))
+	JSON_FOR_EACH (container, kube_containers(pod))
 		if (runs_agent(container))
 			return container;
-	JSON_FOR_EACH (container, json_at(pod, "spec.initContainers"))
-		if (json_get(container, "restartPolicy") && runs_agent(container))
+	JSON_FOR_EACH (container, kube_init_containers(pod))
+		if (kube_is_native_sidecar(container) && runs_agent(container))
 			return container;
 	return NULL;
 }
@@ -54,7 +55,7 @@ bool pod_runs_client_agent(const cJSON *pod)
 	    (has_word(container, "-server") && !has_word(container, "-server=false")))
 		return false;
 	return !owners || !str_equal(json_string_at(owners->child, "kind"), "StatefulSet") ||
-	       cJSON_GetArraySize(json_at(pod, "spec.containers")) > 1;
+	       cJSON_GetArraySize(kube_containers(pod)) > 1;
 }
 
 bool pod_agent_has_host_port(const cJSON *pod)

@@ -6,6 +6,7 @@
 #include "consul/model/owners/injector.h"
 #include "consul/model/redact.h"
 #include "consul/model/tls/client_copy.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/exits.h"
 #include "util/json.h"
 
@@ -484,7 +485,7 @@ void collect_jobs(const struct collector *collector, const cJSON *pods)
 
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *job = job_of(pod), *name = json_string_at(pod, "metadata.name");
-		const char *container = json_string_at(json_first(json_at(pod, "spec.containers")), "name");
+		const char *container = json_string_at(json_first(kube_containers(pod)), "name");
 		const int64_t created_at = json_time_at(pod, "metadata.creationTimestamp");
 		const bool has_failed = str_equal(json_string_at(pod, "status.phase"), "Failed");
 		_cleanup_(kube_pod_release) struct kube_pod decoded = KUBE_POD_INIT;

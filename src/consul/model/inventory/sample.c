@@ -1,6 +1,7 @@
 /* This file implements collect_inspected, which chooses the pods whose details and logs are read. */
 #include "consul/model/inventory/collect.h"
 
+#include "kube/objects/containers.h"
 #include "util/json.h"
 
 #define SAMPLE      ((size_t)3)
@@ -22,7 +23,7 @@ struct sampler {
 
 static bool is_ready(const cJSON *pod)
 {
-	JSON_FOR_EACH (status, json_at(pod, "status.containerStatuses"))
+	JSON_FOR_EACH (status, kube_container_statuses(pod))
 		if (!json_bool_at(status, "ready", false))
 			return false;
 	return json_at(pod, "status.podIP") != NULL;

@@ -3,6 +3,7 @@
 #include "consul/model/owners/secret_owner.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/tls/tls_secret.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/pod_spec.h"
 #include "util/base64.h"
 #include "util/json.h"
@@ -48,8 +49,7 @@ typedef struct kube_value value_lookup(const struct kube_scope *scope, const cha
 static void locate(const cJSON *template, value_lookup *look_up, const char *name, struct chart_secret *secret)
 {
 	_cleanup_spec_ struct kube_spec spec = kube_spec_of(template, NULL, NULL);
-	const struct kube_scope *scope =
-	    kube_spec_scope(&spec, json_named(json_at(template, "spec.containers"), "consul"));
+	const struct kube_scope *scope = kube_spec_scope(&spec, kube_named_container(template, "consul"));
 	const char *vault = json_string_at(template, "metadata.annotations|vault.hashicorp.com/agent-inject");
 	_cleanup_value_ struct kube_value value = scope ? look_up(scope, name) : (struct kube_value){ 0 };
 

@@ -4,6 +4,7 @@
 
 #include "consul/model/labels.h"
 #include "consul/model/redact.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -120,7 +121,7 @@ static void read_replicas(const cJSON *object, struct owner *owner)
 static void read_chart(const cJSON *object, struct owner *owner)
 {
 	const char *name = json_string_at(object, "metadata.name");
-	const cJSON *container = json_named(json_at(object, "spec.template.spec.containers"), "consul");
+	const cJSON *container = kube_named_container(json_at(object, "spec.template"), "consul");
 	const cJSON *own =
 	    json_at(json_named(json_get(container, "env"), "ACL_BOOTSTRAP_TOKEN"), "valueFrom.secretKeyRef");
 

@@ -4,6 +4,7 @@
 
 #include "consul/model/owners/producers.h"
 #include "consul/model/tls/encryption.h"
+#include "kube/objects/containers.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -411,7 +412,7 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 const struct inventory_workload *owner_unexposed_agents(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
-		const cJSON *agent = json_named(json_at(workload->template, "spec.containers"), "consul");
+		const cJSON *agent = kube_named_container(workload->template, "consul");
 		const cJSON *gossip = json_named(json_get(agent, "ports"), "serflan-tcp");
 
 		if (workload->component == COMPONENT_AGENT && workload->release && state->owner.is_chart &&

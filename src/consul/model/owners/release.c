@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "consul/model/redact.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
@@ -79,7 +80,7 @@ static void take_hook(struct release_state *release, const cJSON *hook)
 static void take_servers(struct release_state *release, const cJSON *set)
 {
 	release->replicas = json_int_at(set, "spec.replicas", -1);
-	JSON_FOR_EACH (container, json_at(set, "spec.template.spec.containers"))
+	JSON_FOR_EACH (container, kube_containers(json_at(set, "spec.template")))
 		strv_add(&release->images, json_string_or(container, "image", ""));
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/model/redact.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -85,7 +86,7 @@ static int64_t first_change_at(const cJSON *items, int64_t from_number, const st
 
 static char *former_image(const cJSON *revision, const struct kube_container *present)
 {
-	JSON_FOR_EACH (container, json_at(revision, "data.spec.template.spec.containers")) {
+	JSON_FOR_EACH (container, kube_containers(json_at(revision, "data.spec.template"))) {
 		const char *image = json_string_at(container, "image");
 
 		if (present && str_equal(json_string_at(container, "name"), present->name) &&

@@ -2,6 +2,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "topics.h"
+#include "kube/objects/containers.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -28,7 +29,7 @@ static cJSON *predict_policies(const struct start_question *question, const cJSO
 
 static int declared_port(const cJSON *template, const char *name, int otherwise)
 {
-	const cJSON *ports = json_get(json_named(json_at(template, "spec.containers"), "consul"), "ports");
+	const cJSON *ports = json_get(kube_named_container(template, "consul"), "ports");
 	const int64_t port = json_int_at(json_named(ports, name), "containerPort", 0);
 
 	return port > 0 && port <= UINT16_MAX ? (int)port : otherwise;

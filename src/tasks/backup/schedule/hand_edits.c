@@ -4,13 +4,14 @@
 #include "consul/manifest/settings.h"
 #include "consul/manifest/snapshot_pod.h"
 #include "consul/model/labels.h"
+#include "kube/objects/containers.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 static const cJSON *container_of(const cJSON *cron_job, const char *name)
 {
-	return snapshot_pod_container(json_at(cron_job, SCHEDULE_TEMPLATE), name);
+	return kube_any_named_container(json_at(cron_job, SCHEDULE_TEMPLATE), name);
 }
 
 /*

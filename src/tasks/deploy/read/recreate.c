@@ -7,6 +7,7 @@
 #include "consul/definition/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/objects.h"
 #include "kube/rest/resource.h"
 #include "util/json.h"
@@ -176,7 +177,7 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 	static const char *const keys[] = { MANIFEST_ANNOTATION_SERVER, MANIFEST_ANNOTATION_SETTINGS };
 	cJSON *template = json_member(json_member(set, "spec"), "template"),
 	      *annotations = json_member(json_member(template, "metadata"), "annotations");
-	const char *image = json_string_at(json_named(json_at(pod, "spec.containers"), "consul"), "image");
+	const char *image = json_string_at(kube_named_container(pod, "consul"), "image");
 
 	for (size_t i = 0; annotations && i < ARRAY_SIZE(keys); i++)
 		json_set(annotations, keys[i],

@@ -12,6 +12,7 @@
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/model/tls/client_copy.h"
+#include "kube/objects/containers.h"
 #include "kube/objects/host_ports.h"
 
 /* ------------------------------------------------------------------------------------------- former ports */
@@ -29,7 +30,7 @@ static bool is_agent(const cJSON *pod)
 /* Returns the gossip port of a pod or a pod template, or 0 if it has none. key is "containerPort" or "hostPort". */
 static int64_t gossip_port_of(const cJSON *pod, const char *key)
 {
-	const cJSON *ports = json_get(json_named(json_at(pod, "spec.containers"), "consul"), "ports");
+	const cJSON *ports = json_get(kube_named_container(pod, "consul"), "ports");
 
 	return json_int_at(json_named(ports, "serf-lan-tcp"), key, 0);
 }
@@ -60,7 +61,7 @@ static void add_former_ports(const cJSON *values, const cJSON *pod, struct forme
 	if (!json_get(values, VALUES_NETWORK_POLICY))
 		return;
 	host_ports_list(&goal, &wanted);
-	JSON_FOR_EACH (container, json_at(pod, "spec.containers"))
+	JSON_FOR_EACH (container, kube_containers(pod))
 		add_unwanted_host_ports(container, &wanted, &former->open);
 }
 
