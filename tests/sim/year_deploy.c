@@ -69,6 +69,15 @@ static void show(void *context, const struct deploy_event *event)
 	}
 }
 
+/* A run that a command line has started is resumed with the same line. */
+static char *arguments_of(void *context, const char *const *omitted, const char *added)
+{
+	const struct year *year = context;
+
+	(void)omitted, (void)added;
+	return xstrdup(year->last.line ? year->last.line : "deploy");
+}
+
 /* The Lease is free and takes no time, so the plan stays current. story_deploy.c tests the second plan. */
 static int lock(const struct deploy_run *run, struct consul_cluster *cluster, bool *ret_is_new, struct err *err)
 {
@@ -152,6 +161,7 @@ enum year_outcome year_deploy_once(struct year *year, const struct year_request 
 	sim.run.user.approval.is_attended = false;
 	sim.run.user.approval.yes = year->request.yes;
 	sim.run.user.show = show;
+	sim.run.user.arguments = arguments_of;
 	status = deploy_execute(&sim.run, &round, &err);
 	/* A run that is killed just after it has marked its pause has also paused. */
 	has_paused = deploy->trail.has_marked_pause;

@@ -162,6 +162,9 @@ char *year_hinted_command(const struct year *year)
 		return xasprintf("%s --no-acls", line);
 	if (line && hint && str_starts_with(hint, "add --delete-claims"))
 		return xasprintf("%s --delete-claims", line);
+	/* The user does not force a change of the version that Consul does not support. */
+	if (hint && strstr(hint, "to do it anyway: " PLUGIN "upgrade"))
+		return NULL;
 	return command_in(hint);
 }
 

@@ -32,8 +32,7 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 
 	if (!before || !bundle || str_equal(before, bundle) || deploy_only_shows(run))
 		return 0;
-	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS | OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, err) <
-	    0) {
+	if (run->effects->observe(run, run->cluster, OBSERVE_DIAGNOSTICS | OBSERVE_INVENTORY, &state, err) < 0) {
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err_release(err);
