@@ -1,5 +1,6 @@
 /* The effects of tasks/deploy/run/effects.h on the model. Each call can fail, and each write can be the run's last. */
 #include "tasks/deploy/run/progress.h"
+#include "consul/definition/claim_retention.h"
 #include "consul/definition/record_configmap.h"
 #include "tasks/deploy/preflight/preflight.h"
 #include "tasks/deploy/validate.h"
@@ -263,6 +264,8 @@ static int remove_object(const struct deploy_run *run, const struct apply_object
 	(void)uid, (void)deadline_ms;
 	if (need && !is_alone)
 		rules_violation(&deploy->story->rules, "deletion", "the StatefulSet is deleted with its pods");
+	if (need && claim_retention_deletes(api_get(&deploy->api, API_SET_PATH)) && !deploy->trail.has_retained_claims)
+		rules_violation(&deploy->story->rules, "deletion", "the StatefulSet is deleted while it owns its PVCs");
 	if (!strv_contains(&deploy->trail.stage->writes, object->resource))
 		rules_violation(&deploy->story->rules, "deletion", "%s is deleted, but the plan does not list it",
 		                object->resource);
@@ -494,13 +497,8 @@ static int replace_gossip_key(struct deploy_story *deploy, struct err *err)
 static int rotate(const struct deploy_run *run, const struct rotation_request *request, bool is_test,
                   int64_t deadline_ms, struct err *err)
 {
-	struct deploy_story *deploy = run->world;
-
 	(void)deadline_ms;
-	if (!request->gossip_key || is_test || replace_gossip_key(deploy, err) == 0)
-		return 0;
-	deploy->trail.has_failed_rotation = true;
-	return -1;
+	return request->gossip_key && !is_test ? replace_gossip_key(run->world, err) : 0;
 }
 
 static int save_copy(const struct deploy_run *run, struct consul_cluster *cluster, const char *file, char **ret_image,
@@ -514,6 +512,15 @@ static int save_copy(const struct deploy_run *run, struct consul_cluster *cluste
 	if (deploy->story->model.set.is_deleted)
 		rules_violation(&deploy->story->rules, "undo", "the copy is requested before the servers have started");
 	deploy->trail.has_snapshot = true;
+	return 0;
+}
+
+static int retain_claims(const struct deploy_run *run, const cJSON *set, int64_t deadline_ms, struct err *err)
+{
+	struct deploy_story *deploy = run->world;
+
+	(void)set, (void)deadline_ms, (void)err;
+	deploy->trail.has_retained_claims = true;
 	return 0;
 }
 
@@ -547,6 +554,7 @@ const struct deploy_effects deploy_sim_effects = {
 	.create_tokens = create_tokens,
 	.rotate = rotate,
 	.save_copy = save_copy,
+	.retain_claims = retain_claims,
 	.save_history = do_nothing,
 	.rejoin_agents = do_nothing,
 };

@@ -35,7 +35,7 @@ struct deploy_trail {
 	bool has_checked_lease;   /* since the last write to Kubernetes */
 	bool awaits_controller;   /* a rollout was tested, and its first step has not been planned */
 	bool has_last_plan;       /* the final stages have begun, or a rollout has failed */
-	bool has_failed_rotation; /* the run only warns about that */
+	bool has_retained_claims;
 	bool has_waited; /* for the Lease or a response, since the cluster was last read */
 	bool has_snapshot, has_marked_pause;
 	bool defers_snapshot; /* the running stage finishes an earlier step of --via-versions */

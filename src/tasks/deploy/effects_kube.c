@@ -1,5 +1,6 @@
 #include "tasks/deploy/effects_kube.h"
 
+#include "consul/definition/claim_retention.h"
 #include "consul/definition/record_configmap.h"
 #include "consul/run/agents_rejoin.h"
 #include "consul/run/ops_kube.h"
@@ -256,6 +257,11 @@ static int save_copy(const struct deploy_run *run, struct consul_cluster *cluste
 	return save_undo_copy(cluster, &request, &progress, err);
 }
 
+static int retain_claims(const struct deploy_run *run, const cJSON *set, int64_t deadline_ms, struct err *err)
+{
+	return claim_retention_retain(&run->user.progress, run->cluster, set, deadline_ms, err);
+}
+
 static int save_history(const struct deploy_run *run, struct err *err)
 {
 	return goal_save_history(run->cluster, &run->user.progress, err);
@@ -292,6 +298,7 @@ void deploy_use_kube(struct deploy_run *run)
 		.create_tokens = create_tokens,
 		.rotate = rotate,
 		.save_copy = save_copy,
+		.retain_claims = retain_claims,
 		.save_history = save_history,
 		.rejoin_agents = rejoin_agents,
 	};

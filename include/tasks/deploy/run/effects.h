@@ -98,6 +98,8 @@ struct deploy_effects {
 	 */
 	int (*save_copy)(const struct deploy_run *run, struct consul_cluster *cluster, const char *file,
 			 char **ret_image, struct err *err);
+	/* See claim_retention_retain. */
+	int (*retain_claims)(const struct deploy_run *run, const cJSON *set, int64_t deadline_ms, struct err *err);
 	int (*save_history)(const struct deploy_run *run, struct err *err);  /* See goal_save_history. */
 	int (*rejoin_agents)(const struct deploy_run *run, struct err *err); /* See agents_rejoin. */
 };

@@ -29,7 +29,7 @@ int deploy_delete_set(struct deploy_run *run, const struct deploy_existing *exis
 	if (deploy_record_stage(run, true, err) < 0)
 		return -1;
 	if (claim_retention_is_at_risk(existing->set) &&
-	    claim_retention_retain(&run->user.progress, run->cluster, existing->set, deadline_ms, err) < 0)
+	    run->effects->retain_claims(run, existing->set, deadline_ms, err) < 0)
 		return -1;
 	if (deploy_check_lease(run, err) < 0)
 		return -1;
