@@ -235,6 +235,7 @@ Test(manual, links_lead_somewhere)
 {
 	expect_links("README.md");
 	expect_links("src/README.md");
+	expect_links("src/consul/health/README.md");
 	expect_links(".github/CONTRIBUTING.md");
 	expect_links(".github/development.md");
 	expect_links(".github/release.md");
