@@ -3,7 +3,7 @@
 #define CMD_SNAPSHOT_SOURCE_H
 
 #include "file.h"
-#include "tasks/backup/restore/source.h"
+#include "tasks/backup/restore/download.h"
 
 #define SOURCE_OPERANDS "latest|NAME|TIME|FILE|-"
 

@@ -1,6 +1,6 @@
-/* tasks/backup/restore/source.h - selects and downloads the stored snapshot that the user has asked for. */
-#ifndef TASKS_BACKUP_RESTORE_SOURCE_H
-#define TASKS_BACKUP_RESTORE_SOURCE_H
+/* tasks/backup/restore/download.h - selects and downloads the stored snapshot that the user has asked for. */
+#ifndef TASKS_BACKUP_RESTORE_DOWNLOAD_H
+#define TASKS_BACKUP_RESTORE_DOWNLOAD_H
 
 #include "tasks/backup/storage/choice.h"
 

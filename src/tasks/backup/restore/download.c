@@ -1,4 +1,4 @@
-#include "tasks/backup/restore/source.h"
+#include "tasks/backup/restore/download.h"
 
 #include "consul/run/server_choice.h"
 #include "tasks/backup/restore/plan.h"
