@@ -6,14 +6,12 @@
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
-#include "consul/model/settings/data_volume.h"
+#include "consul/plan/replace.h"
 #include "consul/run/start_check.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
-/* If a server's PVC is younger than this, the server may still be receiving the data from the leader. */
-#define JOINING_S ((int64_t)60 * 60)
 
 struct replace_options {
 	bool all;
@@ -36,80 +34,19 @@ static const struct option replace_option_table[] = {
 	{ 0 },
 };
 
-/* Holds the PVCs to delete. */
-struct choice {
+struct replacement {
 	struct consul_cluster *cluster;
-	struct strv names;
-	struct strv uids;
+	const struct replace_choice *choice;
 };
 
-static void choice_release(struct choice *choice)
-{
-	strv_release(&choice->names);
-	strv_release(&choice->uids);
-}
-
-static int refuse_unclaimed(const struct cluster_state *state, const struct server *server, struct err *err)
-{
-	const struct data_volume home = data_volume_of(state, server);
-
-	if (home.kind == DATA_VOLUME_VOLUME || home.kind == DATA_VOLUME_UNKNOWN) {
-		err_set(err, ERR_REFUSED,
-		        "cannot confirm that the data of %s is on a PVC that its StatefulSet would recreate",
-		        server->name);
-		printed_hint(err, cluster_state_target(state), "details: kubectl describe pod %s {namespace}",
-		             server->name);
-	} else {
-		err_set(err, ERR_REFUSED, "%s has no PVC, so each new pod already starts without data", server->name);
-		printed_hint(err, cluster_state_target(state), "to recreate the pod: kubectl consul restart %s {set}",
-		             server->name);
-	}
-	return err_label(err, "refused");
-}
-
-/*
- * Returns true if an earlier run appears to have given the server a new volume, and was interrupted before the server
- * became a voter.
- */
-static bool is_joining(const struct cluster_state *state, const struct server *server, const struct kube_claim *claim)
-{
-	const struct kube_container *container = server->container;
-
-	return server->has_pod && !server->pod.ready && !server->pod.deleting && !claim->deleting &&
-	       (server->pod.node || !claim->volume) && container && container->restarts == 0 &&
-	       claim->created_at + 1 >= server->pod.created_at && state->taken_at - claim->created_at < JOINING_S;
-}
-
 static int choose(const struct cmd_context *context, const struct cluster_state *state, int64_t before_s,
-                  struct choice *ret_choice, struct err *err)
+                  struct replace_choice *ret_choice, struct err *err)
 {
-	const struct strv *pods = &context->words->operands;
+	const int status = replace_choose(state, &context->words->operands, before_s, ret_choice, err);
 
-	if (!state->claims_known) {
-		err_copy(err, &state->claims_err);
-		return err_wrap(err, "cannot list the servers' PVCs");
-	}
-	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		const struct kube_claim *claim = data_volume_claim(state, server);
-		const char *claim_name = data_volume_of(state, server).claim;
-
-		if (!cluster_state_wants_ordinal(state, server->ordinal) ||
-		    (pods->count > 0 && !strv_contains(pods, server->name)))
-			continue;
-		if (server->has_pod &&
-		    !(claim_name && str_equal(cluster_state_claim_pod(state, claim_name), server->name)))
-			return refuse_unclaimed(state, server, err);
-		if (!claim || !claim->uid || claim->created_at >= before_s)
-			continue;
-		if (is_joining(state, server, claim)) {
-			cmd_notify(context, "%s already has a new volume, and is still joining the cluster.",
-			           server->name);
-			continue;
-		}
-		strv_add(&ret_choice->names, claim->name);
-		strv_add(&ret_choice->uids, claim->uid);
-	}
-	return 0;
+	ARRAY_FOR_EACH (server, ret_choice->joining.items, ret_choice->joining.count)
+		cmd_notify(context, "%s already has a new volume, and is still joining the cluster.", *server);
+	return status;
 }
 
 /*
@@ -118,16 +55,9 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
  */
 static int check_volumes_again(void *context, struct err *err)
 {
-	const struct choice *choice = context;
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_strv_ struct strv names = STRV_INIT;
+	const struct replacement *replacement = context;
 
-	if (cluster_observe(choice->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
-		return -1;
-	for (size_t i = 0; i < state.claim_count; i++)
-		if (state.claims[i].uid && strv_contains(&choice->uids, state.claims[i].uid))
-			strv_add(&names, state.claims[i].name);
-	return start_check_new_volumes(choice->cluster, &state, &names, NULL, err);
+	return start_check_new_volumes_again(replacement->cluster, &replacement->choice->uids, err);
 }
 
 static int check_operands(const struct cmd_context *context, struct err *err)
@@ -147,7 +77,8 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 	const struct replace_options *options = context->options;
 	const struct strv *pods = &context->words->operands;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_(choice_release) struct choice choice = { 0 };
+	_cleanup_(replace_choice_release) struct replace_choice choice = { 0 };
+	struct replacement replacement = { .choice = &choice };
 	struct change change = {
 		.goal = { .kind = GOAL_ROLLOUT,
 		          .unchecked = options->skip_preflight,
@@ -156,7 +87,7 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 		          .new_volumes = &state.blockers },
 		.label = "replace",
 		.check = options->skip_preflight ? NULL : check_volumes_again,
-		.check_context = &choice,
+		.check_context = &replacement,
 		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
@@ -173,7 +104,7 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 	if (choose(context, &state, change.older_than_s, &choice, err) < 0 ||
 	    (!options->skip_preflight && start_check_new_volumes(cluster, &state, &choice.names, NULL, err) < 0))
 		return -1;
-	choice.cluster = cluster;
+	replacement.cluster = cluster;
 	return change_run(context, &change, err);
 }
 

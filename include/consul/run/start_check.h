@@ -49,6 +49,12 @@ int start_check_new_volumes(const struct consul_cluster *cluster, struct cluster
 			    const struct strv *claims, const struct volume_spec *spec, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Observes the cluster again, and calls start_check_new_volumes for those of the PVCs with these UIDs that still exist.
+ */
+int start_check_new_volumes_again(struct consul_cluster *cluster, const struct strv *uids, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Returns the NetworkPolicies in the list, which may be NULL, as a new array for a struct start_question. */
 cJSON *start_check_policies_in(const struct apply_list *list) __attribute__((warn_unused_result));
 

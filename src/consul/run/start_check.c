@@ -148,3 +148,16 @@ int start_check_new_volumes(const struct consul_cluster *cluster, struct cluster
 		return refuse_volumes(&state->blockers.items[0], err);
 	return start_facts_check_answered(&facts, err);
 }
+
+int start_check_new_volumes_again(struct consul_cluster *cluster, const struct strv *uids, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	for (size_t i = 0; i < state.claim_count; i++)
+		if (state.claims[i].uid && strv_contains(uids, state.claims[i].uid))
+			strv_add(&names, state.claims[i].name);
+	return start_check_new_volumes(cluster, &state, &names, NULL, err);
+}
