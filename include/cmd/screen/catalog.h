@@ -5,15 +5,9 @@
 #ifndef CMD_SCREEN_CATALOG_H
 #define CMD_SCREEN_CATALOG_H
 
-#include "consul/model/catalog/catalog.h"
+#include "consul/plan/reap_catalog.h"
 #include "util/buf.h"
 #include "util/term.h"
-
-/* This struct lists the catalog entries of the kinds that the user selected. The entries are borrowed. */
-struct entry_list {
-	struct catalog_entry **items;
-	size_t count;
-};
 
 /*
  * Counts the entries that have this outcome, and returns a new string such as "4 service instances and 1 login token".
