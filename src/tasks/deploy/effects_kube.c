@@ -76,7 +76,7 @@ static int lock(const struct deploy_run *run, struct consul_cluster *cluster, bo
 	const struct goal_user *user = &run->user.goals;
 
 	*ret_is_new = !cluster->lease;
-	return *ret_is_new ? user->lock(user->context, cluster, run->label, deploy_deadline_ms(run), err) : 0;
+	return user->lock(user->context, cluster, run->label, deploy_deadline_ms(run), err);
 }
 
 static void open_journal(const struct deploy_run *run)

@@ -23,11 +23,12 @@ int deploy_expand_volumes(const struct deploy_run *run, const struct deploy_obse
 int deploy_delete_set(struct deploy_run *run, const struct deploy_existing *existing, struct err *err)
 {
 	const struct apply_object *set = apply_list_find(&existing->objects, "StatefulSet", NULL);
-	const int64_t deadline_ms = cluster_timeout_end(run->cluster, DEPLOY_ROLL_TIMEOUT_MS);
+	int64_t deadline_ms;
 
 	/* The next plan recreates the StatefulSet from the record, so the record must be saved first. */
 	if (deploy_record_stage(run, true, err) < 0)
 		return -1;
+	deadline_ms = cluster_timeout_end(run->cluster, DEPLOY_ROLL_TIMEOUT_MS);
 	if (claim_retention_is_at_risk(existing->set) &&
 	    run->effects->retain_claims(run, existing->set, deadline_ms, err) < 0)
 		return -1;
