@@ -103,6 +103,9 @@ bool store_is_idle(const struct store *store);
 void store_cancel(struct store_entry *entry);
 void store_cancel_all(struct store *store);
 
+/* If a request that has timed out or had another transient error is requested again, it is then sent again. */
+void store_allow_retries(struct store *store);
+
 /* Cancels the request and frees its response. If it is requested again, it is sent again. */
 void store_forget(struct store_entry *entry);
 

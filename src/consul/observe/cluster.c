@@ -121,6 +121,7 @@ struct store *cluster_store(struct consul_cluster *cluster, int64_t deadline_ms)
 	if (!cluster->store)
 		cluster->store = store_new(cluster->client, deadline_ms);
 	store_set_deadline(cluster->store, deadline_ms);
+	store_allow_retries(cluster->store);
 	return cluster->store;
 }
 

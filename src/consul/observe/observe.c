@@ -907,7 +907,7 @@ static int complete_servers(struct observe_run *run, struct cluster_state *state
 
 /*
  * Sends the requests that depend on the servers' responses, which can reveal clients or other certificate files. Then
- * waits for all responses. The requests about clients may get less time than the others.
+ * waits for the required responses.
  */
 static int complete_requests(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
@@ -916,9 +916,7 @@ static int complete_requests(struct observe_run *run, struct cluster_state *stat
 	continue_inventory(run);
 	if (wants(run, OBSERVE_DIAGNOSTICS))
 		start_diagnostics(run, state);
-	if (store_wait_required(run->store, err) < 0)
-		return -1;
-	return store_wait_until(run->store, clients_deadline(run), err);
+	return store_wait_required(run->store, err);
 }
 
 /* The comparison of the configuration needs the times at which the template's objects were changed. */
@@ -961,13 +959,16 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 {
 	if (complete_servers(run, state, err) < 0 || complete_requests(run, state, err) < 0)
 		return -1;
+	/* This may send more requests, so it precedes the wait for the clients, which can last until the deadline. */
+	if (wants(run, OBSERVE_NEEDS) && take_needs(run, state, err) < 0)
+		return -1;
+	if (store_wait_until(run->store, clients_deadline(run), err) < 0)
+		return -1;
 	/* The logs name peerings and machines, so both come before the diagnostics. */
 	datacenters_take(state);
 	if (wants(run, OBSERVE_SCHEDULE))
 		inventory_take_machines(state, run->schedule.records);
 	if (wants(run, OBSERVE_DIAGNOSTICS) && take_diagnostics(run, state, err) < 0)
-		return -1;
-	if (wants(run, OBSERVE_NEEDS) && take_needs(run, state, err) < 0)
 		return -1;
 	take_objects(run, state);
 	take_inventory(run, state);

@@ -267,6 +267,13 @@ void store_cancel_all(struct store *store)
 		store_cancel(store->entries[i - 1]);
 }
 
+void store_allow_retries(struct store *store)
+{
+	ARRAY_FOR_EACH (entry, store->entries, store->count)
+		if (err_is_transient(store_error(*entry)))
+			(*entry)->is_shared = false;
+}
+
 void store_forget(struct store_entry *entry)
 {
 	json_free_secret(store_detach(entry));

@@ -1,5 +1,6 @@
 #include "tasks/report/check.h"
 
+#include "consul/observe/store.h"
 #include "consul/observe/template/applied_once.h"
 #include "consul/observe/start/gossip_key.h"
 #include "tasks/advice/advice.h"
@@ -35,6 +36,8 @@ int health_check(struct consul_cluster *cluster, struct health_depth depth, int6
 	if (cluster_observe(cluster, wants, timeout_ms, ret_state, err) < 0)
 		return -1;
 	if (depth.is_repeated) {
+		/* No investigation follows, so the Secrets need not stay in memory until the next check. */
+		store_free(TAKE(cluster->store));
 		advice_assess(ret_state, ret_assessment);
 		return 0;
 	}

@@ -27,7 +27,7 @@ int settings_read(struct store *store, const char *namespace_name, struct agent_
 		store_get(store, KUBE_CONFIGMAPS, namespace_name, *name);
 	ARRAY_FOR_EACH (name, known.unread_secrets.items, known.unread_secrets.count)
 		store_get(store, KUBE_SECRETS, namespace_name, *name);
-	if (store_wait(store, err) < 0)
+	if (store_wait_required(store, err) < 0)
 		return -1;
 	copy_objects(store, KUBE_CONFIGMAPS, namespace_name, &known.unread_maps, gaps, maps);
 	copy_objects(store, KUBE_SECRETS, namespace_name, &known.unread_secrets, gaps, secrets);

@@ -85,6 +85,20 @@ Test(store, a_forgotten_request_is_sent_again)
 	cr_assert_eq(count_requests(), 2);
 }
 
+Test(store, a_later_phase_repeats_only_the_requests_that_may_now_succeed)
+{
+	const struct store_entry *silent = store_optional(get_secret("silent"));
+	const struct store_entry *denied = get_secret("denied"), *known = get_secret("known");
+
+	cr_assert_eq(store_wait_required(store, &world.err), 0);
+	store_cancel_all(store);
+	cr_assert_eq(get_secret("silent"), silent);
+	store_allow_retries(store);
+	cr_assert_neq(get_secret("silent"), silent);
+	cr_assert_eq(get_secret("denied"), denied);
+	cr_assert_eq(get_secret("known"), known);
+}
+
 Test(store, only_a_missing_object_is_null_without_a_gap)
 {
 	const struct store_entry *known = get_secret("known"), *missing = get_secret("missing");
