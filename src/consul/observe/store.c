@@ -25,21 +25,22 @@ struct store {
 	size_t count;
 };
 
-static struct store_entry *entry_of(const struct store *store, const struct kube_call *call)
+static void note_answer(struct store_entry *entry)
 {
-	ARRAY_FOR_EACH (entry, store->entries, store->count)
-		if ((*entry)->call == call)
-			return *entry;
-	return NULL;
-}
-
-static void on_call_done(void *store, struct kube_call *call)
-{
-	struct store_entry *entry = entry_of(store, call);
-
 	entry->is_answered = true;
 	ARRAY_FOR_EACH (follower, entry->followers, entry->follower_count)
 		follower->follow(follower->context);
+}
+
+static void on_call_done(void *context, struct kube_call *call)
+{
+	const struct store *store = context;
+
+	ARRAY_FOR_EACH (entry, store->entries, store->count)
+		if ((*entry)->call == call) {
+			note_answer(*entry);
+			return;
+		}
 }
 
 struct store *store_new(struct kube_client *client, int64_t deadline_ms)
