@@ -19,8 +19,11 @@ static void amend_observation(void *context, struct cluster_state *state)
 	    model->servers[leader].claim.data.log.last > model->servers[leader].agent.commit + STALL_ENTRIES)
 		state->diagnostics.stall.watched_ms = SECONDS(2);
 	/* There are no faults any more, so only RBAC hides the claims. */
-	if (!state->claims_known)
-		state->claims_err.kind = ERR_FORBIDDEN;
+	if (!state->claims_known) {
+		gaps_release(&state->gaps);
+		gaps_record(&state->gaps, GAP_KEY_CLAIMS,
+		            &(struct err){ .kind = ERR_FORBIDDEN, .message = (char[]){ "forbidden" } });
+	}
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		struct log_error_count *sealed = &server->diagnostics.log.of[LOG_ERROR_SEALED];
 

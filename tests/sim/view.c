@@ -484,7 +484,8 @@ void view_lose_claims(struct cluster_state *snapshot)
 	while (snapshot->claim_count > 0)
 		kube_claim_release(&snapshot->claims[--snapshot->claim_count]);
 	snapshot->claims_known = false;
-	err_set(&snapshot->claims_err, ERR_UNAVAILABLE, "internal error");
+	gaps_record(&snapshot->gaps, GAP_KEY_CLAIMS,
+	            &(struct err){ .kind = ERR_UNAVAILABLE, .message = (char[]){ "internal error" } });
 }
 
 void view_lose_plane(struct agent_view *view, int plane)

@@ -157,11 +157,6 @@ enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 struct token_state {
 	enum token_source source;
 	int64_t written_at; /* With TOKEN_FOUND, when the token was last written to its Secret, or 0 if unknown. */
-	/*
-	 * Why the token could not be read from the Secret. Empty if it was read or not needed, or if the servers are
-	 * not expected to have such a Secret.
-	 */
-	struct err err;
 	/* Whether Consul has created a token after the anonymous token, as a bootstrap does (owner_state.h). */
 	struct fact has_others;
 };
@@ -171,7 +166,6 @@ struct producers {
 	cJSON *jobs;      /* The list of the namespace's Jobs. */
 	cJSON *refusals;  /* The list of its FailedCreate events. */
 	cJSON *resources; /* An array of the operators' custom resources, with the kind in lowercase. */
-	struct err jobs_err, resources_err;
 };
 
 /*
@@ -202,10 +196,8 @@ struct cluster_state {
 	size_t claim_count;
 	struct kube_claim *unused_claims;          /* Other PVCs that no pod mounts and whose names suggest a Consul server. */
 	size_t unused_claim_count;
+	/* The PVCs were listed. With the gap GAP_KEY_ALL_PODS, a PVC that seems unused may still be mounted. */
 	bool claims_known;
-	struct err claims_err;
-	/* The list of pods was incomplete, so a PVC that seems unused may be mounted by a pod that was not listed. */
-	bool mounts_unknown;
 	struct pdb_state budget;
 	struct autopilot_state autopilot; /* Read with OBSERVE_AUTOPILOT, and in some cases with OBSERVE_OWNER. */
 	struct expect_state expect;       /* Read only with OBSERVE_AUTOPILOT. */
@@ -229,8 +221,7 @@ struct cluster_state {
 	int64_t lease_renewed_at;
 	int64_t recorded_outage_at; /* See journal_last_outage. */
 	int64_t recorded_term, recorded_term_at; /* The Raft term that a run last saw, or 0. */
-	bool is_journal_unread; /* The Lease was requested, and could not be read. */
-	struct gaps gaps;       /* What could not be read, unless a decision needs the error in another member. */
+	struct gaps gaps; /* What could not be read. */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */
@@ -248,6 +239,9 @@ struct command_target cluster_state_target(const struct cluster_state *state);
 
 /* Calls stored_format_check for the state. */
 int cluster_state_check_format(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+
+/* Returns why the PVCs could not be listed, for a message. Never returns NULL. */
+const char *cluster_state_why_no_claims(const struct cluster_state *state);
 
 /* Returns the server with this pod name, or NULL if there is none. */
 const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name);

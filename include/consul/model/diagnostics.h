@@ -174,7 +174,6 @@ struct client_access {
 	struct service_view *services;
 	size_t service_count;
 	bool lacks_governing; /* The Service in the StatefulSet's serviceName does not exist. */
-	struct err services_err;
 
 	/*
 	 * The name that the test DNS query asked for, or NULL if no response arrived. The query is sent only with
@@ -197,7 +196,6 @@ struct network_policies {
 	cJSON *foreign; /* The policies of the other namespaces in which client agents run, or NULL if they were not read. */
 	cJSON *servers; /* the servers' pod template */
 	bool has_own;   /* The plugin's own NetworkPolicies are enabled in the values that deploy stored. */
-	struct err err, foreign_err;
 };
 
 /* This struct describes a Secret created by `client` whose token Consul does not recognize. */

@@ -118,6 +118,9 @@ void store_forget(struct store_entry *entry);
 const cJSON *store_read(const struct store_entry *entry, struct gaps *gaps, enum gap_source source, const char *subject,
 			const char *denial);
 
+/* Works like store_read, and records the gap as gaps_record does. */
+const cJSON *store_read_keyed(const struct store_entry *entry, struct gaps *gaps, enum gap_key key);
+
 /* Works like store_read for objects that a user need not be allowed to see. Only a failed request is a gap. */
 const cJSON *store_read_visible(const struct store_entry *entry, struct gaps *gaps, enum gap_source source,
 				const char *subject);

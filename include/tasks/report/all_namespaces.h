@@ -29,7 +29,7 @@ enum verdict health_one_verdict(const struct health_one *one);
 struct health_all {
 	struct health_one **items; /* Sorted by verdict (worst first), then by namespace and name. */
 	size_t count;
-	struct strv unread;        /* The namespaces that the user has no permission to read. */
+	struct gaps gaps;          /* The subjects are the namespaces that the user has no permission to read. */
 	enum gap_effect hidden;    /* The worst value of assessment.hidden. */
 };
 

@@ -44,10 +44,10 @@ void health_all_screen(const struct health_all *all, bool with_header, const str
 		table_render(table, term, with_header, out);
 	else
 		buf_adds(out, "No Consul servers found.\n");
-	if (all->unread.count > 0)
+	if (all->gaps.count > 0)
 		buf_addf(out, "\n%zu namespace%s not checked: you do not have permission to read %s.\n",
-		         all->unread.count, all->unread.count == 1 ? " was" : "s were",
-		         all->unread.count == 1 ? "it" : "them");
+		         all->gaps.count, all->gaps.count == 1 ? " was" : "s were",
+		         all->gaps.count == 1 ? "it" : "them");
 }
 
 char *health_all_line(const struct health_all *all)

@@ -36,7 +36,7 @@ struct collection {
 	size_t log_count;
 	struct object_request *objects;
 	size_t object_count;
-	struct strv forbidden; /* The sources that the user has no permission to read. */
+	struct gaps denied; /* The subjects are the sources that the user has no permission to read. */
 };
 
 /* Returns true if the request has failed, and records why. */
@@ -48,7 +48,7 @@ static bool has_failed(struct collection *run, const struct store_entry *entry, 
 	if (!err_is_set(failure))
 		return false;
 	if (failure->kind == ERR_FORBIDDEN) {
-		strv_add_once(&run->forbidden, source);
+		gaps_add(&run->denied, GAP_CAUSES, source, failure, NULL);
 		return true;
 	}
 	note = xasprintf("cannot read the %s%s%s: %s", source, name ? " of " : "", name ? name : "",
@@ -244,13 +244,23 @@ static int await_responses(struct collection *run, struct err *err)
 	return store_wait_until(run->store, until_ms, err);
 }
 
+static void note_denials(const struct gaps *denied, struct history *history)
+{
+	_cleanup_strv_ struct strv sources = STRV_INIT;
+	_cleanup_free_ char *joined = NULL;
+
+	gaps_subjects(denied, &sources);
+	joined = strv_join(&sources, ", ", " and ");
+	if (sources.count > 0)
+		strv_addf(&history->notes, "no permission to read the %s", joined);
+}
+
 /* If tail_lines is not 0, reads only that many lines from the end of each log. */
 static int collect(struct kube_client *client, int64_t deadline_ms, const struct cluster_state *state, int64_t since_ms,
                    int64_t tail_lines, struct history *ret, struct err *err)
 {
 	_cleanup_store_ struct store *store = store_new(client, deadline_ms);
 	struct collection run = { .state = state, .history = ret, .store = store, .tail_lines = tail_lines };
-	_cleanup_free_ char *forbidden = NULL;
 	int status;
 
 	ret->is_live = true;
@@ -271,10 +281,8 @@ static int collect(struct kube_client *client, int64_t deadline_ms, const struct
 	history_read_state(ret, state);
 	ARRAY_FOR_EACH (object, run.objects, run.object_count)
 		read_response(&run, object);
-	forbidden = strv_join(&run.forbidden, ", ", " and ");
-	if (run.forbidden.count > 0)
-		strv_addf(&ret->notes, "no permission to read the %s", forbidden);
-	strv_release(&run.forbidden);
+	note_denials(&run.denied, ret);
+	gaps_release(&run.denied);
 	free(run.logs);
 	free(run.objects);
 	if (status == 0)

@@ -21,6 +21,13 @@ int cluster_state_check_format(const struct cluster_state *state, struct err *er
 	return stored_format_check(state->format, cluster_state_target(state), "statefulset", state->set.name, err);
 }
 
+const char *cluster_state_why_no_claims(const struct cluster_state *state)
+{
+	const struct err *unread = gaps_error(&state->gaps, GAP_KEY_CLAIMS);
+
+	return unread->message ? unread->message : "unknown reason";
+}
+
 const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name)
 {
 	for (size_t i = 0; pod_name && i < state->server_count; i++)
@@ -330,8 +337,6 @@ void producers_release(struct producers *producers)
 	json_free_secret(producers->jobs);
 	cJSON_Delete(producers->refusals);
 	json_free_secret(producers->resources);
-	err_release(&producers->jobs_err);
-	err_release(&producers->resources_err);
 	*producers = (struct producers){ 0 };
 }
 
@@ -354,7 +359,6 @@ void cluster_state_release(struct cluster_state *state)
 	kube_statefulset_release(&state->set);
 	agent_settings_release(&state->agent);
 	release_budgets(&state->budget);
-	err_release(&state->claims_err);
 	err_release(&state->autopilot.err);
 	free(state->schedule.cron);
 	free(state->schedule.file);
@@ -368,7 +372,6 @@ void cluster_state_release(struct cluster_state *state)
 	owner_release(&state->owner);
 	release_state_release(&state->release);
 	producers_release(&state->producers);
-	err_release(&state->token.err);
 	gaps_release(&state->gaps);
 	diagnostics_release(&state->diagnostics);
 	lineage_release(&state->lineage);

@@ -111,7 +111,6 @@ static void client_access_release(struct client_access *clients)
 		free(service->selector);
 	}
 	free(clients->services);
-	err_release(&clients->services_err);
 	free(clients->dns_name);
 	free(clients->dns_server);
 	err_release(&clients->dns_err);
@@ -143,8 +142,6 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	cJSON_Delete(diagnostics->policies.items);
 	cJSON_Delete(diagnostics->policies.foreign);
 	cJSON_Delete(diagnostics->policies.servers);
-	err_release(&diagnostics->policies.err);
-	err_release(&diagnostics->policies.foreign_err);
 	token_holders_release(&diagnostics->tokens);
 	client_access_release(&diagnostics->clients);
 	instance_counts_release(&diagnostics->instances);

@@ -1,5 +1,7 @@
 #include "consul/model/gaps.h"
 
+#include <assert.h>
+
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -20,10 +22,39 @@ static const struct {
 	[GAP_CATALOG] = { "catalog", GAP_HIDES_CLIENTS },
 	[GAP_BUDGETS] = { "budgets", GAP_HIDES_NOTHING },
 	[GAP_SCHEDULE] = { "schedule", GAP_HIDES_NOTHING },
-	[GAP_SCHEDULE_JOBS] = { "schedule", GAP_HIDES_NOTHING },
 	[GAP_POD_START] = { "pod-start", GAP_HIDES_NOTHING },
 	[GAP_CAUSES] = { "causes", GAP_HIDES_NOTHING },
 	[GAP_USAGE] = { "usage", GAP_HIDES_NOTHING },
+};
+
+/* When `health` lists a gap that has a key. */
+enum report {
+	REPORT_ALWAYS,
+	REPORT_FAILURE, /* A user need not be allowed to see the objects. */
+	REPORT_DEEP,    /* With --deep, or if the error is transient. */
+	REPORT_NEVER,   /* The check that needs the objects says what is unknown. */
+};
+
+static const struct {
+	enum gap_source source;
+	enum report report;
+	const char *subject, *denial;
+} keys[] = {
+	[GAP_KEY_NONE] = { .report = REPORT_ALWAYS },
+	[GAP_KEY_ALL_PODS] = { GAP_CLIENTS, REPORT_NEVER, "the namespace's other pods", NULL },
+	[GAP_KEY_CLAIMS] = { GAP_VOLUMES, REPORT_ALWAYS, "PersistentVolumeClaims", GAP_NO_LIST },
+	[GAP_KEY_SERVICES] = { GAP_NETWORK, REPORT_ALWAYS, "Services", GAP_NO_LIST },
+	[GAP_KEY_POLICIES] = { GAP_NETWORK, REPORT_DEEP, "NetworkPolicies", GAP_NO_LIST },
+	[GAP_KEY_FOREIGN_POLICIES] = { GAP_NETWORK, REPORT_DEEP, "the NetworkPolicies of agents in other namespaces",
+	                               GAP_NO_LIST },
+	[GAP_KEY_POD_SEARCH] = { GAP_CLIENTS, REPORT_ALWAYS,
+	                         "whether client addresses belong to pods in other namespaces",
+	                         "no permission to list those pods" },
+	[GAP_KEY_TOKEN] = { GAP_CONFIGURATION, REPORT_FAILURE, "the servers' ACL token", NULL },
+	[GAP_KEY_LEASE] = { GAP_JOURNAL, REPORT_FAILURE, "whether data was lost", NULL },
+	[GAP_KEY_CRON_JOBS] = { GAP_SCHEDULE, REPORT_FAILURE, "the snapshot schedule", NULL },
+	[GAP_KEY_JOBS] = { GAP_CAUSES, REPORT_NEVER, "Jobs", NULL },
+	[GAP_KEY_OPERATOR_RESOURCES] = { GAP_CAUSES, REPORT_NEVER, "the custom resources of operators", NULL },
 };
 
 static enum gap_reason reason_of(const struct err *cause)
@@ -33,6 +64,16 @@ static enum gap_reason reason_of(const struct err *cause)
 	if (cause->kind == ERR_FORBIDDEN || cause->cause == ERR_CAUSE_ACL || cause->cause == ERR_CAUSE_PROXY)
 		return GAP_DENIED;
 	return err_is_transient(cause) || cause->kind == ERR_UNAUTHORIZED ? GAP_FAILED : GAP_NOT_AVAILABLE;
+}
+
+static struct gap *append(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause)
+{
+	struct gap added = { .source = source, .reason = reason_of(cause), .subject = xstrdup(subject) };
+
+	/* The cause may belong to another gap, which moves when the array grows. */
+	err_copy(&added.err, cause);
+	*ARRAY_PUSH(gaps->items, gaps->count) = added;
+	return &gaps->items[gaps->count - 1];
 }
 
 struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subject, const struct err *cause,
@@ -52,10 +93,8 @@ struct gap *gaps_add(struct gaps *gaps, enum gap_source source, const char *subj
 		}
 		return NULL;
 	}
-	added = ARRAY_PUSH(gaps->items, gaps->count);
-	*added = (struct gap){ .source = source, .reason = reason_of(cause), .subject = xstrdup(subject) };
-	err_copy(&added->err, cause);
-	if (denial && cause->kind == ERR_FORBIDDEN)
+	added = append(gaps, source, subject, cause);
+	if (denial && added->err.kind == ERR_FORBIDDEN)
 		replace_string(&added->err.message, xstrdup(denial));
 	return added;
 }
@@ -83,10 +122,59 @@ void gaps_add_failure(struct gaps *gaps, enum gap_source source, const char *sub
 		gaps_add(gaps, source, subject, cause, NULL);
 }
 
+void gaps_record(struct gaps *gaps, enum gap_key key, const struct err *cause)
+{
+	assert(key != GAP_KEY_NONE);
+	if (err_is_set(cause) && !gaps_have(gaps, key))
+		append(gaps, keys[key].source, keys[key].subject, cause)->key = key;
+}
+
+const struct err *gaps_error(const struct gaps *gaps, enum gap_key key)
+{
+	static const struct err none = ERR_INIT;
+
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count)
+		if (gap->key == key)
+			return &gap->err;
+	return &none;
+}
+
+bool gaps_have(const struct gaps *gaps, enum gap_key key)
+{
+	return err_is_set(gaps_error(gaps, key));
+}
+
+bool gaps_have_failure(const struct gaps *gaps, enum gap_key key)
+{
+	return reason_of(gaps_error(gaps, key)) <= GAP_FAILED;
+}
+
 void gaps_add_all(struct gaps *gaps, const struct gaps *more)
 {
 	ARRAY_FOR_EACH (gap, more->items, more->count)
 		gaps_add(gaps, gap->source, gap->subject, &gap->err, NULL);
+}
+
+static bool is_reported(const struct gap *gap, bool is_deep)
+{
+	switch (keys[gap->key].report) {
+	case REPORT_ALWAYS:
+		return true;
+	case REPORT_FAILURE:
+		return gap->reason <= GAP_FAILED;
+	case REPORT_DEEP:
+		return is_deep || err_is_transient(&gap->err);
+	case REPORT_NEVER:
+		break;
+	}
+	return false;
+}
+
+void gaps_add_reported(struct gaps *gaps, const struct gaps *more, bool is_deep)
+{
+	ARRAY_FOR_EACH (gap, more->items, more->count)
+		if (is_reported(gap, is_deep))
+			gaps_add(gaps, gap->source, gap->subject, &gap->err, keys[gap->key].denial);
 }
 
 int gaps_refuse_failed(const struct gaps *gaps, const char *question, struct err *err)
@@ -113,6 +201,12 @@ bool gaps_have_denial(const struct gaps *gaps)
 enum gap_effect gap_effect(const struct gap *gap)
 {
 	return gap->reason <= GAP_FAILED ? sources[gap->source].effect : GAP_HIDES_NOTHING;
+}
+
+void gaps_subjects(const struct gaps *gaps, struct strv *subjects)
+{
+	ARRAY_FOR_EACH (gap, gaps->items, gaps->count)
+		strv_add(subjects, gap->subject);
 }
 
 void gaps_list(const struct gaps *gaps, struct strv *texts)

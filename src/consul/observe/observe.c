@@ -326,24 +326,23 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
 }
 
 /* Stores the servers' PVCs in `state`. `entry` lists the PVCs of the namespace, and `pods` is the list of its pods. */
-static void take_claims(const struct store_entry *entry, const cJSON *pods, struct cluster_state *state)
+static int decode_claims(const struct store_entry *entry, const cJSON *pods, struct cluster_state *state,
+                         struct err *err)
 {
 	const cJSON *list, *items;
 
-	if (store_require(entry, &list, &state->claims_err) < 0)
-		return;
-	if (kube_list_items(list, &items, &state->claims_err) < 0)
-		return;
-	if (!str_is_empty(json_string_at(list, "metadata.continue"))) {
-		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " PVCs");
-		return;
-	}
+	if (store_require(entry, &list, err) < 0)
+		return -1;
+	if (kube_list_items(list, &items, err) < 0)
+		return -1;
+	if (!str_is_empty(json_string_at(list, "metadata.continue")))
+		return err_set(err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " PVCs");
 	JSON_FOR_EACH (item, items) {
 		struct kube_claim claim = KUBE_CLAIM_INIT;
 
-		if (kube_claim_decode(item, &claim, &state->claims_err) < 0) {
+		if (kube_claim_decode(item, &claim, err) < 0) {
 			kube_claim_release(&claim);
-			return;
+			return -1;
 		}
 		if (!cluster_state_claim_pod(state, claim.name)) {
 			if (is_unused_server_claim(&claim, pods, state))
@@ -357,7 +356,15 @@ static void take_claims(const struct store_entry *entry, const cJSON *pods, stru
 		claim.mounted_by = xstrdup_null(find_user(pods, state, claim.name));
 		*ARRAY_PUSH(state->claims, state->claim_count) = claim;
 	}
-	state->claims_known = true;
+	return 0;
+}
+
+static void take_claims(const struct observe_run *run, struct cluster_state *state)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+
+	state->claims_known = decode_claims(run->claims, run->pod_list, state, &unread) == 0;
+	gaps_record(&state->gaps, GAP_KEY_CLAIMS, &unread);
 }
 
 static void take_budget(struct observe_run *run, struct cluster_state *state)
@@ -376,19 +383,23 @@ static void take_budget(struct observe_run *run, struct cluster_state *state)
 
 static void take_services(struct observe_run *run, struct cluster_state *state)
 {
-	const cJSON *services;
+	const cJSON *services = store_read_keyed(run->services, &state->gaps, GAP_KEY_SERVICES);
 
-	if (store_require(run->services, &services, &state->diagnostics.clients.services_err) < 0)
+	if (!services)
 		return;
-	client_access_take_services(services, state->mounts_unknown ? NULL : run->pod_list,
+	client_access_take_services(services, gaps_have(&state->gaps, GAP_KEY_ALL_PODS) ? NULL : run->pod_list,
 	                            json_at(run->set_json, "spec.template.metadata.labels"), state);
 }
 
-static void take_policies(struct observe_run *run, struct network_policies *policies)
+static void take_policies(struct observe_run *run, struct cluster_state *state)
 {
+	struct network_policies *policies = &state->diagnostics.policies;
 	const cJSON *list;
 
-	if (store_is_absent(run->policies) || store_require(run->policies, &list, &policies->err) < 0)
+	if (store_is_absent(run->policies))
+		return;
+	list = store_read_keyed(run->policies, &state->gaps, GAP_KEY_POLICIES);
+	if (!list)
 		return;
 	policies->items = cJSON_Duplicate(json_get(list, "items"), true);
 	policies->servers = cJSON_Duplicate(json_at(run->set_json, "spec.template"), true);
@@ -583,7 +594,7 @@ static int find_token(void *context, struct err *err)
 	else if (access->found)
 		state->token.source = TOKEN_FOUND;
 	else
-		err_copy(&state->token.err, &access->err);
+		gaps_record(&state->gaps, GAP_KEY_TOKEN, &access->err);
 	return 0;
 }
 
@@ -660,8 +671,11 @@ static int observe_pods(struct observe_run *run, struct cluster_state *state, st
 		return -1;
 	if (store_require(run->pods, &run->pod_list, err) < 0)
 		return -1;
-	state->mounts_unknown = !str_is_empty(json_string_at(run->pod_list, "metadata.continue"));
-	if (state->mounts_unknown) {
+	if (!str_is_empty(json_string_at(run->pod_list, "metadata.continue"))) {
+		_cleanup_err_ struct err too_many = ERR_INIT;
+
+		err_set(&too_many, ERR_TOO_LARGE, "the namespace has too many pods");
+		gaps_record(&state->gaps, GAP_KEY_ALL_PODS, &too_many);
 		store_forget(run->pods);
 		if (list_pods_of(run, &state->set, &run->pod_list, err) < 0)
 			return -1;
@@ -680,7 +694,7 @@ static int add_servers_of(struct observe_run *run, const struct kube_statefulset
 	const cJSON *pods = run->pod_list;
 	size_t first = state->server_count;
 
-	if ((state->mounts_unknown && list_pods_of(run, other, &pods, err) < 0) ||
+	if ((gaps_have(&state->gaps, GAP_KEY_ALL_PODS) && list_pods_of(run, other, &pods, err) < 0) ||
 	    take_pods(pods, state, other, err) < 0 || add_missing(state, other, err) < 0)
 		return -1;
 	sort_servers(state, first);
@@ -882,7 +896,7 @@ static int ask_all(struct kube_client *client, struct observe_run *all, size_t c
 
 static void take_journal(const struct store_entry *entry, struct cluster_state *state)
 {
-	const cJSON *lease = store_read_visible(entry, &state->gaps, GAP_JOURNAL, "whether data was lost");
+	const cJSON *lease = store_read_keyed(entry, &state->gaps, GAP_KEY_LEASE);
 
 	journal_read_lineage(lease, &state->lineage);
 	journal_read_runs(lease, &state->runs);
@@ -890,7 +904,6 @@ static void take_journal(const struct store_entry *entry, struct cluster_state *
 	state->recorded_outage_at = journal_last_outage(lease);
 	state->recorded_term = state->lineage.term;
 	state->recorded_term_at = state->lineage.at;
-	state->is_journal_unread = !lease && !store_is_absent(entry);
 }
 
 /* Completes the list of servers, whose responses can reveal the cluster's other StatefulSets. */
@@ -928,7 +941,7 @@ static int take_needs(struct observe_run *run, struct cluster_state *state, stru
 
 static void take_objects(struct observe_run *run, struct cluster_state *state)
 {
-	take_claims(run->claims, run->pod_list, state);
+	take_claims(run, state);
 	take_nodes(run, state);
 	if (wants(run, OBSERVE_OWNER))
 		owner_state_take_revisions(run->store, state);
@@ -937,7 +950,7 @@ static void take_objects(struct observe_run *run, struct cluster_state *state)
 	if (wants(run, OBSERVE_CLIENTS))
 		take_services(run, state);
 	if (wants(run, OBSERVE_NEEDS))
-		take_policies(run, &state->diagnostics.policies);
+		take_policies(run, state);
 	if (wants(run, OBSERVE_SCHEDULE))
 		schedule_run_take(&run->schedule);
 	take_budget(run, state);

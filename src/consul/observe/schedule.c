@@ -56,8 +56,8 @@ void schedule_run_follow(struct schedule_run *run)
 static void take_jobs(const struct schedule_run *run, const cJSON *cron_jobs)
 {
 	struct cluster_state *state = run->state;
-	const cJSON *jobs = store_read_visible(run->jobs, &state->gaps, GAP_SCHEDULE_JOBS, JOBS_SUBJECT);
-	const cJSON *pods = store_read_visible(run->pods, &state->gaps, GAP_SCHEDULE_JOBS, JOBS_SUBJECT);
+	const cJSON *jobs = store_read_visible(run->jobs, &state->gaps, GAP_SCHEDULE, JOBS_SUBJECT);
+	const cJSON *pods = store_read_visible(run->pods, &state->gaps, GAP_SCHEDULE, JOBS_SUBJECT);
 
 	cronjob_read(cron_jobs, jobs, pods, store_peek(run->events), state);
 	pod_references_take_for_jobs(run->store, template_to_check(run), state);
@@ -66,8 +66,7 @@ static void take_jobs(const struct schedule_run *run, const cJSON *cron_jobs)
 void schedule_run_take(const struct schedule_run *run)
 {
 	struct cluster_state *state = run->state;
-	const cJSON *cron_jobs =
-	    store_read_visible(run->cron_jobs, &state->gaps, GAP_SCHEDULE, "the snapshot schedule");
+	const cJSON *cron_jobs = store_read_keyed(run->cron_jobs, &state->gaps, GAP_KEY_CRON_JOBS);
 	const cJSON *records;
 
 	if (!cron_jobs)
@@ -76,7 +75,7 @@ void schedule_run_take(const struct schedule_run *run)
 		take_jobs(run, cron_jobs);
 		return;
 	}
-	records = store_read_visible(run->records, &state->gaps, GAP_SCHEDULE_JOBS,
+	records = store_read_visible(run->records, &state->gaps, GAP_SCHEDULE,
 	                             "whether `uninstall` removed the snapshot schedule");
 	cronjob_read_copy(records, state);
 }

@@ -291,6 +291,14 @@ const cJSON *store_read(const struct store_entry *entry, struct gaps *gaps, enum
 	return store_peek(entry);
 }
 
+const cJSON *store_read_keyed(const struct store_entry *entry, struct gaps *gaps, enum gap_key key)
+{
+	if (entry->is_object && store_is_absent(entry))
+		return NULL;
+	gaps_record(gaps, key, store_error(entry));
+	return store_peek(entry);
+}
+
 const cJSON *store_read_visible(const struct store_entry *entry, struct gaps *gaps, enum gap_source source,
                                 const char *subject)
 {

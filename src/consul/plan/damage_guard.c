@@ -98,8 +98,9 @@ static bool refuses_unread(struct planner *planner, const struct server_info *ta
 		                 info->server->name);
 	}
 	/* A recorded damage is an annotation of the PVC. */
-	return state->claims_err.kind != ERR_FORBIDDEN && err_is_set(&state->claims_err) &&
-	       state->set.claim_templates.count > 0 && plan_lacks_claims(planner);
+	if (!gaps_have(&state->gaps, GAP_KEY_CLAIMS) || gaps_error(&state->gaps, GAP_KEY_CLAIMS)->kind == ERR_FORBIDDEN)
+		return false;
+	return state->set.claim_templates.count > 0 && plan_lacks_claims(planner);
 }
 
 /* The server that joins or returns copies the leader's log, so a damaged leader first gives up the leadership. */

@@ -123,11 +123,11 @@ int data_guard_pod(const struct cluster_state *state, const struct server *serve
 	if (has_nothing(server, &home))
 		return 0;
 	if (is_claim_unseen(state, &home))
-		return err_set(err, may_be_told_later(&state->claims_err) ? ERR_UNAVAILABLE : ERR_REFUSED,
-		               "cannot determine whether PVC %s, which holds the data of %s, is being deleted: cannot "
-		               "list PVCs: %s",
-		               home.claim, server->name,
-		               state->claims_err.message ? state->claims_err.message : "unknown reason");
+		return err_set(
+		    err, may_be_told_later(gaps_error(&state->gaps, GAP_KEY_CLAIMS)) ? ERR_UNAVAILABLE : ERR_REFUSED,
+		    "cannot determine whether PVC %s, which holds the data of %s, is being deleted: cannot "
+		    "list PVCs: %s",
+		    home.claim, server->name, cluster_state_why_no_claims(state));
 	return data_volume_outlives_pod(&home) ? 0 : refuse(state, server, &home, err);
 }
 
@@ -294,7 +294,7 @@ static bool outlives_step(const struct cluster_state *state, const struct goal *
 	if (goal->old_claims)
 		return false;
 	return data_volume_outlives_pod(home) &&
-	       !(is_claim_unseen(state, home) && may_be_told_later(&state->claims_err));
+	       !(is_claim_unseen(state, home) && may_be_told_later(gaps_error(&state->gaps, GAP_KEY_CLAIMS)));
 }
 
 /*
@@ -316,7 +316,7 @@ static int check_return(const struct cluster_state *state, const struct goal *go
 		return 0;
 	if (is_claim_unseen(state, &home))
 		return err_set(err, ERR_UNAVAILABLE, "cannot determine whether %s would restart with its data: %s",
-		               server->name, state->claims_err.message);
+		               server->name, cluster_state_why_no_claims(state));
 	err_set(err, ERR_REFUSED,
 	        "%s would restart without data and, with bootstrap_expect 1, start a separate cluster", server->name);
 	return err_hint(

@@ -104,7 +104,7 @@ static void note_unknown(const struct cluster_state *state, struct strv *list)
 {
 	if (!state->claims_known)
 		strv_addf(list, "cannot check for data left by earlier servers, because PVCs cannot be listed: %s",
-		          state->claims_err.message ? state->claims_err.message : "unknown reason");
+		          cluster_state_why_no_claims(state));
 	if (err_is_set(&state->expect.err))
 		strv_addf(
 		    list,

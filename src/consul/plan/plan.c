@@ -368,7 +368,8 @@ static bool may_hide_foreign_data(const struct cluster_state *state)
 	const bool is_outdated =
 	    lineage->at > 0 && lineage->at < state->taken_at && cluster_state_claimed_leader(state);
 
-	return err_is_transient(&state->claims_err) && (is_outdated || lineage_has_suspects(lineage));
+	return err_is_transient(gaps_error(&state->gaps, GAP_KEY_CLAIMS)) &&
+	       (is_outdated || lineage_has_suspects(lineage));
 }
 
 bool plan_check_foreign_data(struct planner *planner)

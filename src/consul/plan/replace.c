@@ -48,7 +48,7 @@ int replace_choose(const struct cluster_state *state, const struct strv *pods, i
                    struct replace_choice *ret_choice, struct err *err)
 {
 	if (!state->claims_known) {
-		err_copy(err, &state->claims_err);
+		err_copy(err, gaps_error(&state->gaps, GAP_KEY_CLAIMS));
 		return err_wrap(err, "cannot list the servers' PVCs");
 	}
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {

@@ -22,9 +22,8 @@ bool plan_lacks_claims(struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
 
-	return !state->claims_known &&
-	       plan_refuse(planner, RULE_UNREAD, true, NULL, "cannot list PVCs: %s",
-	                   state->claims_err.message ? state->claims_err.message : "unknown reason");
+	return !state->claims_known && plan_refuse(planner, RULE_UNREAD, true, NULL, "cannot list PVCs: %s",
+	                                           cluster_state_why_no_claims(state));
 }
 
 /*
@@ -74,7 +73,7 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 		            "PVC %s may have the last copy of the data that the servers have lost", claim->name);
 		return plan_hint_health(planner, "restore a snapshot, or accept the loss first");
 	}
-	if (planner->state->mounts_unknown) {
+	if (gaps_have(&planner->state->gaps, GAP_KEY_ALL_PODS)) {
 		plan_refuse(
 		    planner, RULE_COULD_RETURN, false, NULL,
 		    "cannot determine whether a pod mounts PVC %s: the namespace has too many pods to list at once",
@@ -165,7 +164,8 @@ static bool refuses_leftover(struct planner *planner)
 static bool prepares_claims(struct planner *planner, int64_t ordinal, const char *server)
 {
 	const struct kube_claim *claim;
-	bool must_know = planner->goal->delete_claims || planner->state->claims_err.kind != ERR_FORBIDDEN ||
+	bool must_know = planner->goal->delete_claims ||
+	                 gaps_error(&planner->state->gaps, GAP_KEY_CLAIMS)->kind != ERR_FORBIDDEN ||
 	                 lineage_has_suspects(&planner->state->lineage);
 
 	/*

@@ -204,7 +204,7 @@ static void refuse_without_journal(const struct cluster_state *state, const stru
 	struct running possible = { 0 };
 
 	add_image_if_later(state->agent.container, target, &possible);
-	if (!state->is_journal_unread || possible.count == 0)
+	if (!gaps_have(&state->gaps, GAP_KEY_LEASE) || possible.count == 0)
 		return;
 	upgrade->refusal = xasprintf("cannot determine whether a version later than Consul %s has written the data: no "
 	                             "server reports its version, and the request for lease/%s has failed",
@@ -462,7 +462,7 @@ static bool is_known_to_be_empty(const struct cluster_state *state, const struct
 
 	if (server->view.self_known)
 		return server->view.self.last_log_index == 0 && agent_view_is_empty(&server->view);
-	if (state->lineage.at > 0 || state->is_journal_unread || !state->claims_known)
+	if (state->lineage.at > 0 || gaps_have(&state->gaps, GAP_KEY_LEASE) || !state->claims_known)
 		return false;
 	if (!server->has_pod)
 		return !claim;

@@ -78,7 +78,7 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 
 	ret_plan->template_changes = volumes_differ(template, wanted);
 	if (!state->claims_known)
-		return judge_without_servers(&state->claims_err, ret_plan->template_changes, err);
+		return judge_without_servers(gaps_error(&state->gaps, GAP_KEY_CLAIMS), ret_plan->template_changes, err);
 	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
 		bool moves = wanted->class && claim->storage_class && !str_equal(wanted->class, claim->storage_class);
 		bool is_small = is_less(claim->requested, wanted->size);

@@ -92,8 +92,12 @@ static int take_former_claims(const struct deploy_request *request, struct deplo
 	state->set.ordinal_start = json_int_at(existing->set, "spec.ordinals.start", 0);
 	strv_add(&state->set.claim_templates, "data");
 	state->claims_known = existing->data.known;
-	if (!state->claims_known)
-		err_set(&state->claims_err, ERR_FORBIDDEN, "permission denied (verb \"list\")");
+	if (!state->claims_known) {
+		_cleanup_err_ struct err denied = ERR_INIT;
+
+		err_set(&denied, ERR_FORBIDDEN, "permission denied (verb \"list\")");
+		gaps_record(&state->gaps, GAP_KEY_CLAIMS, &denied);
+	}
 	JSON_FOR_EACH (item, json_get(existing->data.claims, "items")) {
 		struct kube_claim *claim = ARRAY_PUSH(state->claims, state->claim_count);
 

@@ -193,8 +193,10 @@ bool recovery_may_have_data(const struct recovery_planner *planner, const char *
 	if (!set || set->claim_templates.count == 0)
 		return pod_may_have_data(planner, server, why);
 	if (!state->claims_known) {
+		const char *unlisted = gaps_error(&state->gaps, GAP_KEY_CLAIMS)->message;
+
 		buf_addf(why, "cannot determine whether it has a PVC: %s",
-		         state->claims_err.message ? state->claims_err.message : "PVCs cannot be listed");
+		         unlisted ? unlisted : "PVCs cannot be listed");
 		return true;
 	}
 	for (size_t i = 0; i < state->claim_count; i++) {

@@ -106,10 +106,11 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 {
 	const struct cluster_state *state = planner->state;
 	_cleanup_free_ char *name = shell_quote(row->name);
+	const struct err *unlisted = gaps_error(&state->gaps, GAP_KEY_CLAIMS);
 
 	/* If the PVCs could not be listed, pass on that error's hint, which shows the missing permission. */
-	if (!state->claims_known && state->claims_err.hint)
-		add_hint(planner, "%s", state->claims_err.hint);
+	if (!state->claims_known && unlisted->hint)
+		add_hint(planner, "%s", unlisted->hint);
 	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))
 		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))

@@ -28,7 +28,7 @@ void health_all_release(struct health_all *all)
 	for (size_t i = 0; i < all->count; i++)
 		one_free(all->items[i]);
 	free(all->items);
-	strv_release(&all->unread);
+	gaps_release(&all->gaps);
 	*all = (struct health_all)HEALTH_ALL_INIT;
 }
 
@@ -88,7 +88,7 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 	if (is_known(all, one->state.namespace_name, name))
 		is_left_out = true;
 	else if (failure->kind == ERR_FORBIDDEN)
-		strv_add_once(&all->unread, one->state.namespace_name);
+		gaps_add(&all->gaps, GAP_SERVER, one->state.namespace_name, failure, NULL);
 	if (is_left_out || failure->kind == ERR_INTERRUPTED) {
 		one_free(one);
 		return is_left_out ? 0 : err_move(err, failure);
@@ -138,7 +138,7 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 	_cleanup_(found_clusters_release) struct found_clusters found = FOUND_CLUSTERS_INIT;
 	int status = discover_all(like->client, like->deadline_ms, &found, err);
 
-	strv_add_all(&ret_all->unread, &found.unread);
+	gaps_add_all(&ret_all->gaps, &found.gaps);
 	if (status == 0)
 		status = observe_clusters(like, &found, ret_all, err);
 	if (ret_all->count > 1)
@@ -162,7 +162,9 @@ bool health_all_has_client_fault(const struct health_all *all)
 cJSON *health_all_json(const struct health_all *all)
 {
 	cJSON *items = cJSON_CreateArray(), *failures = cJSON_CreateArray();
+	_cleanup_strv_ struct strv unread = STRV_INIT;
 
+	gaps_subjects(&all->gaps, &unread);
 	for (size_t i = 0; i < all->count; i++) {
 		const struct health_one *one = all->items[i];
 
@@ -174,5 +176,5 @@ cJSON *health_all_json(const struct health_all *all)
 			cJSON_AddItemToArray(items, health_json(&one->state, &one->assessment));
 	}
 	return json_object("apiVersion", json_string(OUTPUT_API_VERSION), "kind", json_string("HealthList"), "items",
-	                   items, "failures", failures, "unreadNamespaces", json_strings(&all->unread), NULL);
+	                   items, "failures", failures, "unreadNamespaces", json_strings(&unread), NULL);
 }

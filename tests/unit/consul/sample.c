@@ -544,3 +544,12 @@ void sample_check_finding(const struct cluster_state *snapshot, const char *name
 		cr_expect_str_eq(finding->command, command);
 	assessment_release(&assessment);
 }
+
+struct err *sample_gap(struct cluster_state *state, enum gap_key key, enum err_kind kind, const char *message)
+{
+	_cleanup_err_ struct err cause = ERR_INIT;
+
+	err_set(&cause, kind, "%s", message);
+	gaps_record(&state->gaps, key, &cause);
+	return &state->gaps.items[state->gaps.count - 1].err;
+}

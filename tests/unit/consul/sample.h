@@ -111,4 +111,7 @@ const struct finding *sample_finding(const struct assessment *assessment, const 
 void sample_check_finding(const struct cluster_state *snapshot, const char *name, const char *message,
                           const char *cause, const char *command);
 
+/* Records that the read `key` has failed. Returns the gap's error. */
+struct err *sample_gap(struct cluster_state *state, enum gap_key key, enum err_kind kind, const char *message);
+
 #endif

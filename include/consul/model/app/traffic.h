@@ -4,6 +4,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/model/gaps.h"
 #include "util/str.h"
 
 enum { APP_LISTS_MAX = 8 };
@@ -47,7 +48,7 @@ struct app_watch {
 	size_t count;
 	int64_t duration_ms; /* 0 if nothing was seen, and some agents could not be watched. */
 	struct app_content content;
-	struct strv gaps;    /* What could not be observed, and why. */
+	struct gaps gaps;    /* What could not be observed. Each subject includes the reason. */
 };
 
 /* Returns the entry of the pod that has this IP address, or NULL. The address may have a port. */

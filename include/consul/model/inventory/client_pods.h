@@ -35,7 +35,6 @@ struct client_pods {
 	struct client_pod *items;
 	size_t count;
 	struct strv searched; /* The addresses whose pods were searched for in all namespaces. */
-	struct err err;       /* why a search has failed */
 	size_t unread_agents; /* The number of agent pods in the servers' namespace that are not in items. */
 };
 

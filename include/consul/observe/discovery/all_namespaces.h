@@ -13,6 +13,7 @@
 
 #include <stdint.h>
 
+#include "consul/model/gaps.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -21,7 +22,7 @@
 struct found_clusters {
 	struct strv namespaces;
 	struct strv names;
-	struct strv unread; /* namespaces that the user may not read */
+	struct gaps gaps; /* The subjects are the namespaces that the user may not read. */
 };
 
 #define FOUND_CLUSTERS_INIT { 0 }

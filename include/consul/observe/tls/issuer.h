@@ -9,11 +9,12 @@
 #ifndef CONSUL_OBSERVE_ISSUER_H
 #define CONSUL_OBSERVE_ISSUER_H
 
+#include "consul/model/gaps.h"
 #include "consul/model/tls/early_expiry.h"
 #include "kube/rest/client.h"
 #include "util/str.h"
 
-/* The struct owns its strings, which are safe to print. */
+/* The struct owns its strings. `issuer` and `problems` are safe to print. */
 struct issuer_status {
 	char *issuer;          /* "Issuer \"company\"" */
 	bool is_ready;         /* the issuer was read, and is ready */
@@ -24,10 +25,13 @@ struct issuer_status {
 	 */
 	bool request_failed;
 	struct strv problems;  /* sentences that quote cert-manager, the root cause first */
-	struct strv unchecked; /* The objects that could not be read, each with the reason. */
+	struct gaps gaps;
 };
 
 void issuer_status_release(struct issuer_status *status);
+
+/* Adds "SUBJECT (REASON)" for each gap. The texts are safe to print. */
+void issuer_list_gaps(const struct issuer_status *status, struct strv *texts);
 
 /*
  * Reads only the issuer that `certificate` refers to. `certificate` is the JSON of a Certificate, which does not have

@@ -51,7 +51,7 @@ void judge_requests(const struct judge *judge)
 		strv_add(&parts, "Consul does not log that a key is missing");
 	if (watch->content.no_key)
 		strv_add(&parts, "the keys that it reads do not exist");
-	strv_add_all(&parts, &watch->gaps);
+	gaps_subjects(&watch->gaps, &parts);
 	if (!total.agent)
 		strv_add(&parts, "the other steps rely on the spec and the logs");
 	judge->step->detail = strv_join(&parts, "; ", "; ");

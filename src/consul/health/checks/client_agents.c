@@ -565,11 +565,12 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 /*
  * Returns true if the pod is not in the inventory, but might still belong to this installation. The inventory can miss
  * a pod in another namespace. It can also miss a pod in the servers' namespace if not all pods there were listed
- * (mounts_unknown). Any other pod that is not in the inventory belongs to another Consul cluster.
+ * (GAP_KEY_ALL_PODS). Any other pod that is not in the inventory belongs to another Consul cluster.
  */
 static bool is_outside_inventory(const struct cluster_state *state, const struct client_pod *pod)
 {
-	return (state->mounts_unknown || !str_equal(pod->pod.namespace_name, state->namespace_name)) &&
+	return (gaps_have(&state->gaps, GAP_KEY_ALL_PODS) ||
+	        !str_equal(pod->pod.namespace_name, state->namespace_name)) &&
 	       !inventory_find(&state->inventory, pod->pod.namespace_name, pod->workload);
 }
 

@@ -30,7 +30,7 @@ static void check_loss(struct diagnosis *diagnosis)
 	    diagnosis_add(diagnosis, loss->is_proven ? FINDING_DATA_LOST : FINDING_DATA_MAYBE_LOST, NULL, "%s", text);
 	finding_set_cause(finding, "%s; restore a snapshot from before the loss, or run `recover --accept-data-loss`",
 	                  loss->evidence);
-	if (state->is_journal_unread)
+	if (gaps_have(&state->gaps, GAP_KEY_LEASE))
 		finding_add_evidence(
 		    finding, EVIDENCE_STATE,
 		    "not checked: whether the data was restored, because the Lease with the journal could not be read");

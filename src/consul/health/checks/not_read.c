@@ -26,10 +26,8 @@ static void add_server_gaps(const struct diagnosis *diagnosis, const struct serv
 static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct gaps *gaps)
 {
 	const struct investigation *investigation = &diagnostics->investigation;
-	const struct network_policies *policies = &diagnostics->policies;
 	_cleanup_err_ struct err unknown_rules = ERR_INIT;
 
-	gaps_add(gaps, GAP_NETWORK, "Services", &diagnostics->clients.services_err, GAP_NO_LIST);
 	gaps_add(gaps, GAP_NETWORK, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
 	gaps_add(gaps, GAP_CATALOG, diagnostics->instances.known ? "some service instances" : "service instances",
 	         &diagnostics->instances.err, NULL);
@@ -41,11 +39,6 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 		err_set(&unknown_rules, ERR_REFUSED, "some rules of the anonymous token are unknown");
 	gaps_add(gaps, GAP_CLIENTS, "access without a token", &unknown_rules, NULL);
 	gaps_add(gaps, GAP_CAUSES, "connections between the servers", &investigation->tests_err, NO_EXEC);
-	if (diagnostics->is_deep || err_is_transient(&policies->err))
-		gaps_add(gaps, GAP_NETWORK, "NetworkPolicies", &policies->err, GAP_NO_LIST);
-	if (diagnostics->is_deep || err_is_transient(&policies->foreign_err))
-		gaps_add(gaps, GAP_NETWORK, "the NetworkPolicies of agents in other namespaces", &policies->foreign_err,
-		         GAP_NO_LIST);
 	/* The state's own gaps name the objects whose requests have failed. */
 	if (!err_is_transient(&diagnostics->certs.err))
 		gaps_add(gaps, GAP_CERTIFICATES, "certificate authorities", &diagnostics->certs.err, NULL);
@@ -56,16 +49,14 @@ static void add_diagnostic_gaps(const struct diagnostics *diagnostics, struct ga
 static void add_client_gaps(const struct cluster_state *state, struct gaps *gaps)
 {
 	const struct client_pods *pods = &state->inventory.inspected;
-	_cleanup_err_ struct err too_many = ERR_INIT, skipped = ERR_INIT;
+	_cleanup_err_ struct err skipped = ERR_INIT;
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
 		gaps_add(gaps, GAP_CLIENTS, "the logs of client agents", &pod->log.err, NO_LOGS);
-	gaps_add(gaps, GAP_CLIENTS, "whether client addresses belong to pods in other namespaces", &pods->err,
-	         "no permission to list those pods");
 	gaps_add_all(gaps, &state->inventory.gaps);
-	if (state->mounts_unknown && state->inventory.count > 0)
-		err_set(&too_many, ERR_TOO_LARGE, "the namespace has too many pods");
-	gaps_add(gaps, GAP_CLIENTS, "the logs of ready agents and controllers", &too_many, NULL);
+	if (state->inventory.count > 0)
+		gaps_add(gaps, GAP_CLIENTS, "the logs of ready agents and controllers",
+		         gaps_error(&state->gaps, GAP_KEY_ALL_PODS), NULL);
 	if (state->diagnostics.is_deep && pods->unread_agents > 0)
 		err_set(&skipped, ERR_TOO_LARGE, "%zu skipped", pods->unread_agents);
 	gaps_add(gaps, GAP_CLIENTS, "the logs of some client agents", &skipped, NULL);
@@ -88,9 +79,7 @@ static void collect_gaps(const struct diagnosis *diagnosis, struct gaps *gaps)
 	const struct cluster_state *state = diagnosis->state;
 	_cleanup_err_ struct err undecided = ERR_INIT;
 
-	gaps_add_all(gaps, &state->gaps);
-	gaps_add_failure(gaps, GAP_CONFIGURATION, "the servers' ACL token", &state->token.err);
-	gaps_add(gaps, GAP_VOLUMES, "PersistentVolumeClaims", &state->claims_err, GAP_NO_LIST);
+	gaps_add_reported(gaps, &state->gaps, state->diagnostics.is_deep);
 	if (state->diagnostics.stall.is_undecided)
 		err_set(&undecided, ERR_TIMEOUT, "the leader did not respond to a second query");
 	gaps_add(gaps, GAP_COMMITS, "whether writes commit", &undecided, NULL);

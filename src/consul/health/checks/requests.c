@@ -94,7 +94,8 @@ static bool denies_workload(const struct diagnosis *diagnosis, const struct log_
 		if (!keeps_denying(diagnosis, quote, *address))
 			continue;
 		if (pod ? !pod->has_node_address && pod->pod.created_at <= log_quote_times_of(quote, *address).last_at
-		        : err_is_set(&pods->err) && !strv_contains(&pods->searched, *address))
+		        : gaps_have(&diagnosis->state->gaps, GAP_KEY_POD_SEARCH) &&
+		              !strv_contains(&pods->searched, *address))
 			return true;
 	}
 	return false;

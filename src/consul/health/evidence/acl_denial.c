@@ -151,7 +151,7 @@ static char *name_token(const struct diagnosis *diagnosis)
  */
 static char *missing_token(const struct diagnosis *diagnosis)
 {
-	const struct err *err = &diagnosis->state->token.err;
+	const struct err *err = gaps_error(&diagnosis->state->gaps, GAP_KEY_TOKEN);
 	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
 
 	if (!err_is_set(err))

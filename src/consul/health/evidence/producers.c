@@ -116,7 +116,7 @@ static void explain_denial(const struct diagnosis *diagnosis, struct finding *fi
 
 	if (finding->cause_id || acl_denial_lacks_leader(diagnosis))
 		return;
-	if (state->owner.is_chart && state->token.err.kind == ERR_NOT_FOUND)
+	if (state->owner.is_chart && gaps_error(&state->gaps, GAP_KEY_TOKEN)->kind == ERR_NOT_FOUND)
 		explain_chart_token(diagnosis, finding);
 	else if (fact_is_no(state->token.has_others))
 		finding_add_evidence(

@@ -605,7 +605,7 @@ void remedy_request_with(const struct diagnosis *diagnosis, struct advice advice
  */
 static bool grant_secret(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	_cleanup_free_ char *user = permission_error_user(&diagnosis->state->token.err);
+	_cleanup_free_ char *user = permission_error_user(gaps_error(&diagnosis->state->gaps, GAP_KEY_TOKEN));
 	_cleanup_free_ char *user_word = user ? shell_quote(user) : NULL;
 	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
 	_cleanup_free_ char *secret_word = shell_quote(secret);
@@ -648,16 +648,16 @@ void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *er
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding)
 {
 	const struct token_state *token = &diagnosis->state->token;
+	const struct err *unread = gaps_error(&diagnosis->state->gaps, GAP_KEY_TOKEN);
 
-	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
+	if (unread->kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
 	if (acl_denial_lacks_leader(diagnosis) || acl_denial_is_half_enabled(diagnosis) ||
 	    acl_denial_is_local(diagnosis))
 		remedy_errors(finding);
-	else if (!diagnosis->state->owner.is_chart &&
-	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
+	else if (!diagnosis->state->owner.is_chart && (unread->kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
 		remedy_plugin(diagnosis, "deploy --reset-acls", finding);
-	else if (refused == VIA_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
+	else if (refused == VIA_TUNNEL && token->source == TOKEN_NONE && !err_is_set(unread))
 		remedy_health("--via exec", finding);
 	else
 		finding_set_command(finding, "kubectl consul explain acl-denied");

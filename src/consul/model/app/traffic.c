@@ -150,5 +150,5 @@ void app_watch_release(struct app_watch *watch)
 	free(watch->content.no_metrics);
 	free(watch->content.reason);
 	app_lock_release(&watch->content.lock);
-	strv_release(&watch->gaps);
+	gaps_release(&watch->gaps);
 }

@@ -139,6 +139,5 @@ void client_pods_release(struct client_pods *pods)
 	}
 	free(pods->items);
 	strv_release(&pods->searched);
-	err_release(&pods->err);
 	*pods = (struct client_pods){ 0 };
 }

@@ -359,7 +359,8 @@ bool lineage_follow(struct lineage *lineage, const struct cluster_state *state)
 	if (!cluster_state_claimed_leader(state))
 		add_successors(lineage, state);
 	/* The PVCs are evidence for a break, so wait for a list that has failed only this time. */
-	if (leader ? !is_continued && err_is_transient(&state->claims_err) : !loss_can_judge_without_leader(state))
+	if (leader ? !is_continued && err_is_transient(gaps_error(&state->gaps, GAP_KEY_CLAIMS))
+	           : !loss_can_judge_without_leader(state))
 		return false;
 	if (lineage->loss.is_provisional)
 		data_loss_release(&lineage->loss);

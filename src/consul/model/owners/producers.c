@@ -252,7 +252,7 @@ void producer_of_job(const struct cluster_state *state, const char *job, struct 
 	else if (read->jobs)
 		judge_absent_job(state, ret_producer);
 	else
-		set_state(ret_producer, PRODUCER_UNREAD, fact_unread(&read->jobs_err).why);
+		set_state(ret_producer, PRODUCER_UNREAD, fact_unread(gaps_error(&state->gaps, GAP_KEY_JOBS)).why);
 }
 
 static void judge_manager(const struct cluster_state *state, const char *name, struct producer *producer)
@@ -341,9 +341,10 @@ static void judge_resource(const cJSON *resource, struct producer *producer)
 static void judge_search(const struct cluster_state *state, struct producer *producer)
 {
 	const struct producers *read = &state->producers;
+	const struct err *unread = gaps_error(&state->gaps, GAP_KEY_OPERATOR_RESOURCES);
 
-	if (err_is_set(&read->resources_err))
-		set_state(producer, PRODUCER_UNREAD, read->resources_err.message);
+	if (err_is_set(unread))
+		set_state(producer, PRODUCER_UNREAD, unread->message);
 	else if (!read->resources)
 		set_state(producer, PRODUCER_UNREAD, NULL);
 	else if (state->owner.kind != OWNER_NONE && !state->release.is_read)

@@ -86,11 +86,13 @@ int app_start_watch(const struct app_observer *observer, struct sampler *sampler
 		    !json_bool_at(pod, "spec.hostNetwork", false))
 			ARRAY_PUSH(app->watch.pods, app->watch.count)->pod = pod;
 	if (app_has_node_address(app))
-		strv_add(&app->watch.gaps, "cannot identify the requests of a pod with hostNetwork");
+		gaps_skip(&app->watch.gaps, GAP_CLIENTS, NULL,
+		          "cannot identify the requests of a pod with hostNetwork");
 	else if (app->watch.count == 0)
-		strv_add(&app->watch.gaps, "no pod is running");
+		gaps_skip(&app->watch.gaps, GAP_CLIENTS, NULL, "no pod is running");
 	else if (access_via(&observer->cluster->access) == VIA_EXEC)
-		strv_add(&app->watch.gaps, "watching needs port forwarding, which --via exec disables");
+		gaps_skip(&app->watch.gaps, GAP_CLIENTS, NULL,
+		          "watching needs port forwarding, which --via exec disables");
 	else if (!app_uses_other_cluster(app, observer->state) && !app_is_server(app, observer->state))
 		add_agents(observer, sampler);
 	return sampler_probe(sampler, err) < 0 ? -1 : sampler_start(sampler, err);
@@ -109,9 +111,11 @@ static void take_connections(struct app *app, const struct pod_command *command)
 			replace_string(&traffic->agent, xstrdup(command->server->name));
 	}
 	if (command->err.kind == ERR_FORBIDDEN)
-		strv_add_once(&app->watch.gaps, "cannot list open connections: permission denied (pods/exec)");
+		gaps_skip(&app->watch.gaps, GAP_CLIENTS, NULL,
+		          "cannot list open connections: permission denied (pods/exec)");
 	else if (command->exit_code != 0)
-		strv_addf(&app->watch.gaps, "cannot list the open connections of %s", command->server->name);
+		gaps_skip(&app->watch.gaps, GAP_CLIENTS, NULL, "cannot list the open connections of %s",
+		          command->server->name);
 }
 
 /* Consul logs a blocking query only when it ends. Sidecars are skipped, because nothing may start in those pods. */
@@ -207,7 +211,7 @@ int app_finish_watch(const struct app_observer *observer, struct sampler *sample
 			               xstrdup("the application's token needs agent:read for its sidecar"));
 	failures = sampler_failures(sampler);
 	if (failures)
-		strv_addf(&observer->app->watch.gaps, "cannot watch %s", failures);
+		gaps_skip(&observer->app->watch.gaps, GAP_CLIENTS, NULL, "cannot watch %s", failures);
 	if (failures && !app_watch_total(&observer->app->watch).agent)
 		observer->app->watch.duration_ms = 0;
 	return 0;

@@ -9,7 +9,7 @@ void found_clusters_release(struct found_clusters *clusters)
 {
 	strv_release(&clusters->namespaces);
 	strv_release(&clusters->names);
-	strv_release(&clusters->unread);
+	gaps_release(&clusters->gaps);
 }
 
 /*
@@ -70,7 +70,7 @@ static int search_each(struct kube_client *client, int64_t deadline_ms, struct f
 		struct kube_call *call = batch.calls[i];
 
 		if (call->err.kind == ERR_FORBIDDEN)
-			strv_add(&ret->unread, names.items[i]);
+			gaps_add(&ret->gaps, GAP_SERVER, names.items[i], &call->err, NULL);
 		else if (call->err.kind != ERR_NOT_FOUND && err_move(err, &call->err) < 0)
 			return -1;
 		take_list(call->json, KUBE_STATEFULSET, ret);

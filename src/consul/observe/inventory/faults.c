@@ -307,14 +307,12 @@ static void list_failed_names(const struct cluster_state *state, const struct st
 }
 
 /* Returns whether the pods could be listed. */
-static bool take_found(const struct store_entry *entry, struct client_pods *pods)
+static bool take_found(const struct store_entry *entry, struct cluster_state *state)
 {
-	const cJSON *items = json_get(store_peek(entry), "items");
+	const cJSON *items = json_get(store_read_keyed(entry, &state->gaps, GAP_KEY_POD_SEARCH), "items");
 
 	JSON_FOR_EACH (pod, items)
-		client_pods_add(pods, pod);
-	if (!err_is_set(&pods->err))
-		err_copy(&pods->err, store_error(entry));
+		client_pods_add(&state->inventory.inspected, pod);
 	return items != NULL;
 }
 
@@ -333,13 +331,13 @@ static int search(struct store *store, const char *namespace_name, const struct 
 		return -1;
 	ARRAY_FOR_EACH (address, addresses->items, addresses->count) {
 		const bool is_listed =
-		    take_found(request_pods_with(store, namespace_name, "status.podIP", *address), pods);
+		    take_found(request_pods_with(store, namespace_name, "status.podIP", *address), state);
 
 		if (is_listed && !namespace_name)
 			strv_add(&pods->searched, *address);
 	}
 	ARRAY_FOR_EACH (name, names.items, names.count)
-		take_found(request_pods_with(store, namespace_name, "metadata.name", *name), pods);
+		take_found(request_pods_with(store, namespace_name, "metadata.name", *name), state);
 	return 0;
 }
 
@@ -353,7 +351,8 @@ int inventory_search(struct store *store, const struct strv *addresses, struct c
 			strv_add_once(&wanted, addresses->items[i]);
 	if (search(store, NULL, &wanted, state, err) < 0)
 		return -1;
-	if (pods->err.kind == ERR_FORBIDDEN && search(store, state->namespace_name, &wanted, state, err) < 0)
+	if (gaps_error(&state->gaps, GAP_KEY_POD_SEARCH)->kind == ERR_FORBIDDEN &&
+	    search(store, state->namespace_name, &wanted, state, err) < 0)
 		return -1;
 	return read_logs(store, state, err);
 }

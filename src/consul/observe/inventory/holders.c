@@ -138,7 +138,7 @@ int inventory_read_agent_pods(struct kube_client *client, struct cluster_state *
 		_cleanup_free_ char *path = NULL;
 
 		if (workload->component != COMPONENT_AGENT || str_is_empty(workload->selector) ||
-		    (workload->pods_known && !state->mounts_unknown))
+		    (workload->pods_known && !gaps_have(&state->gaps, GAP_KEY_ALL_PODS)))
 			continue;
 		path = kube_selector_path(KUBE_PODS, workload->namespace_name, workload->selector);
 		if (kube_read_pages(client, path, deadline_ms, collect_page, &collector, err) < 0)

@@ -147,8 +147,8 @@ static void collect_workloads(const struct inventory_run *run, const cJSON *pods
 	collect_pods(&collector, pods);
 	collect_jobs(&collector, pods);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
-		workload->pods_known |=
-		    !state->mounts_unknown && str_equal(workload->namespace_name, state->namespace_name);
+		workload->pods_known |= !gaps_have(&state->gaps, GAP_KEY_ALL_PODS) &&
+		                        str_equal(workload->namespace_name, state->namespace_name);
 }
 
 static bool has_agents_in(const struct inventory *inventory, const char *namespace_name)
@@ -172,11 +172,17 @@ static void take_policies(const struct store_entry *entry, struct cluster_state 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		is_needed |= workload->component == COMPONENT_AGENT &&
 		             !str_equal(workload->namespace_name, state->namespace_name);
-	if (!is_needed || store_require(entry, &list, &policies->foreign_err) < 0)
+	if (!is_needed)
+		return;
+	list = store_read_keyed(entry, &state->gaps, GAP_KEY_FOREIGN_POLICIES);
+	if (!list)
 		return;
 	if (!str_is_empty(json_string_at(list, "metadata.continue"))) {
-		err_set(&policies->foreign_err, ERR_TOO_LARGE,
+		_cleanup_err_ struct err too_many = ERR_INIT;
+
+		err_set(&too_many, ERR_TOO_LARGE,
 		        "the Kubernetes cluster has too many NetworkPolicies to list at once");
+		gaps_record(&state->gaps, GAP_KEY_FOREIGN_POLICIES, &too_many);
 		return;
 	}
 	policies->foreign = cJSON_CreateArray();
@@ -199,7 +205,7 @@ static void take_webhooks(const struct inventory_run *run, const cJSON *pods, co
 	input.namespace_object = store_peek(run->home);
 	if (str_is_empty(json_string_at(run->services, "metadata.continue")))
 		input.services = run->services;
-	if (!run->state->mounts_unknown)
+	if (!gaps_have(&run->state->gaps, GAP_KEY_ALL_PODS))
 		input.pods = pods;
 	collect_webhooks(run->state, &input);
 	if (run->is_thorough && run->narrowed)

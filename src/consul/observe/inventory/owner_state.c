@@ -65,19 +65,23 @@ static void take_content(const struct store_entry *entry, struct cluster_state *
 	gaps_add(&state->gaps, GAP_CAUSES, "the newest Helm revision", &unusable, NULL);
 }
 
-static void take_resources(const struct store_entry *entry, const char *kind, struct producers *producers)
+static void take_resources(const struct store_entry *entry, const char *kind, struct cluster_state *state)
 {
+	struct producers *producers = &state->producers;
+	const cJSON *list;
+
 	if (!producers->resources)
 		producers->resources = cJSON_CreateArray();
-	JSON_FOR_EACH (item, json_get(store_peek(entry), "items")) {
+	if (store_is_absent(entry))
+		return;
+	list = store_read_keyed(entry, &state->gaps, GAP_KEY_OPERATOR_RESOURCES);
+	JSON_FOR_EACH (item, json_get(list, "items")) {
 		cJSON *copy = cJSON_Duplicate(item, true);
 
 		if (cJSON_IsObject(copy))
 			json_set(copy, "kind", json_string(kind));
 		cJSON_AddItemToArray(producers->resources, copy);
 	}
-	if (!store_is_absent(entry) && !err_is_set(&producers->resources_err))
-		err_copy(&producers->resources_err, store_error(entry));
 }
 
 int owner_state_read(struct store *store, struct cluster_state *state, struct err *err)
@@ -85,7 +89,6 @@ int owner_state_read(struct store *store, struct cluster_state *state, struct er
 	const struct release_state *release = &state->release;
 	const size_t count = producers_are_wanted(state) ? ARRAY_SIZE(operators) : 0;
 	const struct store_entry *jobs, *refusals, *content = NULL, *resources[ARRAY_SIZE(operators)];
-	const cJSON *job_list;
 
 	producers_release(&state->producers);
 	jobs = store_list(store, KUBE_JOBS, state->namespace_name, NULL);
@@ -98,11 +101,10 @@ int owner_state_read(struct store *store, struct cluster_state *state, struct er
 		return -1;
 	if (content)
 		take_content(content, state);
-	if (store_require(jobs, &job_list, &state->producers.jobs_err) == 0)
-		state->producers.jobs = cJSON_Duplicate(job_list, true);
+	state->producers.jobs = cJSON_Duplicate(store_read_keyed(jobs, &state->gaps, GAP_KEY_JOBS), true);
 	state->producers.refusals = cJSON_Duplicate(store_peek(refusals), true);
 	for (size_t i = 0; i < count; i++)
-		take_resources(resources[i], operators[i].kind, &state->producers);
+		take_resources(resources[i], operators[i].kind, state);
 	return 0;
 }
 

@@ -44,7 +44,7 @@ void pod_references_take_for_jobs(struct store *store, const cJSON *template, st
 	ARRAY_FOR_EACH (need, needs.items, needs.count) {
 		const struct store_entry *entry = request(store, state->namespace_name, need);
 
-		store_read_visible(entry, &state->gaps, GAP_SCHEDULE_JOBS, "the objects that the snapshot jobs need");
+		store_read_visible(entry, &state->gaps, GAP_SCHEDULE, "the objects that the snapshot jobs need");
 		if (store_is_absent(entry))
 			strv_addf(&state->schedule.missing, "%s/%s", need->kind, need->name);
 	}

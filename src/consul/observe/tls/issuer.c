@@ -13,7 +13,7 @@ void issuer_status_release(struct issuer_status *status)
 {
 	free(status->issuer);
 	strv_release(&status->problems);
-	strv_release(&status->unchecked);
+	gaps_release(&status->gaps);
 	*status = (struct issuer_status){ 0 };
 }
 
@@ -27,8 +27,13 @@ static void __attribute__((format(printf, 2, 3))) add_sentence(struct strv *list
 
 static void add_unreadable(struct issuer_status *status, const char *what, const struct err *failure)
 {
-	add_sentence(&status->unchecked, "%s (%s)", what,
-	             failure->kind == ERR_FORBIDDEN ? "permission denied" : failure->message);
+	gaps_add(&status->gaps, GAP_CERTIFICATES, what, failure, "permission denied");
+}
+
+void issuer_list_gaps(const struct issuer_status *status, struct strv *texts)
+{
+	ARRAY_FOR_EACH (gap, status->gaps.items, status->gaps.count)
+		add_sentence(texts, "%s (%s)", gap->subject, gap->err.message);
 }
 
 /* Returns the condition of this type if it has this status, or NULL. */
@@ -72,7 +77,9 @@ static const struct kube_call *request_issuer(struct kube_batch *batch, const ch
 
 	status->issuer = str_visible(issuer, SENTENCE_MAX);
 	if (!str_is_empty(group) && !str_equal(group, GROUP)) {
-		add_sentence(&status->unchecked, "%s (an external issuer of %s)", issuer, group);
+		_cleanup_free_ char *reason = xasprintf("an external issuer of %s", group);
+
+		gaps_skip(&status->gaps, GAP_CERTIFICATES, reason, "%s", issuer);
 		return NULL;
 	}
 	if (str_is_empty(kind) || str_equal(kind, "Issuer"))

@@ -128,8 +128,8 @@ static void judge_server(const struct start_case *judged, const struct server *s
 	if (!why)
 		return;
 	if (!state->claims_known && server->pod.claims.count > 0)
-		gaps_add(&judged->blockers->gaps, GAP_POD_START, "list persistentvolumeclaims", &state->claims_err,
-		         NULL);
+		gaps_add(&judged->blockers->gaps, GAP_POD_START, "list persistentvolumeclaims",
+		         gaps_error(&state->gaps, GAP_KEY_CLAIMS), NULL);
 	JSON_FOR_EACH (node, nodes) {
 		if (!is_suitable(judged, server, node))
 			continue;

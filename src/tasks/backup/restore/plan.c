@@ -17,14 +17,12 @@ static char *identify(const struct snapshot_info *snapshot)
 
 int restore_check_read(const struct cluster_state *state, bool needs_schedule, struct err *err)
 {
-	ARRAY_FOR_EACH (gap, state->gaps.items, state->gaps.count) {
-		if (gap->source == GAP_JOURNAL)
-			return err_set(err, ERR_REFUSED, "cannot read the journal in lease/%s-kubectl-consul: %s",
-			               state->set.name, gap->err.message);
-		if (gap->source == GAP_SCHEDULE && needs_schedule)
-			return err_set(err, ERR_REFUSED, "cannot list the CronJobs of the snapshot schedule: %s",
-			               gap->err.message);
-	}
+	if (gaps_have_failure(&state->gaps, GAP_KEY_LEASE))
+		return err_set(err, ERR_REFUSED, "cannot read the journal in lease/%s-kubectl-consul: %s",
+		               state->set.name, gaps_error(&state->gaps, GAP_KEY_LEASE)->message);
+	if (needs_schedule && gaps_have_failure(&state->gaps, GAP_KEY_CRON_JOBS))
+		return err_set(err, ERR_REFUSED, "cannot list the CronJobs of the snapshot schedule: %s",
+		               gaps_error(&state->gaps, GAP_KEY_CRON_JOBS)->message);
 	return 0;
 }
 

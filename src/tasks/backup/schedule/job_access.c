@@ -148,7 +148,7 @@ int job_access_find(const struct cluster_state *state, const struct server *serv
 	const int64_t https_port = server->view.self.https_port;
 	const int64_t port = https_port > 0 ? https_port : agent_endpoint_of(&server->agent).port;
 	const struct service_view *service = find_service(state, server, port);
-	const struct err *unread = &state->diagnostics.clients.services_err;
+	const struct err *unread = gaps_error(&state->gaps, GAP_KEY_SERVICES);
 	_cleanup_free_ char *host = NULL;
 
 	if (err_is_set(unread)) {

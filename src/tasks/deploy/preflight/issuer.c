@@ -41,6 +41,9 @@ void check_issuer(const struct preflight_input *input, struct preflight_check *c
 	} else if (status->is_ready) {
 		check_say(check, PREFLIGHT_FINE, "%s is ready", status->issuer);
 	} else {
-		check_say(check, PREFLIGHT_UNKNOWN, "not checked: %s", status->unchecked.items[0]);
+		_cleanup_strv_ struct strv unread = STRV_INIT;
+
+		issuer_list_gaps(status, &unread);
+		check_say(check, PREFLIGHT_UNKNOWN, "not checked: %s", unread.items[0]);
 	}
 }

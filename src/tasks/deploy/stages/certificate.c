@@ -257,11 +257,13 @@ static int read_issuer(const struct deploy_run *run, const cJSON *certificate, s
 static int explain_wait(struct deploy_run *run, const cJSON *certificate, struct err *err)
 {
 	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
+	_cleanup_strv_ struct strv unread = STRV_INIT;
 
 	if (read_issuer(run, certificate, &status, err) < 0)
 		return -1;
-	for (size_t i = 0; i < status.unchecked.count; i++)
-		strv_addf(&status.problems, "not checked: %s", status.unchecked.items[i]);
+	issuer_list_gaps(&status, &unread);
+	ARRAY_FOR_EACH (text, unread.items, unread.count)
+		strv_addf(&status.problems, "not checked: %s", *text);
 	for (size_t i = 0; i < status.problems.count; i++) {
 		_cleanup_free_ char *line = xasprintf("Still waiting; %s", status.problems.items[i]);
 
@@ -275,12 +277,14 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_wan
                            struct err *err)
 {
 	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
+	_cleanup_strv_ struct strv unread = STRV_INIT;
 	_cleanup_free_ char *reasons = NULL, *unchecked = NULL;
 
 	if (read_issuer(run, certificate, &status, err) < 0)
 		return -1;
-	unchecked = strv_join(&status.unchecked, ", ", " and ");
-	if (status.unchecked.count > 0)
+	issuer_list_gaps(&status, &unread);
+	unchecked = strv_join(&unread, ", ", " and ");
+	if (unread.count > 0)
 		strv_addf(&status.problems, "not checked: %s", unchecked);
 	if (status.problems.count == 0)
 		strv_addf(&status.problems, "%s is ready, and cert-manager reports no error", status.issuer);

@@ -82,8 +82,12 @@ static int wait_for_growth(struct deploy_run *run, const struct strv *claims, st
 			return 0;
 		if (claim && claim->growth && strstr(claim->growth, "Infeasible"))
 			return give_up(&state, claim, ERR_FAILED, err);
-		if (poller_is_late(&poller))
-			return claim ? give_up(&state, claim, ERR_TIMEOUT, err) : err_move(err, &state.claims_err);
+		if (poller_is_late(&poller)) {
+			if (claim)
+				return give_up(&state, claim, ERR_TIMEOUT, err);
+			err_copy(err, gaps_error(&state.gaps, GAP_KEY_CLAIMS));
+			return -1;
+		}
 		if (!claim || !poller_wait(&poller, claim->name))
 			continue;
 		progress_notify(&run->user.progress,

@@ -586,9 +586,9 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
-	err_set(&snapshot.token.err, ERR_FORBIDDEN,
-	        "secrets \"consul-acl-bootstrap\" is forbidden: User \"jane d\" cannot get "
-	        "resource \"secrets\"");
+	sample_gap(&snapshot, GAP_KEY_TOKEN, ERR_FORBIDDEN,
+	           "secrets \"consul-acl-bootstrap\" is forbidden: User \"jane d\" cannot get "
+	           "resource \"secrets\"");
 	expect_finding(
 	    &snapshot, "acl-denied", NULL,
 	    "no token was specified, and you do not have permission to get secret/consul-acl-bootstrap, which contains "
@@ -599,7 +599,7 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 	    "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
-	err_set(&snapshot.token.err, ERR_NOT_FOUND, "secret/consul-acl-bootstrap has no token yet");
+	sample_gap(&snapshot, GAP_KEY_TOKEN, ERR_NOT_FOUND, "secret/consul-acl-bootstrap has no token yet");
 	expect_finding(
 	    &snapshot, "acl-denied", NULL,
 	    "no token was specified, and none could be read from Kubernetes: secret/consul-acl-bootstrap has no token "

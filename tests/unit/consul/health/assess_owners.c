@@ -282,8 +282,8 @@ Test(assess_owners, a_producer_that_was_not_read_is_not_absent)
 	set_scene(&state, &(struct scene){ .newest = "deployed" });
 	producers_release(&state.producers);
 	state.producers.resources = cJSON_CreateArray();
-	err_set(&state.producers.jobs_err, ERR_FORBIDDEN, "forbidden");
-	err_set(&state.producers.resources_err, ERR_FORBIDDEN, "forbidden");
+	sample_gap(&state, GAP_KEY_JOBS, ERR_FORBIDDEN, "forbidden");
+	sample_gap(&state, GAP_KEY_OPERATOR_RESOURCES, ERR_FORBIDDEN, "forbidden");
 	producer_of_object(&state, "secret/m-client-acl-token", &job);
 	producer_of_object(&state, "secret/other", &other);
 	cr_expect_eq(job.state, PRODUCER_UNREAD);
@@ -325,7 +325,7 @@ Test(assess_owners, tells_acls_that_were_never_bootstrapped_from_a_lost_token)
 			sample_silence(&state, i, ERR_FORBIDDEN, "Permission denied");
 			sample_silence_cause(&state, i, ERR_CAUSE_ACL, "Permission denied", NULL);
 		}
-		err_set(&state.token.err, ERR_NOT_FOUND, "not found");
+		sample_gap(&state, GAP_KEY_TOKEN, ERR_NOT_FOUND, "not found");
 		state.token.has_others.answer = row->has_tokens;
 		expect(&state, "acl-denied", row->words, row->command);
 	}

@@ -438,8 +438,9 @@ Test(assess_raft, budgets)
 	sample_expect(&snapshot, "HEALTHY budget-missing");
 	sample_init(&snapshot, 3);
 	snapshot.budget.known = snapshot.claims_known = false;
-	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "persistentvolumeclaims is forbidden");
-	gaps_add(&snapshot.gaps, GAP_BUDGETS, "PodDisruptionBudgets", &snapshot.claims_err, GAP_NO_LIST);
+	sample_gap(&snapshot, GAP_KEY_CLAIMS, ERR_FORBIDDEN, "persistentvolumeclaims is forbidden");
+	gaps_add(&snapshot.gaps, GAP_BUDGETS, "PodDisruptionBudgets", gaps_error(&snapshot.gaps, GAP_KEY_CLAIMS),
+	         GAP_NO_LIST);
 	sample_expect(&snapshot, "HEALTHY not-checked");
 }
 

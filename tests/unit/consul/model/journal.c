@@ -459,7 +459,7 @@ Test(journal, no_run_continues_over_a_server_with_foreign_data)
 Test(journal, no_change_follows_a_loss_while_the_claims_cannot_be_listed)
 {
 	state.claims_known = false;
-	err_set(&state.claims_err, ERR_UNAVAILABLE, "internal error");
+	sample_gap(&state, GAP_KEY_CLAIMS, ERR_UNAVAILABLE, "internal error");
 	observe();
 	plan_check(&state, ROLLOUT, "done*");
 	replace_all(0, false);

@@ -40,8 +40,8 @@ static char *find(struct err *err)
 		return NULL;
 	for (size_t i = 0; i < found.names.count; i++)
 		strv_addf(&words, "%s/%s", found.namespaces.items[i], found.names.items[i]);
-	for (size_t i = 0; i < found.unread.count; i++)
-		strv_addf(&words, "!%s", found.unread.items[i]);
+	for (size_t i = 0; i < found.gaps.count; i++)
+		strv_addf(&words, "!%s", found.gaps.items[i].subject);
 	found_clusters_release(&found);
 	return strv_join(&words, " ", " ");
 }

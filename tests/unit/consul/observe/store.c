@@ -148,3 +148,39 @@ Test(store, a_follower_runs_once_unless_its_request_is_canceled)
 	store_then(get_secret("known"), request_warnings, &count);
 	cr_assert_eq(count, 2);
 }
+
+Test(store, a_gap_with_a_key_keeps_its_first_error)
+{
+	const struct store_entry *missing = get_secret("missing"), *denied = get_secret("denied");
+	const struct store_entry *silent = store_optional(get_secret("silent"));
+
+	cr_assert_eq(store_wait_required(store, &world.err), 0);
+	store_cancel_all(store);
+	cr_assert_null(store_read_keyed(missing, &gaps, GAP_KEY_LEASE));
+	cr_assert_not(gaps_have(&gaps, GAP_KEY_LEASE));
+	cr_assert_not(gaps_have_failure(&gaps, GAP_KEY_LEASE));
+	cr_assert_null(store_read_keyed(denied, &gaps, GAP_KEY_CLAIMS));
+	cr_assert_null(store_read_keyed(silent, &gaps, GAP_KEY_CLAIMS));
+	cr_assert_null(store_read_keyed(silent, &gaps, GAP_KEY_LEASE));
+	cr_assert_str_eq(gaps_error(&gaps, GAP_KEY_CLAIMS)->message, store_error(denied)->message);
+	cr_assert_not(gaps_have_failure(&gaps, GAP_KEY_CLAIMS));
+	cr_assert(gaps_have_failure(&gaps, GAP_KEY_LEASE));
+}
+
+Test(store, the_key_decides_whether_health_lists_a_denial)
+{
+	const struct store_entry *denied = get_secret("denied");
+	_cleanup_gaps_ struct gaps plain = { 0 }, deep = { 0 };
+
+	cr_assert_eq(count_requests(), 1);
+	store_read_keyed(denied, &gaps, GAP_KEY_CLAIMS);
+	store_read_keyed(denied, &gaps, GAP_KEY_POLICIES);
+	store_read_keyed(denied, &gaps, GAP_KEY_LEASE);
+	store_read_keyed(denied, &gaps, GAP_KEY_JOBS);
+	gaps_add_reported(&plain, &gaps, false);
+	gaps_add_reported(&deep, &gaps, true);
+	cr_assert_eq(plain.count, 1);
+	cr_assert_str_eq(plain.items[0].err.message, GAP_NO_LIST);
+	cr_assert_eq(deep.count, 2);
+	cr_assert_str_eq(deep.items[1].subject, "NetworkPolicies");
+}

@@ -77,7 +77,7 @@ Test(plan_claims, a_claim_that_a_pod_may_mount_is_not_deleted)
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
-	snapshot.mounts_unknown = true;
+	sample_gap(&snapshot, GAP_KEY_ALL_PODS, ERR_TOO_LARGE, "the namespace has too many pods");
 	plan_check(&snapshot, SCALE(5), "step replicas 4: *");
 	plan_expect(
 	    &snapshot, SCALE(3, .delete_claims = true),
@@ -142,12 +142,12 @@ Test(plan_claims, claims_that_cannot_be_listed_cannot_be_deleted)
 
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = false;
-	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not");
+	sample_gap(&snapshot, GAP_KEY_CLAIMS, ERR_FORBIDDEN, "you may not");
 	plan_check(
 	    &snapshot, SCALE(5, .delete_claims = true),
 	    "refuse -: cannot list PVCs: you may not (what could not be read is never treated as absent) (may pass)");
 	plan_check(&snapshot, SCALE(3, .delete_claims = true), "refuse -: cannot list PVCs: you may not*");
-	err_release(&snapshot.claims_err);
+	gaps_release(&snapshot.gaps);
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "refuse -: cannot list PVCs: unknown reason*");
 }
 
@@ -187,7 +187,7 @@ Test(plan_claims, notes_on_what_is_not_known)
 	                 "reason\nmin_quorum will not be updated unless the autopilot configuration becomes readable "
 	                 "by the end of this run; it cannot be read now: unknown reason");
 	plan_check_notes(&snapshot, REAP, "");
-	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not list them");
+	sample_gap(&snapshot, GAP_KEY_CLAIMS, ERR_FORBIDDEN, "you may not list them");
 	err_set(&snapshot.autopilot.err, ERR_FORBIDDEN, "you may not read them");
 	plan_check_notes(&snapshot, SCALE(5),
 	                 "cannot check for data left by earlier servers, because PVCs cannot be listed: you may not "

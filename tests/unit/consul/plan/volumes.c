@@ -161,7 +161,7 @@ Test(volumes, claims_that_could_not_be_read_are_not_called_right)
 
 		init(&snapshot, 3);
 		snapshot.claims_known = false;
-		err_set(&snapshot.claims_err, rows[i].why, "no list");
+		sample_gap(&snapshot, GAP_KEY_CLAIMS, rows[i].why, "no list");
 		status = volumes_plan(&snapshot, &template, &wanted, &plan, &err);
 		cr_expect(err.kind == rows[i].expected && (status == 0) == !err_is_set(&err), "row %zu", i);
 		cluster_state_release(&snapshot);

@@ -298,9 +298,9 @@ Test(upgrade, servers_that_have_never_started_have_no_data_to_save)
 	cr_expect(upgrade_is_irreversible(&state, "hashicorp/consul:typo", "hashicorp/consul:1.14.11"));
 	state.servers[0].pod.containers[0].running = false;
 	cr_expect_not(upgrade_is_irreversible(&state, "hashicorp/consul:typo", "hashicorp/consul:1.14.11"));
-	state.is_journal_unread = true;
+	sample_gap(&state, GAP_KEY_LEASE, ERR_TIMEOUT, "timed out");
 	cr_expect(upgrade_is_irreversible(&state, "hashicorp/consul:typo", "hashicorp/consul:1.14.11"));
-	state.is_journal_unread = false;
+	gaps_release(&state.gaps);
 	state.lineage.at = 1;
 	cr_expect(upgrade_is_irreversible(&state, "hashicorp/consul:typo", "hashicorp/consul:1.14.11"));
 }
@@ -356,6 +356,6 @@ Test(upgrade, stopped_servers_are_downgraded_only_if_the_later_version_never_ser
 	expect_return(&state, downgrade);
 
 	begin_stopped(&state);
-	state.is_journal_unread = true;
+	sample_gap(&state, GAP_KEY_LEASE, ERR_TIMEOUT, "timed out");
 	expect_return(&state, "lease/consul-kubectl-consul has failed");
 }

@@ -299,8 +299,8 @@ Test(recovery_claims, nameless_voters_while_claims_cannot_be_listed)
 	recovery_scene_empty(&outage, 2);
 	recovery_scene_forget(&outage);
 	outage.snapshot.claims_known = false;
-	err_set(&outage.snapshot.claims_err, ERR_FORBIDDEN, "may not be listed");
-	err_hint(&outage.snapshot.claims_err, "a Role with list on claims");
+	err_hint(sample_gap(&outage.snapshot, GAP_KEY_CLAIMS, ERR_FORBIDDEN, "may not be listed"),
+	         "a Role with list on claims");
 	free(recovery_scene_judge(&outage));
 	cr_expect(outage.recovery.forceable);
 	recovery_scene_text(&outage, "a scaled-down server may return with its data (*PVCs cannot be listed*");
