@@ -243,7 +243,7 @@ void client_logs_take(const struct store *store, struct cluster_state *state)
 	list_agents(state, NULL, &agents);
 	machines_add_names(&state->inventory.machines, &machines);
 	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
-		struct kube_log_query query;
+		struct kube_log_query query = { 0 };
 		const char *text = NULL;
 
 		if (query_client_log(pod, state->taken_at, &query))
@@ -253,7 +253,7 @@ void client_logs_take(const struct store *store, struct cluster_state *state)
 		if (!text)
 			continue;
 		if (!is_working(pod)) {
-			pod->quote.container = xstrdup(container_to_read(pod)->name);
+			pod->quote.container = xstrdup(query.container);
 			container_quote_read(text, &pod->quote);
 		} else if (pod->agent) {
 			recent_log_read(text, &context, &pod->log);
