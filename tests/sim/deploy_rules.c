@@ -24,6 +24,11 @@ bool deploy_claim_must_go(const struct deploy_story *deploy, int ordinal)
 	       (claim->volume.size < deploy->new.volume.size && (!deploy->expands || claim->deleting));
 }
 
+static bool is_in_stage(const struct deploy_trail *trail, enum deploy_stage_kind kind)
+{
+	return trail->stage && trail->stage->kind == kind;
+}
+
 void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsigned need)
 {
 	struct deploy_trail *trail = &deploy->trail;
@@ -34,16 +39,18 @@ void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsig
 	if (need & deploy->denied)
 		violation(deploy, "%s is written with a permission that the preflight has not checked", name);
 	/* The final wait has released the Lease, and it only creates the tokens that are missing. */
-	if (!trail->is_locked && (resource || !trail->stage || trail->stage->kind != STAGE_WAIT))
+	if (!trail->is_locked && (resource || !is_in_stage(trail, STAGE_WAIT)))
 		violation(deploy, "%s is written without the Lease", name);
 	if (trail->has_waited)
 		violation(deploy, "%s is written with a plan from before a question or the Lease", name);
-	if (deploy->request.undo.file && !trail->has_snapshot && trail->stage->kind != STAGE_RECREATE &&
-	    trail->stage->kind != STAGE_MISSING_TOKENS && !trail->defers_snapshot)
+	if (deploy->request.undo.file && !trail->has_snapshot && !is_in_stage(trail, STAGE_RECREATE) &&
+	    !is_in_stage(trail, STAGE_MISSING_TOKENS) && !trail->defers_snapshot)
 		violation(deploy, "%s is written before the snapshot", name);
 	if (!resource)
 		return;
-	if (is_undisturbed(deploy) && !strv_contains(&trail->stage->writes, resource))
+	if (!trail->stage)
+		violation(deploy, "%s is written outside a stage", name);
+	else if (is_undisturbed(deploy) && !strv_contains(&trail->stage->writes, resource))
 		violation(deploy, "%s is written, but the stage \"%s\" does not list it", name, trail->stage->title);
 	strv_add_once(&trail->written, resource);
 }
