@@ -276,6 +276,16 @@ static void on_timer(void *context)
 
 /* ------------------------------------------------------------------------------------- start, free */
 
+/*
+ * Opens the lane's tunnel with a request that is not counted. On a distant or busy cluster, opening can take longer
+ * than KV_PROBE_TIMEOUT_MS, and a request that times out closes its tunnel again.
+ */
+static void open_lane(struct lane *lane)
+{
+	send_request(lane, PROBE_ORDER, KUBE_GET, xstrdup("/v1/status/leader"), NULL,
+	             kube_deadline(lane->probe->client, REQUEST_LEASED, CLOCK_NEVER));
+}
+
 static void stream_init(struct kv_probe *probe, struct stream *stream, struct kube_client *client, const char *token)
 {
 	stream->count = (struct kv_probe_count)KV_PROBE_COUNT_INIT;
@@ -292,6 +302,7 @@ static void stream_init(struct kv_probe *probe, struct stream *stream, struct ku
 
 		stream->lanes[i] = (struct lane){ .probe = probe, .target = target, .call = KUBE_TUNNEL_CALL_INIT };
 		stream->lanes[i].tunnel = kube_tunnel_open(client, &options);
+		open_lane(&stream->lanes[i]);
 	}
 }
 

@@ -198,6 +198,16 @@ static void expect_start(struct fixture *fixture, const char *victim)
 	cr_assert_eq(start(fixture, victim, TELL_LONG_MS), 0, "%s", fixture->scene.err.message);
 }
 
+/* The tunnel and its first request each get the delay, and together they exceed the limit for one request. */
+Test(probe, starts_if_a_tunnel_opens_slowly)
+{
+	struct fixture fixture;
+
+	fixture_with(&fixture, &(struct cluster_options){ .count = 3, .api.delay_ms = KV_PROBE_TIMEOUT_MS / 2 + 50 });
+	expect_start(&fixture, "consul-0");
+	fixture_stop(&fixture);
+}
+
 static void expect_no_start(struct fixture *fixture, int64_t milliseconds, enum err_kind kind, const char *words)
 {
 	while (start(fixture, NULL, milliseconds) < 0 && fixture->scene.err.kind == ERR_TIMEOUT &&
