@@ -50,7 +50,7 @@ int start_check_new_volumes(const struct consul_cluster *cluster, struct cluster
 	__attribute__((warn_unused_result));
 
 /*
- * Observes the cluster again, and calls start_check_new_volumes for those of the PVCs with these UIDs that still exist.
+ * Observes the cluster again, and calls start_check_new_volumes for each listed PVC that still exists.
  */
 int start_check_new_volumes_again(struct consul_cluster *cluster, const struct strv *uids, struct err *err)
 	__attribute__((warn_unused_result));

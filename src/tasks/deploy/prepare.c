@@ -58,7 +58,7 @@ static int test_objects(struct deploy_run *run, struct deploy_round *round, stru
 }
 
 /*
- * Checks whether the PVC can be expanded. If the user lacks permission for the check, assumes that it can. The
+ * Checks whether the PVC can be expanded. Without permission for the check, the PVC counts as expandable, and the
  * preflight checks report the missing permission.
  */
 static int can_expand(struct deploy_run *run, const char *claim, const char *size, bool *ret_can, struct err *err)

@@ -93,7 +93,7 @@ static bool has_later_change(const struct deploy_plan *plan, const struct deploy
 }
 
 /*
- * Returns the objects to print, which are those of the first stage that applies any objects. Running servers must pass
+ * Returns the objects to print, which come from the first stage that applies any objects. Running servers must pass
  * through the stages in order, so printing the objects of a later stage would make the tool that applies them skip a
  * stage.
  */
