@@ -59,8 +59,8 @@ void inventory_note_unread_machines(struct cluster_state *state);
  * *ret_secrets with json_free_secret.
  *
  * If the Secrets cannot be listed in all namespaces, the function does not fail, but stores the error in ret_gap. If
- * that error is transient, the array is empty. Otherwise, the function lists only the Secrets in the servers'
- * namespace.
+ * that error is not transient, the function lists only the Secrets in the servers' namespace. The array is empty if
+ * either request has a transient error, which is then the one in ret_gap.
  */
 int inventory_list_secrets(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
 			   cJSON **ret_secrets, struct err *ret_gap, struct err *err) __attribute__((warn_unused_result));

@@ -33,6 +33,10 @@ int inventory_list_secrets(struct kube_client *client, const struct cluster_stat
 		list = kube_batch_get(&batch, kube_selector_path(KUBE_SECRETS, state->namespace_name, selector));
 		if (kube_batch_wait(&batch, err) < 0)
 			return -1;
+		if (err_is_transient(&list->err)) {
+			err_release(ret_gap);
+			err_move(ret_gap, &list->err);
+		}
 	}
 	*ret_secrets = cJSON_CreateArray();
 	JSON_FOR_EACH (secret, json_get(list->json, "items"))
