@@ -131,7 +131,7 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 
 # The simulated cluster: plan and act against random faults. SEEDS says how many are tried, DEPLOY_SEEDS the same for
 # `deploy`, YEAR_SEEDS for an operator's year, and CHART_SEEDS for rotations on HashiCorp's chart. SEED replays one; add
-# GOAL=deploy, year, chart, matrix or operator for those stories.
+# GOAL=deploy, year, renewal, chart, matrix or operator for those stories.
 SEEDS         ?= 3000
 DEPLOY_SEEDS  ?= 1000
 YEAR_SEEDS    ?= 500
@@ -149,6 +149,7 @@ sim: $(BUILD)/sim
 	$(Q)$(if $(SEED)$(filter no,$(SLOW)),,tests/tools/run script sim-rare tests/sim/rare $<)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DEPLOY_SEEDS) deploy)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) year)
+	$(Q)$(if $(SEED),,tests/tools/run sim $< $(YEAR_SEEDS) renewal)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(CHART_SEEDS) chart)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(OPERATOR_SEEDS) operator)
 	$(Q)$(if $(SEED),,tests/tools/run sim $< $(DAMAGE_SEEDS) damage)

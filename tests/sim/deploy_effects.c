@@ -219,6 +219,14 @@ static void unlock(const struct deploy_run *run, struct consul_cluster *cluster)
 
 /* ---------------------------------------------------------------------------------------------------- objects */
 
+/* A StatefulSet that comes back with its earlier template does not record what the run wants to change. */
+static bool recreates_unchanged(const struct deploy_story *deploy, int earlier_template)
+{
+	const struct deploy_stage *stage = deploy->trail.stage;
+
+	return stage && stage->kind == STAGE_RECREATE && deploy->story->model.set.template == earlier_template;
+}
+
 static int apply_one(struct deploy_story *deploy, const struct apply_object *object, struct err *err)
 {
 	const struct set_truth *set = &deploy->story->model.set;
@@ -233,9 +241,10 @@ static int apply_one(struct deploy_story *deploy, const struct apply_object *obj
 	api_apply(&deploy->api, object->path, object->json);
 	if (set->waives_age && has_pod_without_rejoin_age(&deploy->story->model))
 		rules_violation(&deploy->story->rules, "deploy", "a pod would not start with server_rejoin_age_max");
-	deploy->has_applied_set |= apply_is_kind(object, "StatefulSet");
-	if (apply_is_kind(object, "StatefulSet"))
+	if (apply_is_kind(object, "StatefulSet")) {
+		deploy->has_applied_set |= !recreates_unchanged(deploy, previous);
 		deploy_rules_template(deploy, previous);
+	}
 	return world_answer(&deploy->story->sim, err);
 }
 

@@ -8,7 +8,7 @@
  *
  * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
  * deploy (deploy_state.h). With --first year, it is a sequence of many commands (year.h). story_state.h describes
- * plain-year, chart, matrix, damage and operator. With --first matrix, --seeds 0 runs each row once.
+ * plain-year, renewal, chart, matrix, damage and operator. With --first matrix, --seeds 0 runs each row once.
  * Exit code 0: no rule was violated.
  */
 #include <inttypes.h>

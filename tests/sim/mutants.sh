@@ -47,6 +47,7 @@ stories_for() { # NAME
 	case $1 in
 	deploy-* | replace-* | sealed-* | recovery-* | year-* | chart-* | matrix-* | operator-* | damage-*) echo "--first ${1%%-*}" ;;
 	volumes-*) echo --first deploy ;;
+	renewal-*) echo --first renewal ;;
 	plain-year-*) echo --first plain-year ;;
 	catalog-*) echo --catalog ;;
 	esac

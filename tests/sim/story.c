@@ -33,6 +33,7 @@ static const struct {
 } deployed_stories[] = {
 	{ "deploy", story_deploy }, { "year", story_year },     { "plain-year", story_plain_year },
 	{ "chart", story_chart },   { "matrix", story_matrix }, { "damage", story_damage },
+	{ "renewal", story_renewal },
 };
 
 #define UNBLOCK_PERMILLE 150 /* after the goals */

@@ -77,6 +77,9 @@ void story_year(struct story *story);
 /* A year without rotations, in which no server needs a token to become ready. The seeds of tests/sim/rare use it. */
 void story_plain_year(struct story *story);
 
+/* All servers and all tokens are replaced between a snapshot and its restore, and no data is lost. */
+void story_renewal(struct story *story);
+
 /* Only the rotations of a year, on the stand-in for HashiCorp's chart in keys.h. */
 void story_chart(struct story *story);
 

@@ -4,7 +4,7 @@
 #include "year_access.h"
 #include "year_backups.h"
 
-enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32, CHART_EVENTS = 12 };
+enum { COMMANDS_MIN = 10, EXTRA_EVENTS = 9, EVENTS_MAX = 32, CHART_EVENTS = 12, RENEWAL_ROUNDS = 4 };
 
 typedef void year_event(struct year *year);
 
@@ -179,6 +179,22 @@ void story_year(struct story *story)
 void story_plain_year(struct story *story)
 {
 	tell_year(story, true);
+}
+
+void story_renewal(struct story *story)
+{
+	struct year *year = year_new(story, false);
+
+	year_deploy_with(year, false, YEAR_ACLS_DENY);
+	year_keys_begin(year, false, false);
+	year_stop_faults(year);
+	for (int i = 0; i < RENEWAL_ROUNDS; i++)
+		year_access_pass_time(year->access);
+	year_save(year);
+	year_access_revoke_all(year->access);
+	year_replace_server(year, EVERY_SERVER);
+	year_restore_fully(year);
+	year_free(year);
 }
 
 void story_chart(struct story *story)

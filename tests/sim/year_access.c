@@ -311,6 +311,14 @@ static void rotate_by_hand(struct year_access *access)
 	year_access_set_up(access);
 }
 
+void year_access_revoke_all(struct year_access *access)
+{
+	for (int token = ANONYMOUS_TOKEN + 1; token <= access->token_count; token++)
+		if (access_is_valid(access, token))
+			delete_by_hand(access, token);
+	rotate_by_hand(access);
+}
+
 static void toggle_anonymous(struct year_access *access)
 {
 	const unsigned permissions = access->consul.tokens[ANONYMOUS_TOKEN].permissions ^ OPERATES;

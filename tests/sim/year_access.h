@@ -109,6 +109,9 @@ void year_access_free(struct year_access *access);
 /* Runs the events that happen between two other events of the year. */
 void year_access_pass_time(struct year_access *access);
 
+/* A user deletes every token after a leak. The servers get new ones, but the application's Secret keeps its old one. */
+void year_access_revoke_all(struct year_access *access);
+
 /* Changes the ACLs, as another user or a pod may do during a restore. */
 void year_access_disturb(struct year_access *access);
 
