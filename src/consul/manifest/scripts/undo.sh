@@ -2,8 +2,13 @@
 # These functions store and remove the undo copies that `snapshot restore` saves (tasks/backup/storage/undo.h). The plugin runs
 # them in a temporary pod. Standard input never ends, so the size of a copy is an argument.
 
+# BusyBox's head copies one byte at a time, so it reads only the last partial block.
+read_input() { # BYTES
+	dd bs=1M count=$(($1 / 1048576)) iflag=fullblock 2>/dev/null && head -c $(($1 % 1048576))
+}
+
 receive_copy() { # FILE BYTES
-	said=$(head -c "$2" | dd of="$1" bs=1M conv=fsync 2>&1) && [ "$(stat -c %s "$1")" = "$2" ] && return
+	said=$(read_input "$2" | dd of="$1" bs=1M conv=fsync 2>&1) && [ "$(stat -c %s "$1")" = "$2" ] && return
 	rm -f "$1"
 	fail "the copy is incomplete: $said"
 }
