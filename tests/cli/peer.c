@@ -390,7 +390,7 @@ Test(peer, leaves_the_first_cluster_unchanged_if_the_second_refuses)
 	struct site *east = &world->sites[EAST], *west = &world->sites[WEST];
 
 	west->refused_path = "/v1/agent/self";
-	expect(world, PEER " --via tunnel", 1, "west/consul: found no leader: ");
+	expect(world, PEER " --via tunnel", 1, "west/consul: no Consul server of consul in namespace ");
 	west->refused_path = NULL;
 	west->denies_mesh = true;
 	expect(world, PEER " --export web", 1, "west/consul: the ACL token is denied the permission mesh:write");

@@ -30,6 +30,9 @@ int server_choose(struct consul_cluster *cluster, struct server_choice choice, c
 		  struct cluster_state *ret_state, const struct server **ret_server, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Sets ERR_UNAVAILABLE because no leader was observed. If no server has responded, the message says why. */
+int server_fail_no_leader(const struct cluster_state *state, struct err *err);
+
 /* Adds a hint that lists the existing servers. Always returns -1. */
 int server_hint_names(const struct cluster_state *state, struct err *err);
 

@@ -65,6 +65,14 @@ static int fail_silent(const struct cluster_state *state, struct err *err)
 	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 }
 
+int server_fail_no_leader(const struct cluster_state *state, struct err *err)
+{
+	if (!find_answering(state))
+		return fail_silent(state, err);
+	err_set(err, ERR_UNAVAILABLE, "none of the responding servers is the leader");
+	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
+}
+
 int server_choose(struct consul_cluster *cluster, struct server_choice choice, const struct progress *progress,
                   struct cluster_state *ret_state, const struct server **ret_server, struct err *err)
 {

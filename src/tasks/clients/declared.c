@@ -1,6 +1,7 @@
 #include "declared_parts.h"
 
 #include "consul/model/labels.h"
+#include "consul/run/server_choice.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 
@@ -104,7 +105,7 @@ static int find_leader(struct declared *declared, struct err *err)
 		return -1;
 	leader = cluster_state_claimed_leader(&declared->state);
 	if (!leader)
-		return err_set(err, ERR_UNAVAILABLE, "none of the responding servers is the leader");
+		return server_fail_no_leader(&declared->state, err);
 	if (leader->view.self.acls_enabled < 0 || !leader->view.self.datacenter ||
 	    !leader->view.self.network.dns_domain) {
 		err_set(err, ERR_REFUSED, "could not read the settings of %s", leader->name);

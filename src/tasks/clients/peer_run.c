@@ -4,6 +4,7 @@
 
 #include "consul/agent/acl_rights.h"
 #include "consul/run/poller.h"
+#include "consul/run/server_choice.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -67,7 +68,6 @@ static int observe_side(struct peer_run *run, size_t i, struct err *err)
 	struct consul_cluster *cluster = run->clusters[i];
 	_cleanup_free_ char *title = xasprintf("%s%s%s", run->contexts[i] ? run->contexts[i] : "",
 	                                       run->contexts[i] ? "/" : "", cluster->namespace_name);
-	const struct err *cause = NULL;
 
 	side->context = run->contexts[i];
 	side->title = str_visible(title, 0);
@@ -77,10 +77,7 @@ static int observe_side(struct peer_run *run, size_t i, struct err *err)
 	side->leader = cluster_state_claimed_leader(&side->state);
 	if (side->leader && side->leader->container)
 		return 0;
-	for (size_t j = 0; j < side->state.server_count && !cause; j++)
-		cause = agent_view_first_err(&side->state.servers[j].view);
-	err_set(err, ERR_UNAVAILABLE, "found no leader%s%s", cause ? ": " : "", cause ? cause->message : "");
-	return printed_hint_command(err, cluster_target(cluster), "to see why", "health");
+	return server_fail_no_leader(&side->state, err);
 }
 
 static int check_rights(struct peer_run *run, size_t i, struct err *err)

@@ -61,10 +61,8 @@ int client_session_open(struct client_session *session, struct err *err)
 		return session->may_lack_servers && err->kind == ERR_NOT_FOUND ? open_without_servers(session, err)
 		                                                               : -1;
 	session->self = &leader->view.self;
-	if (session->self->role != RAFT_LEADER) {
-		err_set(err, ERR_UNAVAILABLE, "none of the responding servers is the leader");
-		return printed_hint_command(err, cluster_target(session->cluster), "to see why", "health");
-	}
+	if (session->self->role != RAFT_LEADER)
+		return server_fail_no_leader(&session->state, err);
 	if (session->self->acls_enabled < 0 || !session->self->datacenter || !session->self->network.dns_domain) {
 		err_set(err, ERR_REFUSED, "could not read the settings of %s", leader->name);
 		return err_hint(err, "this command needs pods/portforward, and does not work with --via exec");
