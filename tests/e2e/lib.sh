@@ -92,10 +92,10 @@ until_true() { poll 0 "$@"; }
 until_lasting() { poll 60 "$@"; }
 
 poll() { # LONGEST_GROWN_PAUSE_IN_TENTHS SECONDS COMMAND…
-	local longest_grown=$1 polling_since=$SECONDS end=$((SECONDS + $2)) tried tenths grown
+	local longest_grown=$1 polling_since=$SECONDS end=$((SECONDS + $2)) tried tenths grown said=$scratch/poll.$BASHPID
 	shift 2
-	while tried=${EPOCHREALTIME//[!0-9]/} && ! "$@" >/dev/null 2>&1; do
-		[ "$SECONDS" -lt "$end" ] || return 1
+	while tried=${EPOCHREALTIME//[!0-9]/} && ! "$@" >"$said" 2>&1; do
+		[ "$SECONDS" -lt "$end" ] || { tail -n 20 "$said" | sed 's/^/#   last try: /' >&2 && return 1; }
 		tenths=$(((${EPOCHREALTIME//[!0-9]/} - tried) / 20000))
 		tenths=$((tenths < 2 ? 2 : tenths > 30 ? 30 : tenths))
 		grown=$((2 * (SECONDS - polling_since)))

@@ -79,7 +79,8 @@ watcher=$!
 at_exit "kill $watcher"
 wait_for_plugin
 kill "$watcher"
-expect 'scale fails, and names the server' 1 'consul-3 is not healthy|waiting for consul-3'
+# The run times out instead if the server lives long enough to join after each crash.
+expect 'scale fails, and names the server' "$((code == 124 ? 124 : 1))" 'error: .*(consul-3 is not healthy|waiting for consul-3)'
 check 'the time was never short again' test ! -s "$scratch/short"
 measured 'a new server keeps crashing'
 plugin_until 0 scale 3 --delete-claims -n "$namespace" --yes

@@ -123,6 +123,21 @@ values() {
 	drop_namespace
 }
 
+# diff lists access instead of values and objects, and must ask the servers for it.
+declare_client() {
+	edit ".clients = {apps: [{name: \"web\", namespace: \"$namespace\", read: [\"web/\"]}]}"
+	tried+=' clients'
+	with_file diff
+	expect 'clients: diff names the access and the Secret' 1 '\+ read access to web/' '\+ secret/consul-app-web'
+	with_file deploy --yes
+	expect_success 'clients: deploy'
+	check 'clients: the Secret exists' kube get secret consul-app-web
+	with_file diff
+	expect 'clients: then nothing differs' 0
+	with_file diff --as reader
+	expect 'clients: a reader learns why the access cannot be compared' 2 'cannot compare the access' 'permission|forbidden'
+}
+
 addresses() {
 	local port
 	start file-addresses '{"replicas": 1, "acls": true}'
@@ -133,6 +148,7 @@ addresses() {
 	change hostPorts '.hostPorts = {rpc: 19300, gossip: 19301, wanGossip: 19302}'
 	change nodeAddresses '.nodeAddresses = true'
 	change hostPorts '.hostPorts.wanGossip = 19303'
+	declare_client
 	drop_namespace
 }
 
