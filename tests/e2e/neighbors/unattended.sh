@@ -128,7 +128,7 @@ ci diff --values "$file"
 expect 'diff shows the renewals' 1 'secret/consul-tls: deploy renews the certificate' \
 	'secret/consul-agent: deploy renews the certificate' '^no server is restarted'
 ci deploy --values "$file" --yes --timeout 10m
-expect 'deploy renews' 0 '^HEALTHY'
+expect_success 'deploy renews'
 for name in consul-tls consul-agent; do check "$name lasts as long as the CA" lasts_days $name 3640; done
 check 'all servers present the new one' on_all presents consul-tls
 check 'no server has restarted so far' servers_are "$before"
@@ -143,12 +143,12 @@ check 'and has dropped none from a server or an agent' test -z "$(grep -E '^drop
 
 write_values '  healthCheckEgress: []'
 ci deploy --values "$file" --yes
-expect 'deploy closes the egress to clients' 0 '^HEALTHY' 'consul-agents configured'
+expect_success 'deploy closes the egress to clients' 'consul-agents configured'
 check 'the health check fails' until_true 120 web_check_is critical
 check 'a server cannot connect to the client either' is_blocked consul-0 web 8080/TCP
 write_values '  healthCheckEgress: [{ports: [{port: 8080}]}]'
 ci deploy --values "$file" --yes
-expect 'deploy opens one port' 0 '^HEALTHY'
+expect_success 'deploy opens one port'
 check 'the health check passes again' until_true 120 web_check_is passing
 check 'no server has restarted for the policies' servers_are "$before"
 
@@ -171,7 +171,7 @@ measured 'restart'
 
 write_values $'aclDefaultPolicy: allow\nconfig: {log_level: debug}'
 ci deploy --values "$file" --yes --timeout 20m
-expect 'a change' 0 '^HEALTHY'
+expect_success 'a change'
 check 'all servers have its setting' on_all logs_at debug
 check 'and are open' without_token
 write_values
@@ -179,7 +179,7 @@ ci diff --values "$file"
 expect 'after the revert, diff names what stays' 1 'log_level' '^  aclDefaultPolicy: allow$'
 write_values 'aclDefaultPolicy: deny'
 ci deploy --values "$file" --yes --pause=false --timeout 20m
-expect 'the revert, with that key' 0 '^HEALTHY'
+expect_success 'the revert, with that key'
 check 'the setting is gone' on_all logs_at info
 check 'and the servers are closed' is_closed
 measured 'a change and its revert'
@@ -194,7 +194,7 @@ check 'a backup a year later' backup_succeeds later
 write_values
 sed -i 's/^snapshotSchedule:.*/snapshotSchedule: {remove: true}/' "$file"
 ci deploy --values "$file" --yes
-expect 'the Role also ends the schedule' 0 'cronjob.batch/consul-snapshot deleted' 'secret/consul-snapshot deleted'
+expect_success 'the Role also ends the schedule' 'cronjob.batch/consul-snapshot deleted' 'secret/consul-snapshot deleted'
 measure_stop
 
 check 'the enforcer still blocks the other pod' is_blocked stranger consul-0 8501/TCP
