@@ -109,7 +109,7 @@ plain_defaults() {
 	given eventually app_is_working
 	given in_app consul kv put web/saved yes
 	given succeeds snapshot schedule --now
-	given succeeds client app web --write-prefix orders/
+	given succeeds client app web --write-prefix orders/ --key-prefix web/
 	given accepts "$revoked"
 	given succeeds client token leaver --remove
 
