@@ -360,14 +360,15 @@ static int check_erasing(const struct cluster_state *state, const struct goal *g
 {
 	/*
 	 * others_have_it must confirm that this server belongs to the same cluster as the other servers. That is
-	 * impossible if the server has been down for days, because Consul has then forgotten it. For a server that does
-	 * not respond, it is therefore enough that at least two other voters are alive and form a quorum. The planner
-	 * has already checked that those voters form one cluster.
+	 * impossible if the server has been down for days, because Consul has then forgotten it, or if it is empty and
+	 * has not joined yet. For these servers, it is therefore enough that at least two other voters are alive and
+	 * form a quorum. The planner has already checked that those voters form one cluster.
 	 */
-	bool is_forgotten = !agent_view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
-	                    step->after.live_voters >= step->after.quorum;
+	const bool may_be_unknown = !agent_view_answered(&server->view) || says_it_is_empty(&server->view);
+	const bool has_quorum =
+	    step->after.known && step->after.live_voters >= 2 && step->after.live_voters >= step->after.quorum;
 
-	if (!is_forgotten && !others_have_it(state, step, server))
+	if (!(may_be_unknown && has_quorum) && !others_have_it(state, step, server))
 		return err_set(err, ERR_UNAVAILABLE,
 		               "%s may have the last copy of the data: cannot confirm that the other servers belong to "
 		               "the same cluster and have a quorum",

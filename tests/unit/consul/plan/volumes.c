@@ -72,6 +72,32 @@ Test(volumes, a_claim_stays_while_the_others_could_not_do_without_it)
 	expect_replacing(&snapshot, "refuse *cannot list PVCs*");
 }
 
+/* The server responds, but the others know only its predecessor, which has failed. */
+static void init_with_newcomer(struct cluster_state *snapshot, uint64_t last_log_index)
+{
+	struct agent_view *view;
+
+	init(snapshot, 3);
+	sample_forget_peer(snapshot, -1, "consul-1");
+	sample_see(snapshot, -1, "consul-1", MEMBER_FAILED);
+	sample_set_leader(snapshot, 1, NULL);
+	view = &snapshot->servers[1].view;
+	agent_view_clear_peers(view);
+	view->peers_known = true;
+	view->self.last_log_index = last_log_index;
+}
+
+Test(volumes, a_server_that_has_not_joined_has_the_last_copy_only_if_it_has_data)
+{
+	struct cluster_state snapshot;
+
+	init_with_newcomer(&snapshot, 0);
+	expect_replacing(&snapshot, "step delete-claim data-consul-1*");
+
+	init_with_newcomer(&snapshot, 7);
+	expect_replacing(&snapshot, "*may have the last copy*");
+}
+
 Test(volumes, a_server_on_a_lost_node_may_still_run)
 {
 	struct cluster_state snapshot;
