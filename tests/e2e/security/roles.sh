@@ -178,6 +178,7 @@ test_read_only() {
 		'could not fully check whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
 		', access without a token \([^)]*acl:read.\)'
+		'the configured values of one-time settings \(secrets "consul-gossip" is forbidden[^)]*\), '
 		'not checked: volume and memory usage \(no permission to exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
 		'(,| and) the gossip key in the Secret \(permission denied\)'
 		'needed to redact the Secret.s values from the logs\): secrets "[^"]+" is forbidden'
