@@ -31,8 +31,8 @@ static const struct {
 	const char *name;
 	void (*tell)(struct story *story);
 } deployed_stories[] = {
-	{ "deploy", story_deploy }, { "year", story_year },     { "plain-year", story_plain_year },
-	{ "chart", story_chart },   { "matrix", story_matrix }, { "damage", story_damage },
+	{ "deploy", story_deploy },   { "year", story_year },     { "plain-year", story_plain_year },
+	{ "chart", story_chart },     { "matrix", story_matrix }, { "damage", story_damage },
 	{ "renewal", story_renewal },
 };
 
