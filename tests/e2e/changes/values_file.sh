@@ -135,7 +135,7 @@ declare_client() {
 	with_file diff
 	expect 'clients: then nothing differs' 0
 	with_file diff --as reader
-	expect 'clients: a reader learns why the access cannot be compared' 2 'cannot compare the access' 'permission|forbidden'
+	expect 'clients: a reader learns why the access cannot be compared' 2 'cannot compare the access' 'has neither get on pods/portforward'
 }
 
 addresses() {
